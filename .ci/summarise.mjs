@@ -20,7 +20,7 @@ for (const file of reports) {
       const outcome = test.status === 'passed' ? 'passed' : test.status === 'failed' ? 'failed' : 'skipped';
       sum[outcome] += 1;
       if (outcome === 'skipped') skippedTests.push(`${file.replace('.json', '')}: ${test.fullName}`);
-      if (outcome === 'failed') failedTests.push(`${file.replace('.json', '')}: ${test.fullName}`);
+      if (outcome === 'failed') failedTests.push(`${file.replace('.json', '')}: ${test.fullName}\n${whyFailed(test)}`);
     }
   }
 }
@@ -34,3 +34,8 @@ if (failedStages.includes('test') && sum.failed === 0) sum.failed = 1;
 console.log(`${sum.skipped} skipped`);
 console.log(`${sum.passed} passed, ${sum.failed} failed`);
 process.exit(sum.failed === 0 ? 0 : 1);
+
+/** Said again at the end: of a long log, that is often all that is kept. */
+function whyFailed({ failureMessages = [] }) {
+  return failureMessages.join('\n').slice(0, 2_000).replace(/^/gm, '    ');
+}

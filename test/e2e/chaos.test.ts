@@ -18,12 +18,13 @@ interface Verdict {
 describe('a run to which faults are done', () => {
   it('comes to the bits of one without, and leaves nothing behind', async () => {
     using place = temporaryPlace();
-    // Who is left waits for the other, so that the run is not over before it is back.
+    // Who is left waits for the other, so that the run is not over before it is back. Faults that are due at once come as
+    // they do on a busy machine whatever their steps are.
     const lines = [
       'at step 12 corrupt a frame of 1',
-      'at step 16 drop a link of 0',
-      'at step 20 kill 1',
-      'at step 24 kill the coordinator',
+      'at step 12 drop a link of 0',
+      'at step 12 kill 1',
+      'at step 12 kill the coordinator',
     ];
     writeFileSync(join(place.path, 'faults.txt'), lines.join('\n'));
     const { code, stdout, stderr } = await chaos(place.path, [
@@ -39,8 +40,8 @@ describe('a run to which faults are done', () => {
     expect(verdict.audit).toMatchObject({ isProven: true, trainedPositions: 100 * 4 });
     expect(verdict.bits.bits).toBeGreaterThan(100_000);
     expect(verdict.bits.differing).toEqual([]);
-    // The next fault may come before the step that the one before has broken is given up.
-    expect(verdict.stepsAbandoned).toBeGreaterThanOrEqual(1);
+    // The kill may come before the step that the dropped link has broken is given up.
+    expect(verdict.stepsAbandoned).toBeGreaterThanOrEqual(2);
     expect(code).toBe(0);
     // With nothing broken the runs are not kept.
     expect(readdirSync(join(place.path, TEMPORARY))).toEqual([]);

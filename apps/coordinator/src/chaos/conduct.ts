@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LaunchedRun } from './launched-run.ts';
 import { performFault, type Scene } from './perform-fault.ts';
 import type { PlannedFault } from './plan-faults.ts';
-import { type Recovery, watchRecovery } from './recovery.ts';
+import { breaksGeneration, type Recovery, watchRecovery } from './recovery.ts';
 
 /** What became of one fault. */
 export interface FaultOutcome extends Recovery {
@@ -36,6 +36,7 @@ const NEVER: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
 export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> {
   const { run, plan, scene, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
+  const ofBrokenGenerations: Promise<FaultOutcome>[] = [];
   const finish = async (outcome: FaultOutcome): Promise<FaultOutcome> => {
     await report(outcome);
     return outcome;
@@ -43,11 +44,15 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
   for (const planned of plan) {
     const { step, fault, waitsForAll } = planned;
     if (waitsForAll) await Promise.all(outcomes);
+    // Frames and links go with their generation: of one that is falling apart, none may be left by the time a worker is asked.
+    const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
+    if (needsLinks) await Promise.all(ofBrokenGenerations);
     const victim = 'victim' in fault ? (fault.victim as number) : null;
     const isDue = await run.until(
       (view) =>
         view.steps >= step &&
         (!waitsForAll || view.workers === workers) &&
+        (!needsLinks || view.workers > 0) &&
         (victim === null || scene.processOf(victim) !== null),
     );
     if (!isDue) {
@@ -56,7 +61,9 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
     }
     let performed: () => void = () => undefined;
     const isPerformed = new Promise<void>((resolve) => (performed = resolve));
-    outcomes.push(oneFault(options, planned, performed).then(finish));
+    const outcome = oneFault(options, planned, performed);
+    if (breaksGeneration(fault)) ofBrokenGenerations.push(outcome);
+    outcomes.push(outcome.then(finish));
     // A frame that is to be corrupted has to be sent before its worker may be killed, say.
     await isPerformed;
   }
@@ -69,7 +76,7 @@ async function oneFault(
   performed: () => void,
 ): Promise<FaultOutcome> {
   const step = run.view.steps;
-  const watch = watchRecovery(planned.fault, workers, performance.now());
+  const watch = watchRecovery(planned.fault, workers, run.view.generation, performance.now());
   let seen: () => void = () => undefined;
   const isBack = new Promise<void>((resolve) => (seen = resolve));
   // Events may come before the fault is known to be done.

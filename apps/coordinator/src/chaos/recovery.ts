@@ -21,12 +21,14 @@ export interface RecoveryWatch {
   over(): void;
 }
 
-/** @param workers of the whole run */
-export function watchRecovery(fault: Fault, workers: number, begunMs: number): RecoveryWatch {
+/**
+ * @param workers of the whole run
+ * @param generation the last that was committed before the fault
+ */
+export function watchRecovery(fault: Fault, workers: number, generation: number, begunMs: number): RecoveryWatch {
   let recovery: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
   // Until another coordinator speaks, what comes are the last words of the one before.
   let isOver = fault.kind !== 'coordinator' && (!('forMs' in fault) || fault.forMs === null);
-  let isFormedAgain = false;
   // One that is stopped for good may be replaced after half a minute, or be continued by a later line.
   const endsWhole = !(fault.kind === 'stop' && fault.forMs === null);
   return {
@@ -34,11 +36,12 @@ export function watchRecovery(fault: Fault, workers: number, begunMs: number): R
       return recovery;
     },
     get isDone() {
-      const wasNoticed = recovery.noticedMs !== null || !breaksGeneration(fault);
-      return wasNoticed && recovery.resumedMs !== null && (!endsWhole || recovery.wholeMs !== null);
+      return recovery.resumedMs !== null && (!endsWhole || recovery.wholeMs !== null);
     },
     event(event, view, nowMs) {
       const ms = nowMs - begunMs;
+      // That the one before was abandoned may never be told: another fault did that already, or took the coordinator that knew.
+      const isFormedAgain = view.generation > generation;
       if (event.event === 'generation abandoned') {
         // Whatever was seen before was of the generation that is gone.
         recovery = {
@@ -47,9 +50,8 @@ export function watchRecovery(fault: Fault, workers: number, begunMs: number): R
           wholeMs: null,
         };
       }
-      if (event.event === 'generation committed' && recovery.noticedMs !== null) isFormedAgain = true;
       if (event.event !== 'step') return;
-      const isAgain = recovery.noticedMs === null ? isOver && !breaksGeneration(fault) : isFormedAgain;
+      const isAgain = recovery.noticedMs !== null || breaksGeneration(fault) ? isFormedAgain : isOver;
       if (!isAgain) return;
       const isWhole = isOver && view.workers === workers;
       recovery = {
@@ -63,7 +65,7 @@ export function watchRecovery(fault: Fault, workers: number, begunMs: number): R
 }
 
 /** Whether no generation can outlive it. */
-function breaksGeneration(fault: Fault): boolean {
+export function breaksGeneration(fault: Fault): boolean {
   return (
     fault.kind === 'kill' ||
     fault.kind === 'corrupt' ||

@@ -5,6 +5,7 @@ export interface RunEvent {
   readonly totalSteps?: number;
   readonly workers?: number;
   readonly generation?: number;
+  readonly phase?: string;
   readonly pid?: number;
   readonly text?: string;
   readonly reason?: string;
@@ -58,6 +59,8 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
       return { ...view, workers, generation: 1 };
     case 'generation committed':
       return { ...view, workers, generation: event.generation ?? view.generation };
+    case 'coordinator took over':
+      return afterTakeOver(view, event);
     case 'generation abandoned':
       return { ...view, workers: 0, abandoned: view.abandoned + 1 };
     case 'generation drained':
@@ -73,4 +76,10 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
     default:
       return view;
   }
+}
+
+/** A decision is on the disk before it is told: the last one of a coordinator that was killed is known from the next alone. */
+function afterTakeOver(view: RunView, { phase, generation = 0, workers = 0 }: RunEvent): RunView {
+  if (phase === 'running') return generation > view.generation ? { ...view, generation, workers } : view;
+  return view.workers > 0 && phase !== 'draining' ? afterEvent(view, { event: 'generation abandoned' }) : view;
 }

@@ -7,7 +7,7 @@ import type { Fault } from '../../src/chaos/schedule.ts';
 function follow(fault: Fault): { watch: RecoveryWatch; tell(...events: RunEvent[]): RunView } {
   let view = afterEvent(initialView(), { event: 'training started', workers: 3 });
   let nowMs = 1_000;
-  const watch = watchRecovery(fault, 3, nowMs);
+  const watch = watchRecovery(fault, 3, view.generation, nowMs);
   return {
     watch,
     tell(...events) {
@@ -45,6 +45,15 @@ describe('the recovery from a kill', () => {
     const { watch, tell } = follow({ kind: 'kill', victim: 2 });
     tell(step(7), step(8), abandoned, committed(3, 2));
     expect(watch.recovery.resumedMs).toBeNull();
+  });
+
+  it.each<[string, RunEvent[]]>([
+    ['that it abandoned one', [{ event: 'coordinator took over', phase: 'forming', generation: 1 }, committed(3, 2)]],
+    ['the next', [abandoned, { event: 'coordinator took over', phase: 'running', generation: 2, workers: 3 }]],
+  ])('is seen where a coordinator was killed before it had told, of generations, %s', (_untold, events) => {
+    const { watch, tell } = follow({ kind: 'kill', victim: 2 });
+    expect(tell(...events, step(8))).toMatchObject({ abandoned: 1, generation: 2, workers: 3 });
+    expect(watch.isDone).toBe(true);
   });
 });
 

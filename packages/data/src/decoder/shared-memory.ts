@@ -1,5 +1,4 @@
-import { randomUUID } from 'node:crypto';
-import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { IMAGES_PER_TASK, type PlaceInMemory, TASKS_IN_FLIGHT } from './messages.ts';
 
 /**
@@ -15,16 +14,17 @@ export interface SharedMemory extends Disposable {
 /** Linux's file system in memory. */
 const FOLDER = '/dev/shm';
 
+/** Linux's flag for a file that never has a name, which Node lacks: whenever a process is killed, nothing is left. */
+const O_TMPFILE = 0o20_000_000 | constants.O_DIRECTORY;
+
 /** The file's position among the child's `stdio`, behind the channel. */
 export const CHILD_DESCRIPTOR = 4;
 
 /** Null where there is none: pixels then go with the messages. */
 export function maybeSharedMemory(): SharedMemory | null {
-  const path = `${FOLDER}/circlet-pixels-${randomUUID()}`;
   let descriptor: number;
   try {
-    descriptor = openSync(path, 'wx+', 0o600);
-    unlinkSync(path); // the memory is free when both processes have ended, however they do
+    descriptor = openSync(FOLDER, O_TMPFILE | constants.O_RDWR, 0o600);
   } catch {
     return null;
   }
