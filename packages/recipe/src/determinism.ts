@@ -23,6 +23,10 @@ export function determinismProblems(recipe: Recipe): string[] {
     'head.sharded: expected false with deterministic, because each worker has class weights of its own, got true',
   );
   refuse(
+    batch.shardAnchors === true,
+    'batch.shardAnchors: expected false or null with deterministic, because which anchors are summed first depends on the workers, got true',
+  );
+  refuse(
     collective.wire !== 'fp32',
     `collective.wire: expected fp32 with deterministic, because what is rounded on the way depends on the workers, got "${collective.wire}"`,
   );

@@ -9,7 +9,12 @@ export interface Recipe {
   readonly losses: readonly LossRecipe[];
   readonly head: { readonly sharded: boolean; readonly sampleRate: number };
   readonly data: DataRecipe;
-  readonly batch: { readonly global: number; readonly shardSize: number | null; readonly keepActivations: boolean };
+  readonly batch: {
+    readonly global: number;
+    readonly shardSize: number | null;
+    readonly keepActivations: boolean;
+    readonly shardAnchors: boolean | null;
+  };
   readonly optimizer: OptimizerRecipe;
   readonly schedule: ScheduleRecipe;
   readonly epochs: number;

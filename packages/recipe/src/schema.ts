@@ -208,6 +208,13 @@ export const recipeSchema: z.ZodType<WrittenRecipe> = z.strictObject({
       .describe(
         'A worker runs all its shards at once, except with deterministic: no second forward pass, activations of all in memory.',
       ),
+    shardAnchors: z
+      .boolean()
+      .nullable()
+      .default(null)
+      .describe(
+        'A worker computes pair-level losses of its own samples alone, against all; null: from 1,024 × 1,024 pairs a step on.',
+      ),
   }),
   optimizer: optimizerSchema,
   schedule: scheduleSchema.prefault({ kind: 'constant' }),

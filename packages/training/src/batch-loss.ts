@@ -42,7 +42,7 @@ export function batchObjective(
   const [pairLevel] = losses.pairLevel;
   if (pairLevel !== undefined) {
     const gathered_BD = gathered[pairLevel.input] as tf.Tensor2D;
-    terms.push(pairObjective(losses.pairLevel, gathered_BD, inputs.labels_B, numRanks, inputs.memory));
+    terms.push(pairObjective(losses.pairLevel, plan.anchors, gathered_BD, inputs.labels_B, numRanks, inputs.memory));
   }
   if (inputs.head_RD !== null)
     terms.push(shardedClassObjective(plan, gathered, inputs.labels_B, inputs.head_RD, numRanks));

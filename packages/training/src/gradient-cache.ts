@@ -132,7 +132,7 @@ export function compileBatchLoss(
   return engine.compile({
     name: 'batch-loss',
     precision: 'fp32',
-    ports: plan.ports && sharded,
+    ports: plan.ports && (sharded || plan.anchors !== null),
     inputs: {
       embeddings: { shape: [global, model.network.embeddingDimension], dtype: 'float32' },
       labels: { shape: [global], dtype: 'int32' },

@@ -29,6 +29,8 @@ export interface WeightedLoss<L> {
   readonly input: LossInput;
   /** Whether it compares with the memory too. */
   readonly remembers: boolean;
+  /** Whether it is a mean of what each anchor loses to its own partners, whatever other anchors do. */
+  readonly isPerAnchor: boolean;
   /** Of the embedding, each of which has the loss for itself; null: the embedding is one. */
   readonly parts: EmbeddingParts | null;
 }
@@ -45,6 +47,7 @@ export function buildLosses(recipes: readonly LossRecipe[]): Losses {
     weight: recipe.weight,
     input: recipe.input,
     remembers: 'memory' in recipe && recipe.memory !== null,
+    isPerAnchor: 'reduction' in recipe ? recipe.reduction === 'anchor-mean' : 'memory' in recipe,
     parts: partsOf(recipe),
   }));
   return {

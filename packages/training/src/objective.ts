@@ -5,13 +5,13 @@ import {
   type ClassLevelLoss,
   type EmbeddingMemory,
   type EmbeddingParts,
-  type LossResult,
   type MemoryLoss,
   pairLossOfParts,
 } from '@circlet/loss';
 import { fp32 } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import type { LossInput, Losses, WeightedLoss } from './losses.ts';
+import { type AnchorShard, type BatchResult, lossOfShardedAnchors } from './sharded-anchors.ts';
 
 // Shapes: B = samples of the shard or, where gathered, of the global batch; D = embedding dimension; C = classes.
 
@@ -56,21 +56,27 @@ export function classObjective(
 }
 
 /**
- * Pair-level losses over the embeddings of the global batch, which every rank computes alike.
+ * Pair-level losses over the embeddings of the global batch, the same on every rank.
+ * @param anchors null: this rank computes those of all anchors
  * @param numRanks how many compute it: the statistics are divided by it, so that they too can be summed over ranks
  * @param memory for the losses that have one
  */
 export function pairObjective(
   losses: Losses['pairLevel'],
+  anchors: AnchorShard | null,
   gathered_BD: tf.Tensor2D,
   labels_B: tf.Tensor1D,
   numRanks: number,
   memory?: EmbeddingMemory,
 ): Objective {
   return fp32(() => {
-    const results = losses.map(({ loss: whole, weight, remembers, parts }) => {
-      const loss = parts === null ? whole : pairLossOfParts(whole, parts);
-      const result = remembers ? (loss as MemoryLoss)(gathered_BD, labels_B, memory) : loss(gathered_BD, labels_B);
+    const results = losses.map(({ loss: whole, weight, remembers, isPerAnchor, parts }) => {
+      const loss: MemoryLoss = parts === null ? whole : pairLossOfParts(whole, parts);
+      const past = remembers ? memory : undefined;
+      const result =
+        anchors !== null && isPerAnchor
+          ? lossOfShardedAnchors(loss, anchors, gathered_BD, labels_B, past)
+          : loss(gathered_BD, labels_B, past);
       return { value: tf.mul<tf.Scalar>(result.loss, weight), result };
     });
     return shareOfRanks(results, numRanks);
@@ -84,7 +90,7 @@ export function headOfParts(head: ClassHead, parts: EmbeddingParts | null): Clas
 
 interface WeightedResult {
   readonly value: tf.Scalar;
-  readonly result: LossResult;
+  readonly result: BatchResult;
 }
 
 /** Of results that every rank has alike: the whole value, and statistics whose sum over ranks are those of the batch. */
@@ -113,7 +119,7 @@ function sumOf(results: readonly { readonly value: tf.Scalar }[]): tf.Scalar {
   return tf.addN(results.map(({ value }) => value));
 }
 
-function statisticsOf(result: LossResult | undefined, share: number, anchors: number): tf.Tensor1D {
+function statisticsOf(result: BatchResult | undefined, share: number, anchors: number): tf.Tensor1D {
   if (result === undefined) return tf.zeros([NUM_STATISTICS]);
   const { meanPositive, meanNegative, pastBoundary, validAnchors } = result.statistics;
   return tf.stack([

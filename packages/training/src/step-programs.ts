@@ -50,7 +50,7 @@ export function stepPrograms(
       compile: () => compileTrainingEmbedding(engine, plan, parameters),
     },
     batchLoss: {
-      key: JSON.stringify(['batch loss', ports, ...common]),
+      key: JSON.stringify(['batch loss', ports, plan.anchors, ...common]),
       compile: () => compileBatchLoss(engine, plan, parameters, memory),
     },
   };

@@ -11,6 +11,7 @@ import { MAX_REMEMBERED_CLASSES } from './cross-batch-memory.ts';
 import { buildLosses, type Losses } from './losses.ts';
 import { buildModel, HEAD, type Model } from './model.ts';
 import { planShards, type RankShards } from './shard-plan.ts';
+import { type AnchorShard, shardsAnchors } from './sharded-anchors.ts';
 
 /** Where a rank stands among the others. */
 export type Place = Pick<Group, 'rank' | 'size'>;
@@ -53,6 +54,8 @@ export interface TrainingPlan {
   readonly gathering: Gathering;
   /** Of the pair-level losses; null where none has one. */
   readonly memory: MemoryRecipe | null;
+  /** This rank's part of the pair-level losses; null: every rank computes all pairs. */
+  readonly anchors: AnchorShard | null;
   readonly numShards: number;
   readonly shardSize: number;
   readonly rank: number;
@@ -117,6 +120,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
       'expected one input for all losses over the global batch where workers run several shards, got embeddings and features; choose one, give each worker one shard, or set batch.keepActivations',
     );
   }
+  const rowCounts = ranks.map(({ count }) => count * shardSize);
+  const canShardAnchors = size > 1 && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   return {
     recipe,
     model: buildModel(network, recipe, head),
@@ -124,6 +129,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     head,
     gathering: inputs.length === 0 ? 'none' : cached ? 'cached' : 'direct',
     memory,
+    anchors: canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null,
     numShards,
     shardSize,
     rank,
@@ -132,7 +138,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     numRuns: joined ? 1 : own.count,
     runSize: joined ? own.count * shardSize : shardSize,
     batchesInRun: joined && !synchronised ? own.count : 1,
-    rowCounts: ranks.map(({ count }) => count * shardSize),
+    rowCounts,
     ports: size > 1 || recipe.deterministic,
   };
 }

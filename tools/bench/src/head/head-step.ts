@@ -1,8 +1,7 @@
 import type { Group } from '@circlet/collective';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
 import type { Engine } from '@circlet/tensorflow';
-import { createTrainer, type TrainerOptions } from '@circlet/training';
-import * as tf from '@tensorflow/tfjs-core';
+import { type LossStep, lossStep } from '../loss-step.ts';
 import type { HeadConfiguration } from './configuration.ts';
 
 /** Of the first class weights. */
@@ -15,50 +14,11 @@ export interface HeadTask extends HeadConfiguration {
   readonly sampleRate: number;
 }
 
-export interface HeadStep extends AsyncDisposable {
-  /** The mean loss over the global batch. */
-  run(): Promise<number>;
-  weightsHash(): Promise<string>;
-}
-
-/**
- * A worker's training step, from the same trainer, with a network that takes no time: each image is an embedding's numbers, which
- * are scaled by one weight each. So what is timed is the head, the gradient of the embeddings, and what workers tell each other.
- */
-export function headStep(engine: Engine, task: HeadTask, group: Group | null): HeadStep {
-  const { batch, dimension, classes } = task;
-  const { rank, size } = group ?? { rank: 0, size: 1 };
-  const trainer = createTrainer({
-    engine,
-    group,
-    recipe: headRecipe(task),
-    network: scalingNetwork(dimension),
-    numClasses: classes,
-    numShards: size,
-    totalSteps: 1_000,
-    stepsPerEpoch: 1_000,
-  });
-  const shardSize = batch / size;
-  const first = rank * shardSize;
-  const shard = {
-    images: Uint8Array.from({ length: shardSize * dimension }, (_, index) => pixel(first * dimension + index)),
-    labels: Int32Array.from({ length: shardSize }, (_, index) => labelOf(first + index, task)),
-    items: Int32Array.from({ length: shardSize }, (_, index) => first + index),
-  };
-  return {
-    async run() {
-      const pending = await trainer.gradients([shard]);
-      await trainer.apply(pending);
-      return pending.loss;
-    },
-    weightsHash: () => trainer.weightsHash(),
-    [Symbol.asyncDispose]: () => trainer[Symbol.asyncDispose](),
-  };
-}
-
-/** A byte without a pattern: Knuth's multiplicative hash of its place. As peers/torch_head.py has it. */
-export function pixel(index: number): number {
-  return Math.imul(index + 1, 0x9e3779b1) >>> 24;
+/** A training step of nothing but the head. */
+export function headStep(engine: Engine, task: HeadTask, group: Group | null): LossStep {
+  const { dimension, classes: numClasses } = task;
+  const recipe = headRecipe(task);
+  return lossStep(engine, { recipe, dimension, numClasses, labelOf: (sample) => labelOf(sample, task) }, group);
 }
 
 /** Spread over all classes, and so over all workers. As peers/torch_head.py has it. */
@@ -79,28 +39,4 @@ schedule: { kind: constant }
 precision: fp32
 epochs: 1
 `);
-}
-
-function scalingNetwork(dimension: number): NonNullable<TrainerOptions['network']> {
-  return {
-    name: 'scaling',
-    inputShape: [1, 1, dimension],
-    embeddingDimension: dimension,
-    parameters: [
-      {
-        name: 'scale',
-        shape: [dimension],
-        role: 'weight',
-        trainable: true,
-        initializer: { kind: 'constant', value: 1 },
-      },
-    ],
-    buffers: [],
-    folded: [], // never evaluated
-    forward(images_BHWC, { parameters }) {
-      const rows_BD: tf.Tensor2D = tf.reshape(images_BHWC, [images_BHWC.shape[0], dimension]);
-      const embeddings_BD = tf.mul<tf.Tensor2D>(rows_BD, parameters['scale'] as tf.Tensor);
-      return { embeddings_BD, features_BD: embeddings_BD };
-    },
-  };
 }

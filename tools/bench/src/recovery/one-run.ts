@@ -22,7 +22,9 @@ const KILLS_OF_A_RUN = 4;
 export async function timeRecoveries({ kills, recipe, signal, steps }: RecoveryOptions): Promise<Recovery[]> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-recovery-'));
   const args = ['launch', '--workers=2', `--recipe=${recipe}`, '--log-format=json', '--min-dwell=0'];
-  const run = startLineProcess('the run', process.execPath, [COORDINATOR, ...args, `--run-dir=${join(folder, 'run')}`]);
+  // Workers that trained on without their coordinator would take the processors from the next run's.
+  const flags = ['--coordinator-wait=1', `--run-dir=${join(folder, 'run')}`];
+  const run = startLineProcess('the run', process.execPath, [COORDINATOR, ...args, ...flags]);
   const recoveries: Recovery[] = [];
   const pids: number[] = [];
   /** Of the two, the one that comes next replaces. */

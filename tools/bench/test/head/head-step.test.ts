@@ -2,7 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { initialClassWeights } from '@circlet/loss';
 import { describe, expect, it } from 'vitest';
 import { classWeightsFile } from '../../src/head/class-weights-file.ts';
-import { labelOf, pixel, SEED } from '../../src/head/head-step.ts';
+import { labelOf, SEED } from '../../src/head/head-step.ts';
+import { pixel } from '../../src/loss-step.ts';
 
 describe('what both sides of bench:head begin with', () => {
   it('labels that are spread over all classes', () => {
