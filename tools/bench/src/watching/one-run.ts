@@ -18,17 +18,17 @@ export interface WatchedRun {
 
 const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
 const PROBE = pathToFileURL(join(import.meta.dirname, 'probe.js')).href;
-/** Programs have been compiled, also those for another number of workers. */
-const FIRST_STEPS = 16;
-/** Each way to watch has several places in a run: what else happens there, validations say, falls on all of them. */
+/** Programs have been compiled, also those for another number of workers and, one a step, the hashes of a replica's 64 slices. */
+const FIRST_STEPS = 66;
+/** Each way to watch has several places in a run: what else happens there falls on all of them. */
 const ROUNDS = 4;
 
 export async function watchRun({ recipe, seconds }: WatchingOptions, isTraced: boolean): Promise<WatchedRun> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-watching-'));
   const probed = join(folder, 'probed');
   mkdirSync(probed);
-  // Without validations, which would fall into some stretches and not into others.
-  const length = ['--epochs=1000', '--set=validation.everyEpochs=0'];
+  // Without validations and checkpoints, which would fall into some stretches and not into others.
+  const length = ['--epochs=1000', '--set=validation.everyEpochs=0', '--set=checkpoints.everySteps=1000000'];
   const args = ['launch', '--workers=2', `--recipe=${recipe}`, ...length, `--run-dir=${join(folder, 'run')}`];
   const flags = ['--log-format=json', '--coordinator-wait=1', ...(isTraced ? ['--trace'] : [])];
   const environment = { NODE_OPTIONS: `--import=${PROBE}`, [PROBE_FOLDER]: probed };

@@ -15,17 +15,20 @@ if (isMainThread && folder !== undefined) {
   const file = join(folder, `${process.pid}.jsonl`);
   const program = /apps\/(\w+)\//.exec(process.argv[1] ?? '')?.[1] ?? 'other';
   const delay = monitorEventLoopDelay({ resolution: TURN_MS });
-  delay.enable();
   // The other threads' work keeps no message waiting.
   const computedMs = (): number => threadMs() ?? processorMs();
   let turnMs = computedMs();
   let workMs = 0;
-  // What a turn has computed, not how long it lasted: on a busy machine it waits for a processor too.
-  setInterval(() => {
-    const now = computedMs();
-    workMs = Math.max(workMs, now - turnMs);
-    turnMs = now;
-  }, TURN_MS).unref();
+  // Woken 400 times a second, workers would pay more for being measured than for being watched.
+  if (program === 'coordinator') {
+    delay.enable();
+    // What a turn has computed, not how long it lasted: on a busy machine it waits for a processor too.
+    setInterval(() => {
+      const now = computedMs();
+      workMs = Math.max(workMs, now - turnMs);
+      turnMs = now;
+    }, TURN_MS).unref();
+  }
   setInterval(() => {
     const delayMs = Math.max(0, delay.max / 1e6 - TURN_MS);
     const sample: Sample = {
