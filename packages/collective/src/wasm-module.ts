@@ -2,6 +2,13 @@
 export const PAGE_LENGTH = 16_384;
 
 /**
+ * Where the two pages begin, in bytes: not at a multiple of 4 KiB. Large arrays begin 16 bytes behind one, and AMD's Zen 3 copies four
+ * times slower where the target is so little ahead of the source, modulo 4 KiB (docs/decisions/0007).
+ */
+export const FLOATS = 1_024;
+export const TERMS: number = FLOATS + 4 * PAGE_LENGTH;
+
+/**
  * What the module exports. Each function works on as many floats as `bytes` says, and on up to seven more: what lies behind them in
  * a page is nobody's. Packed terms are bfloat16, in the first half of their page.
  */
@@ -18,8 +25,6 @@ export interface ReducerExports {
 }
 
 type Code = readonly number[];
-
-const TERMS = 4 * PAGE_LENGTH;
 
 // The instructions that are used, by their names in the WebAssembly text format; alignments are hints.
 const localGet = (local: number): Code => [0x20, local];
@@ -59,7 +64,7 @@ const unpacked = (offset: number): Code => [
  * the lowest bit that stays. A NaN, the word that differs from itself as a float, is not rounded: that could carry it into infinity.
  */
 const rounded = (offset: number): Code => [
-  ...[...localGet(AT), ...v128Load(offset), ...localTee(WORDS)],
+  ...[...localGet(AT), ...v128Load(FLOATS + offset), ...localTee(WORDS)],
   ...[...localGet(WORDS), ...i32Const(16), ...i32x4ShrU, ...localGet(ONE), ...v128And, ...localGet(HALF), ...i32x4Add],
   ...[...localGet(WORDS), ...localGet(WORDS), ...f32x4Ne, ...localTee(IS_NAN), ...v128Andnot, ...i32x4Add],
   ...[...localGet(IS_NAN), ...localGet(QUIET), ...v128And, ...v128Or],
@@ -68,7 +73,7 @@ const rounded = (offset: number): Code => [
 
 /** `floats[at + offset] ← value`, for two vectors; then on to the next. */
 const loopOverFloats = (value: (offset: number) => Code): Code =>
-  loop([0, 16].flatMap((offset) => [...localGet(AT), ...value(offset), ...v128Store(offset)]));
+  loop([0, 16].flatMap((offset) => [...localGet(AT), ...value(offset), ...v128Store(FLOATS + offset)]));
 
 const constants: Code = [
   [ONE, 1],
@@ -80,7 +85,7 @@ const BODIES: readonly (readonly [keyof ReducerExports, Code])[] = [
   [
     'add',
     loopOverFloats((offset) => [
-      ...[...localGet(AT), ...v128Load(offset), ...localGet(AT), ...v128Load(TERMS + offset)],
+      ...[...localGet(AT), ...v128Load(FLOATS + offset), ...localGet(AT), ...v128Load(TERMS + offset)],
       ...f32x4Add,
     ]),
   ],
@@ -89,7 +94,10 @@ const BODIES: readonly (readonly [keyof ReducerExports, Code])[] = [
     [...constants, ...loop([...packedAt, ...rounded(0), ...rounded(16), ...i16x8NarrowI32x4U, ...v128Store(TERMS)])],
   ],
   ['unpack', loopOverFloats(unpacked)],
-  ['addPacked', loopOverFloats((offset) => [...unpacked(offset), ...localGet(AT), ...v128Load(offset), ...f32x4Add])],
+  [
+    'addPacked',
+    loopOverFloats((offset) => [...unpacked(offset), ...localGet(AT), ...v128Load(FLOATS + offset), ...f32x4Add]),
+  ],
 ];
 
 /**
@@ -105,7 +113,7 @@ export const MODULE: Uint8Array = Uint8Array.from([
     3,
     BODIES.map(() => [0]),
   ), // all functions are of type 0
-  ...section(5, [[0, 2]]), // a memory of two pages
+  ...section(5, [[0, 3]]), // a memory of three times 64 KiB
   ...section(7, [...BODIES.map(([name], index) => exported(name, 0, index)), exported('mem', 2, 0)]),
   ...section(
     10,

@@ -1,5 +1,5 @@
 import type { Reducer } from './reducer.ts';
-import { MODULE, PAGE_LENGTH, type ReducerExports } from './wasm-module.ts';
+import { FLOATS, MODULE, PAGE_LENGTH, type ReducerExports, TERMS } from './wasm-module.ts';
 
 /** What is used of the WebAssembly namespace, which Node's type declarations of the lowest supported version lack. */
 interface WebAssemblyNamespace {
@@ -15,9 +15,9 @@ export function wasmReducer(): Reducer | null {
     return null;
   }
   const { add, pack, unpack, addPacked, mem } = new wasm.Instance(new wasm.Module(MODULE)).exports;
-  const floats = new Float32Array(mem.buffer, 0, PAGE_LENGTH);
-  const terms = new Float32Array(mem.buffer, 4 * PAGE_LENGTH, PAGE_LENGTH);
-  const packedTerms = new Uint16Array(mem.buffer, 4 * PAGE_LENGTH, PAGE_LENGTH);
+  const floats = new Float32Array(mem.buffer, FLOATS, PAGE_LENGTH);
+  const terms = new Float32Array(mem.buffer, TERMS, PAGE_LENGTH);
+  const packedTerms = new Uint16Array(mem.buffer, TERMS, PAGE_LENGTH);
   return {
     name: 'wasm-simd',
     add(target, first, ...others) {

@@ -33,6 +33,7 @@ for line in sys.stdin:
         start = time.perf_counter()
         dist.all_reduce(buffer)
         seconds.append(time.perf_counter() - start)
+        dist.barrier()  # checking must take no processor from ranks that are still being timed
         if not torch.equal(buffer, places * (args.size * (args.size + 1) // 2)):
             raise ValueError(f"rank {args.rank}: wrong sum")
     print(json.dumps({"seconds": seconds[1:]}), flush=True)

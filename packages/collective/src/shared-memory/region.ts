@@ -33,7 +33,8 @@ const TOKEN_BYTES = 16;
 const ARRIVED_AT = 128;
 const ASLEEP_AT = 256;
 const SEMAPHORE_AT = 384;
-const VALUES_AT = 4_096;
+/** Not at a multiple of 4 KiB, from where copies into large arrays can be slow: see FLOATS in wasm-module.ts. */
+const VALUES_AT = 2_048;
 
 /** A region of this process; null where the system has no such memory. */
 export function createRegion(): OwnRegion | null {

@@ -57,6 +57,8 @@ for await (const line of lines) {
     const beginMs = performance.now();
     await group.allReduce(buffer, { name: 'bucket', wire });
     if (round >= 0) seconds.push((performance.now() - beginMs) / 1000);
+    // Whoever checked its sums at once would take a processor from ranks that are still being timed.
+    await group.barrier({ name: 'barrier' });
     const wrong = firstWrongSum(buffer, group.size, wire);
     if (wrong >= 0) throw new Error(`rank ${rank} over ${transport}: wrong sum ${buffer[wrong]} at ${wrong}`);
   }

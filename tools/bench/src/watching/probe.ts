@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
@@ -15,6 +15,7 @@ if (isMainThread && folder !== undefined) {
   const file = join(folder, `${process.pid}.jsonl`);
   const program = /apps\/(\w+)\//.exec(process.argv[1] ?? '')?.[1] ?? 'other';
   const delay = monitorEventLoopDelay({ resolution: TURN_MS });
+  const threadMs = threadClock();
   // The other threads' work keeps no message waiting.
   const computedMs = (): number => threadMs() ?? processorMs();
   let turnMs = computedMs();
@@ -50,11 +51,12 @@ function processorMs(): number {
   return (user + system) / 1_000;
 }
 
-/** Of the thread that runs JavaScript; null where the system does not tell. */
-function threadMs(): number | null {
-  try {
-    return Number(readFileSync('/proc/self/schedstat', 'utf8').split(' ')[0]) / 1e6;
-  } catch {
-    return null;
-  }
+/** Milliseconds of the thread that runs JavaScript; null where the system does not tell. */
+function threadClock(): () => number | null {
+  const path = '/proc/self/schedstat';
+  if (!existsSync(path)) return () => null;
+  const descriptor = openSync(path, 'r');
+  // One for all readings: a buffer each would bring about the collections whose pauses are then found.
+  const line = Buffer.alloc(64);
+  return () => parseInt(line.toString('latin1', 0, readSync(descriptor, line, 0, line.length, 0)), 10) / 1e6;
 }
