@@ -15,6 +15,8 @@ export interface FlightRecord {
   phase(step: number, phase: string): void;
   /** The phase has come on by itself, without a collective: another block of images, say. */
   moved(): void;
+  /** Until it is disposed of, the whereabouts name this in the place of the phase, which goes on. */
+  meanwhile(what: string): Disposable;
   /** A collective's turn has come. */
   collective(activity: Readonly<CollectiveActivity>): void;
   whereabouts(): ControlBodies['whereabouts'];
@@ -44,6 +46,7 @@ export function flightRecord(nowMs: () => number): FlightRecord {
   let [generation, step] = [0, 0];
   const begun = (phase: string, beginMs: number): PhaseActivity => ({ phase, beginMs, movedMs: beginMs, endMs: null });
   let current = begun('building', nowMs());
+  let beside: string | null = null;
   const keep = (activity: Kept['activity']): void => {
     ring[next] = { generation, step, activity };
     next = (next + 1) % CAPACITY;
@@ -65,6 +68,15 @@ export function flightRecord(nowMs: () => number): FlightRecord {
       keep(current);
     },
     moved: () => void (current.movedMs = nowMs()),
+    meanwhile(what) {
+      beside = what;
+      return {
+        [Symbol.dispose]() {
+          beside = null;
+          current.movedMs = nowMs();
+        },
+      };
+    },
     collective: keep,
     whereabouts() {
       const at = nowMs();
@@ -78,7 +90,7 @@ export function flightRecord(nowMs: () => number): FlightRecord {
       return {
         generation,
         step,
-        phase: current.phase,
+        phase: beside ?? current.phase,
         idleSeconds: (at - Math.max(current.movedMs, ...moved)) / 1000,
         waiting,
       };

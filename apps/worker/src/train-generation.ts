@@ -23,6 +23,7 @@ import { train } from './train.ts';
 import { untilRecorded } from './until-recorded.ts';
 import { periodicValidation } from './validation.ts';
 import { voting, type Wishes } from './vote.ts';
+import { announceCompiling } from './whereabouts.ts';
 
 export interface GenerationOptions {
   readonly worker: BuiltWorker;
@@ -133,7 +134,12 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       await recorded(progress.position);
       return join(welcome.runDirectory, REFUSED_FILE);
     },
-    meanwhile: compileForNext(trainer, { size, numShards: welcome.numShards, isFixed: recipe.head.sharded }, signal),
+    meanwhile: compileForNext(
+      trainer,
+      { size, numShards: welcome.numShards, isFixed: recipe.head.sharded },
+      signal,
+      () => announceCompiling(link, observers.flight),
+    ),
     ended: signal,
     onSaveVoted: () => link.checkpointGranted(),
     phases: stepPhases((step, phase) => {

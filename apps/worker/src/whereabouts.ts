@@ -23,3 +23,10 @@ export function tellWhereabouts(
     },
   };
 }
+
+/** Tells at once that the event loop is about to stand still, for seconds with a large network: that silence is no hang. */
+export function announceCompiling(link: Pick<ControlLink, 'send'>, flight: FlightRecord): Disposable {
+  const compiling = flight.meanwhile('compiling');
+  link.send('whereabouts', flight.whereabouts());
+  return compiling;
+}

@@ -1,21 +1,31 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { compileForNext } from '../src/compile-for-next.ts';
+import { flightRecord } from '../src/flight-record.ts';
+import { announceCompiling } from '../src/whereabouts.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** For which sizes programs are compiled in twelve steps, two for each size. */
+/** For which sizes programs are compiled in twelve steps, two for each size; the coordinator is told before each. */
 function compiled(size: number, isFixed = false, signal = new AbortController().signal): number[] {
   const sizes: number[] = [];
+  const flight = flightRecord(Date.now);
+  const send = vi.fn();
   const compileAhead = (numRanks: number): boolean => {
+    expect(send).toHaveBeenCalledExactlyOnceWith('whereabouts', expect.objectContaining({ phase: 'compiling' }));
     const isMissing = sizes.filter((other) => other === numRanks).length < 2;
     if (isMissing) sizes.push(numRanks);
     return isMissing;
   };
-  const stepBegan = compileForNext({ compileAhead }, { size, numShards: 4, isFixed }, signal);
+  const stepBegan = compileForNext({ compileAhead }, { size, numShards: 4, isFixed }, signal, () =>
+    announceCompiling({ send }, flight),
+  );
   for (let step = 0; step < 12; step++) {
+    flight.phase(step, 'gradients');
+    send.mockClear();
     stepBegan();
     vi.runAllTimers();
+    expect(flight.whereabouts()).toMatchObject({ phase: 'gradients', idleSeconds: 0 });
     // A step is not held up by more than one.
     expect(sizes.length).toBeLessThanOrEqual(Math.max(0, step - 2));
   }

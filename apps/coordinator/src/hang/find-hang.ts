@@ -69,9 +69,9 @@ export function isScoring(phase: string): boolean {
   return phase === 'validation' || phase === 'evaluation';
 }
 
-/** The event loop of a worker that says nothing in any other phase stands still, whatever the phase may take. */
+/** The event loop of a worker that says nothing while it neither scores nor traces a program stands still, whatever the phase may take. */
 function deadlineOf({ cause }: Hang, deadlineSeconds: (phase: string) => number): number {
-  if (cause.kind === 'silent' && !isScoring(cause.phase)) return FLOOR_SECONDS;
+  if (cause.kind === 'silent' && !isScoring(cause.phase) && cause.phase !== 'compiling') return FLOOR_SECONDS;
   return deadlineSeconds(cause.kind === 'busy' || cause.kind === 'silent' ? cause.phase : 'gradients');
 }
 

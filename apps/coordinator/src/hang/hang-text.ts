@@ -36,6 +36,7 @@ function thing({ name }: WaitEdge['wait']): string {
 const DOING: Readonly<Record<string, string>> = {
   'waiting for data': 'in the input pipeline',
   gradients: 'computing gradients',
+  compiling: 'compiling a program',
   vote: 'about to vote',
   apply: 'applying a step',
   validation: 'in validation',

@@ -34,7 +34,7 @@ function view(text: string, rank: number): RankView {
 }
 
 /** 5 s for all, 30 s for what takes long. */
-const deadline = (phase: string): number => (['validation', 'checkpoint'].includes(phase) ? 30 : 5);
+const deadline = (phase: string): number => (['validation', 'checkpoint', 'compiling'].includes(phase) ? 30 : 5);
 
 function verdict(...ranks: readonly string[]): string | null {
   const hang = findHang(ranks.map(view), deadline);
@@ -42,6 +42,11 @@ function verdict(...ranks: readonly string[]): string | null {
 }
 
 describe('the verdict', () => {
+  it('waits for a rank that is silent because it compiles, as it has said', () => {
+    expect(verdict('gradients 11 | bucket0 from 1 11', 'compiling 0 @12')).toBeNull();
+    expect(verdict('gradients 30 | bucket0 from 1 30', 'compiling 0 @31')).toMatch(/^rank 1 .* 31 s, last compiling/);
+  });
+
   it.each<readonly [string, readonly string[], string]>([
     [
       'one worker alone, in its input',
