@@ -34,6 +34,7 @@ const ALWAYS = [
   'paper/table4-market-mgn-softmax-triplet',
   'paper/table4-msmt17-pcb-softmax',
   'paper/table5-cub-circle',
+  'paper/table5-cars-abe',
   'paper/table5-sop-lifted-structure',
 ];
 const recipes = process.env['CIRCLET_TEST_PAPER'] === 'all' ? paperNames() : ALWAYS;

@@ -1,3 +1,4 @@
+export { abe, type AbeOptions } from './abe.ts';
 export { bnInception, type BnInceptionOptions } from './bn-inception.ts';
 export { BackboneError, BackboneInputError, BackboneOptionsError, BackboneTensorMissingError } from './errors.ts';
 export { drawParameters, initialBuffers, initialParameters } from './initial-values.ts';

@@ -2,6 +2,7 @@ import '@tensorflow/tfjs-backend-cpu';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import {
+  abe,
   bnInception,
   type ForwardContext,
   initialBuffers,
@@ -55,7 +56,13 @@ describe('options', () => {
   it('names every bad option of BN-Inception in one error', () => {
     const options = { pooling: 'max', widthMultiplier: 0.015625, recompute: [4] };
     expect(() => bnInception(options as never)).toThrowError(
-      /widthMultiplier must make 32 channels .* 0.015625; pooling must be one of .* max; recompute must name stages from 1 to 3, got 4/,
+      /widthMultiplier must make 32 channels .* 0.015625; recompute must name stages from 1 to 3, got 4; pooling must be one of .* max/,
+    );
+  });
+
+  it('names every bad option of ABE in one error', () => {
+    expect(() => abe({ inputShape: [48, 48, 3], embeddingDimension: 100 })).toThrowError(
+      /inputShape .* does not fit.*one share for each learner, got 100/s,
     );
   });
 

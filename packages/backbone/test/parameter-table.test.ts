@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { bnInception, countParameters, iresnet, mgn, type Network, pcb, resnet50 } from '../src/index.ts';
+import { abe, bnInception, countParameters, iresnet, mgn, type Network, pcb, resnet50 } from '../src/index.ts';
 import { golden } from './support/golden.ts';
 
 const networks: Record<string, () => Network> = {
@@ -13,6 +13,7 @@ const networks: Record<string, () => Network> = {
   'bn-inception': () => bnInception(),
   mgn: () => mgn(),
   pcb: () => pcb(),
+  abe: () => abe(),
 };
 
 const size = (shape: readonly number[]): number => shape.reduce((a, b) => a * b, 1);

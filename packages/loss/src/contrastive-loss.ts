@@ -15,6 +15,8 @@ export interface ContrastiveOptions {
   readonly margin?: number;
   /** Whether embeddings are scaled to unit length first. Default true. */
   readonly normalize?: boolean;
+  /** Whether the margin is one of squared distances: ½ [m − d²]₊ for negative pairs, Caffe's first form. Default false. */
+  readonly squared?: boolean;
 }
 
 /**
@@ -27,7 +29,7 @@ export interface ContrastiveOptions {
  * @throws LossOptionsError
  */
 export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
-  const { margin = 1, normalize = true } = options;
+  const { margin = 1, normalize = true, squared = false } = options;
   const name = 'contrastive';
   failOn(name, numberProblems({ margin }, ['margin'], { positive: true }));
   const loss = (embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D, memory?: EmbeddingMemory): LossResult => {
@@ -37,12 +39,12 @@ export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
       const { cosines_BR, distances_BR, directed_B } = batchGeometry(embeddings_BD, normalize, past);
       const masks = pairMasks(labels_B, directed_B, past);
       const apart_BR = tf.square(distances_BR);
-      const close_BR = tf.square(hinge(tf.sub(margin, distances_BR)));
+      const close_BR = squared ? hinge(tf.sub(margin, apart_BR)) : tf.square(hinge(tf.sub(margin, distances_BR)));
       const positive_B = tf.div(tf.sum(tf.mul(apart_BR, masks.positive_BR), 1), tf.maximum(masks.numPositive_B, 1));
       const negative_B = tf.div(tf.sum(tf.mul(close_BR, masks.negative_BR), 1), tf.maximum(masks.numNegative_B, 1));
       const losses_B = tf.mul<tf.Tensor1D>(tf.add(positive_B, negative_B), 0.5);
       const valid_B = tf.minimum<tf.Tensor1D>(tf.add(masks.numPositive_B, masks.numNegative_B), 1);
-      const past_BR = tf.greater<tf.Tensor2D>(detached(distances_BR), margin);
+      const past_BR = tf.greater<tf.Tensor2D>(detached(squared ? apart_BR : distances_BR), margin);
       const tallies = pairTallies({ ...masks, valid_B }, cosines_BR, past_BR, directed_B);
       return lossResult(losses_B, valid_B, tallies);
     });

@@ -1,3 +1,4 @@
+export { abeLoss, type AbeLossOptions } from './abe-loss.ts';
 export { circleLoss, classCircleLoss, type CircleOptions, type ClassCircleOptions } from './circle-loss.ts';
 export { circlePresets, type CircleFive, type CircleMargin, type CircleParameters } from './circle-parameters.ts';
 export { classHead, classRange, shardedClassHead, type ClassHead } from './class-head.ts';

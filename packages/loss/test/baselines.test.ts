@@ -2,6 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import '@tensorflow/tfjs';
 import { describe, expect, it } from 'vitest';
 import {
+  abeLoss,
   circleLoss,
   classHead,
   liftedStructureLoss,
@@ -125,6 +126,7 @@ describe('sub-center ArcFace', () => {
     expect(() => subCenterArcFaceLoss({ centers: 0 })).toThrow('centers must be a positive integer, got 0');
     expect(() => subCenterArcFaceLoss({ margin: 2 })).toThrow('margin must be from 0 to π/2 radians, got 2');
     expect(() => nPairLoss({ normWeight: -1 })).toThrow('normWeight must be at least 0, got -1');
+    expect(() => abeLoss({ learners: 1 })).toThrow('learners must be an integer from 2, got 1');
     expect(() => liftedStructureLoss({ margin: Infinity })).toThrow('margin must be a finite number');
     expect(() => multiSimilarityLoss({ alpha: 0 })).toThrow('alpha must be a finite number greater than 0');
     expect(() => proxyNcaLoss({ scale: -1 })).toThrow('scale must be a finite number greater than 0');

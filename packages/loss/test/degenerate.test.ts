@@ -2,6 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import '@tensorflow/tfjs';
 import { describe, expect, it } from 'vitest';
 import {
+  abeLoss,
   amSoftmaxLoss,
   arcFaceLoss,
   circleLoss,
@@ -44,6 +45,7 @@ const PAIR_LEVEL = [
   liftedStructureLoss({ normalize: false }),
   nPairLoss(),
   nPairLoss({ normalize: true, normWeight: 0 }),
+  abeLoss({ learners: 2 }),
 ].map((loss, index) => [`${loss.name} (${index})`, loss] as const);
 
 const CLASS_LEVEL = [
@@ -67,7 +69,7 @@ const [a, b, c] = [
 const zero = [0, 0];
 
 describe.each(PAIR_LEVEL)('%s', (name, loss) => {
-  const contrastive = name.startsWith('contrastive');
+  const contrastive = /^(contrastive|abe)/.test(name);
 
   it.each<[string, number[][], number[]]>([
     ['no positives', [a, b, c], [0, 1, 2]],

@@ -10,6 +10,7 @@ const PAIR_LEVEL: readonly LossRecipe['kind'][] = [
   'n-pair',
   'lifted-structure',
   'multi-similarity',
+  'abe',
 ];
 
 /** Whether a loss compares samples with each other instead of with class weights. */
@@ -75,6 +76,14 @@ export function crossProblems(recipe: Recipe): string[] {
     refuse(
       first !== null && first > of,
       `losses[${index}].parts.first: expected at most its \`of\`, which is ${of}, got ${first}`,
+    );
+  }
+  for (const [index, loss] of losses.entries()) {
+    if (loss.kind !== 'abe') continue;
+    const dimension = model.embeddingDimension / (loss.parts?.of ?? 1);
+    refuse(
+      dimension % loss.learners !== 0,
+      `losses[${index}].learners: expected a divisor of the ${dimension} dimensions that the loss sees, got ${loss.learners}`,
     );
   }
   const hasNPair = losses.some(({ kind }) => kind === 'n-pair');

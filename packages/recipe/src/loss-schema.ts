@@ -70,7 +70,7 @@ const memory = z
   .describe('Cross-batch memory: anchors are compared with embeddings of past batches too; null: none.');
 
 /**
- * One loss with its weight in the sum. `pair-…`, triplet, contrastive, unified, n-pair, lifted-structure and multi-similarity compare
+ * One loss with its weight in the sum. `pair-…`, triplet, contrastive, unified, n-pair, lifted-structure, multi-similarity and abe compare
  * samples; the others use class weights.
  */
 export const lossSchema: z.ZodType<LossRecipe> = z.discriminatedUnion('kind', [
@@ -133,6 +133,15 @@ export const lossSchema: z.ZodType<LossRecipe> = z.discriminatedUnion('kind', [
     beta: z.number().positive().default(50).describe('β, scale of the negatives.'),
     base: z.number().default(0.5).describe('λ: where a pair weighs half of what it can.'),
     epsilon: z.number().nullable().default(0.1).describe('ε of the choice of pairs; null: all pairs.'),
+    memory,
+    ...shared,
+  }),
+  z.strictObject({
+    kind: z.literal('abe'),
+    learners: z.int().min(2).default(8).describe('M, whose embeddings lie side by side: 8 of the backbone abe.'),
+    margin: z.number().positive().default(1).describe('m_c, squared distance that negatives should keep.'),
+    divergenceMargin: z.number().positive().default(1).describe('m_div, that between two learners on one sample.'),
+    divergenceWeight: z.number().min(0).default(1).describe('λ_div.'),
     memory,
     ...shared,
   }),

@@ -34,7 +34,7 @@ export interface Recipe {
 export type WrittenRecipe = Omit<Recipe, 'precision'> & { readonly precision: Recipe['precision'] | 'auto' };
 
 export interface ModelRecipe {
-  readonly backbone: 'iresnet' | 'resnet50' | 'bn-inception' | 'mgn' | 'pcb';
+  readonly backbone: 'iresnet' | 'resnet50' | 'bn-inception' | 'abe' | 'mgn' | 'pcb';
   readonly depth: 10 | 18 | 34 | 50 | 100 | 200;
   readonly width: number;
   readonly inputShape: readonly [number, number, 1 | 3];
@@ -113,6 +113,14 @@ export type LossRecipe = LossShare &
         readonly memory: MemoryRecipe | null;
       }
     | { readonly kind: 'n-pair'; readonly normWeight: number }
+    | {
+        readonly kind: 'abe';
+        readonly learners: number;
+        readonly margin: number;
+        readonly divergenceMargin: number;
+        readonly divergenceWeight: number;
+        readonly memory: MemoryRecipe | null;
+      }
     | { readonly kind: 'lifted-structure'; readonly margin: number; readonly normalize: boolean }
     | {
         readonly kind: 'multi-similarity';

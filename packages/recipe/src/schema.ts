@@ -8,14 +8,14 @@ const share = z.number().min(0).max(1);
 
 const model = z.strictObject({
   backbone: z
-    .enum(['iresnet', 'resnet50', 'bn-inception', 'mgn', 'pcb'])
+    .enum(['iresnet', 'resnet50', 'bn-inception', 'abe', 'mgn', 'pcb'])
     .describe(
-      'iresnet: faces and small images; resnet50: re-ID and retrieval; bn-inception: retrieval; mgn and pcb: re-ID.',
+      'iresnet: faces and small images; resnet50: re-ID and retrieval; bn-inception and abe: retrieval; mgn and pcb: re-ID.',
     ),
   depth: z
     .union([z.literal(10), z.literal(18), z.literal(34), z.literal(50), z.literal(100), z.literal(200)])
     .default(50)
-    .describe('Of an IResNet; of others 50, which is that of resnet50, mgn and pcb and says nothing of bn-inception.'),
+    .describe('Of an IResNet; of others 50, which is that of resnet50, mgn and pcb and says nothing of the rest.'),
   width: z.number().positive().default(1).describe('Multiplier of the number of channels.'),
   inputShape: z
     .tuple([count, count, z.union([z.literal(1), z.literal(3)])])

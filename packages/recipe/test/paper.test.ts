@@ -2,8 +2,8 @@ import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Scalar, visit 
 import { describe, expect, it } from 'vitest';
 import { formatRecipe, paperNames, parseRecipe, presetText, shardCount } from '../src/index.ts';
 
-/** What may stand behind a value: the paper; a repository (owner/name) and what of it; or a reason of ours. */
-const SOURCE = /# (?:paper(?:: .+)?|borrowed: [\w-]+\/[\w.-]+, .+|ours: .+)$/;
+/** What may stand behind a value: the paper; a repository (owner/name) or another paper, and what of it; or a reason of ours. */
+const SOURCE = /# (?:paper(?:: .+)?|borrowed: (?:[\w-]+\/[\w.-]+|arXiv:[\d.]+), .+|ours: .+)$/;
 
 /** They are what a recipe is called, not values of it. */
 const NO_VALUES: readonly string[] = ['name', 'description'];
@@ -61,7 +61,7 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
         : isRow('arcface')
           ? { kind: 'arcface', scale: 64, margin: 0.5 }
           : !isRow('circle')
-            ? { kind: name.replace(/.*-(softmax|normface|lifted-structure|multi-similarity)(-triplet)?$/, '$1') }
+            ? { kind: name.replace(/.*-(softmax|normface|lifted-structure|multi-similarity|abe)(-triplet)?$/, '$1') }
             : name.includes('table5')
               ? { kind: 'pair-circle', gamma: 80, margin: 0.4 }
               : { kind: 'class-circle', gamma: name.includes('table4') ? 128 : 256, margin: 0.25 },

@@ -1,4 +1,4 @@
-import { bnInception, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
+import { abe, bnInception, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
 import type { ModelRecipe } from '@circlet/recipe';
 
 /** The network that a recipe describes. @throws BackboneOptionsError */
@@ -20,6 +20,8 @@ export function buildNetwork(model: ModelRecipe): Network {
       });
     case 'bn-inception':
       return bnInception({ ...shared, ...pooling, embeddingDimension });
+    case 'abe':
+      return abe({ ...shared, embeddingDimension });
     case 'mgn':
       return mgn({ ...shared, embeddingDimension });
     case 'pcb':

@@ -1,4 +1,5 @@
 import {
+  abeLoss,
   amSoftmaxLoss,
   arcFaceLoss,
   circleLoss,
@@ -95,6 +96,8 @@ function buildLoss(recipe: LossRecipe): PairLevelLoss | ShardableLoss {
       return liftedStructureLoss({ margin: recipe.margin, normalize: recipe.normalize });
     case 'multi-similarity':
       return multiSimilarityLoss(recipe);
+    case 'abe':
+      return abeLoss(recipe);
     case 'proxy-nca':
       return proxyNcaLoss({ scale: recipe.scale });
     case 'proxy-anchor':

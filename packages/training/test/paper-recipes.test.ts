@@ -9,7 +9,7 @@ import './support/eager-engine.ts';
 /**
  * Parameters of the networks of the paper's tables, from their layers' shapes: IResNet34 and 100 as arcface_torch has them, ResNet50
  * without its classifier with a BNNeck (2 × 2,048), a linear layer to 64 (with bias) or one to 256 (with a norm) in PCB, BN-Inception as
- * published, with its classifier 11,295,240, with a linear layer to 512 in the place of that.
+ * published, with its classifier 11,295,240, with a linear layer to 512 in the place of that; ABE as PyTorch counts it.
  */
 const PARAMETERS: readonly (readonly [RegExp, number])[] = [
   [/-r34-/, 34_139_328],
@@ -18,6 +18,7 @@ const PARAMETERS: readonly (readonly [RegExp, number])[] = [
   [/-pcb-/, 23_508_032 + 2048 * 256 + 2 * 256],
   [/-r50-/, 23_508_032 + 2 * 2048],
   [/lifted-structure/, 23_508_032 + 2048 * 64 + 64],
+  [/-abe$/, 16_478_656],
   [/table5/, 11_295_240 - 1024 * 1000 - 1000 + 1024 * 512 + 512],
 ];
 

@@ -45,7 +45,7 @@ async function trained(overrides: Overrides, numWorkers: number, shardAnchors: b
 }
 
 describe('anchors that are shared out to workers', () => {
-  const others = [LOSSES.triplet, LOSSES['triplet, semi-hard'], LOSSES.contrastive, LOSSES['multi-similarity']];
+  const others = [LOSSES.triplet, LOSSES['triplet, semi-hard'], LOSSES.abe, LOSSES['multi-similarity']];
   const whole = [{ ...CIRCLE, reduction: 'pooled' }, LOSSES['lifted-structure']];
   it.each<[string, number, Overrides]>([
     ['a shard each', 3, {}],

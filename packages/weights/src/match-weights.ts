@@ -52,6 +52,7 @@ function matchNames(file: WeightsFile, network: Network, names: WeightNames | 'a
   const map = NAME_MAPS[known];
   const isOurs = known === 'circlet';
   const needed = new Map([...network.parameters, ...network.buffers].map(({ name, shape }) => [name, shape]));
+  const given = new Set([...file.tensors.keys()].map(map.toOurs));
   const channels = flattenedChannels(network);
   const taken = new Map<string, NamedTensor>();
   const leftOut: string[] = [];
@@ -60,7 +61,7 @@ function matchNames(file: WeightsFile, network: Network, names: WeightNames | 'a
   const shapes = new Map<string, string>();
   for (const [theirs, { shape, values }] of file.tensors) {
     const ours = map.toOurs(theirs);
-    const places = ours === null ? [] : placesOf(ours, needed);
+    const places = ours === null ? [] : placesOf(ours, needed, given);
     if (ours === null || (places.length === 0 && map.mayNotFit(ours))) leftOut.push(theirs);
     else if (places.length === 0 || places.some((place) => taken.has(place))) unexpected.push(theirs);
     for (const place of places) {
@@ -86,12 +87,17 @@ function matchNames(file: WeightsFile, network: Network, names: WeightNames | 'a
   return { names: known, tensors: inOrder(network, taken, seed), leftOut, initial: absent, numMerged: 0 };
 }
 
-/** MGN's branches, each of which begins as the end of one ResNet50. */
-const BRANCHES = ['b1', 'b2', 'b3'];
+/** What begins as a copy of another network's layers: each of MGN's branches of the end of a ResNet50, ABE's attention of BN-Inception's middle. */
+const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 
-/** Where in the network a tensor goes: under its name, or into every branch that has one of the name; nowhere if there is none. */
-function placesOf(name: string, needed: ReadonlyMap<string, readonly number[]>): readonly string[] {
-  return needed.has(name) ? [name] : BRANCHES.map((branch) => `${branch}.${name}`).filter((place) => needed.has(place));
+/** Where in the network a tensor goes: under its name, and into every branch that has one of the name and is not `given` its own. */
+function placesOf(
+  name: string,
+  needed: ReadonlyMap<string, readonly number[]>,
+  given: ReadonlySet<string | null>,
+): readonly string[] {
+  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((place) => !given.has(place));
+  return [name, ...copies].filter((place) => needed.has(place));
 }
 
 /** ONNX has one number for each channel as [C, 1, 1] too. */

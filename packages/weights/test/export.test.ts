@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import '@tensorflow/tfjs'; // the cpu backend
-import { bnInception, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
+import { abe, bnInception, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
 import { loadGraphModel } from '@tensorflow/tfjs';
 import * as tf from '@tensorflow/tfjs-core';
 import * as ort from 'onnxruntime-web';
@@ -36,6 +36,7 @@ const networks: readonly (readonly [string, Network, number])[] = [
     0,
   ],
   ['bn-inception', bnInception({ widthMultiplier: 0.125, inputShape: [64, 35, 3], embeddingDimension: 24 }), 0],
+  ['abe', abe({ widthMultiplier: 0.0625, inputShape: [32, 32, 3], embeddingDimension: 32 }), 0],
   ['mgn', mgn({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 32 }), 8],
   ['pcb', pcb({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 24 }), 0],
 ]; // prettier-ignore
@@ -55,8 +56,10 @@ describe.each(networks)('%s', (_, network, numNorms) => {
   it.each([false, true])('gives the same embeddings in ONNX Runtime, norms folded: %s', async (isFolded) => {
     const recorded = await recordNetwork(network, tensors);
     const graph = isFolded ? foldBatchNorms(recorded) : recorded;
-    const norms = inOrder(graph).filter((value) => value.kind === 'computed' && value.op.kind === 'batchNorm');
-    expect(norms).toHaveLength(isFolded ? numNorms : network.buffers.length / 2);
+    const norms = inOrder(graph).flatMap((value) =>
+      value.kind === 'computed' && value.op.kind === 'batchNorm' ? [value.op.scale.name] : [],
+    );
+    expect(new Set(norms).size).toBe(isFolded ? numNorms : network.buffers.length / 2);
     const bytes = encodeOnnx(graph, { version: '0.1.0', metadata: { 'circlet.mean': '127.5' } });
     const session = await ort.InferenceSession.create(bytes);
     try {

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { bnInception, iresnet, mgn, type Network, resnet50 } from '@circlet/backbone';
+import { abe, bnInception, iresnet, mgn, type Network, resnet50 } from '@circlet/backbone';
 import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/training/checkpoint';
 import { afterAll, describe, expect, it } from 'vitest';
 import { matchWeights, readWeights, WeightsMismatchError, writeWeights, type WeightNames } from '../src/index.ts';
@@ -182,6 +182,20 @@ describe('a file of weights', () => {
     const given = bitsOf(plausibleTensors(plain));
     const taken = Object.entries(bitsOf(tensors)).filter(([name]) => !initial.includes(name));
     for (const [name, bits] of taken) expect(bits, name).toBe(given[name.replace(/^b\d\./, '')]);
+  });
+
+  it('begins the attention of ABE as a copy of BN-Inception’s modules, unless it has one of its own', async () => {
+    const ensemble = abe({ widthMultiplier: 0.0625, inputShape: [32, 32, 3], embeddingDimension: 32 });
+    const given = bitsOf(plausibleTensors(ensemble));
+    const state = torchState(ensemble, plausibleTensors(ensemble), ownName);
+    const attentionOf = async (isInFile: (name: string) => boolean) => {
+      const path = join(mkdtempSync(join(folder, 'abe-')), 'model.safetensors');
+      await writeSafetensors(path, new Map([...state].filter(([name]) => isInFile(name))), { format: 'pt' });
+      const { tensors } = await matchWeights(await readWeights(path), ensemble);
+      return bitsOf(tensors)['attention.inception_4b_3x3.weight'];
+    };
+    expect(await attentionOf(() => true)).toBe(given['attention.inception_4b_3x3.weight']);
+    expect(await attentionOf((name) => /^(conv|inception)/.test(name))).toBe(given['inception_4b_3x3.weight']);
   });
 
   it('that does not fit is refused with all that does not', async () => {

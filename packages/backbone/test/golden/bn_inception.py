@@ -61,10 +61,13 @@ class BNInception(nn.Module):
             x = torch.relu(getattr(self, f'{name}_bn')(getattr(self, name)(x)))
         return x
 
-    def forward(self, x):
+    def stem(self, x):
         x = POOLS['ceil'](self.layer(x, 'conv1_7x7_s2'))
-        x = POOLS['ceil'](self.layer(x, 'conv2_3x3_reduce', 'conv2_3x3'))
-        for name, (one, *_, pool, proj) in MODULES.items():
+        return POOLS['ceil'](self.layer(x, 'conv2_3x3_reduce', 'conv2_3x3'))
+
+    def through(self, x, modules):
+        for name in modules:
+            one, *_, pool, proj = MODULES[name]
             p = f'inception_{name}'
             pooled = POOLS[pool](x)
             x = torch.cat(
@@ -76,6 +79,10 @@ class BNInception(nn.Module):
                 ],
                 1,
             )
+        return x
+
+    def forward(self, x):
+        x = self.through(self.stem(x), MODULES)
         x = x.mean((2, 3)) if self.pooling == 'average' else nn.functional.adaptive_max_pool2d(x, 1)[..., 0, 0]
         embeddings = self.fc(x)
         return embeddings, embeddings

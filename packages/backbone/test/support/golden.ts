@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { bnInception, iresnet, type IResNetOptions, mgn, type Network, pcb, resnet50 } from '../../src/index.ts';
+import { abe, bnInception, iresnet, type IResNetOptions, mgn, type Network, pcb, resnet50 } from '../../src/index.ts';
 import { pattern } from './pattern.ts';
 
 export interface GoldenCase {
@@ -29,7 +29,7 @@ interface Golden {
   readonly tables: Readonly<Record<string, GoldenTable>>;
 }
 
-const FILES = ['networks', 'bn-inception', 'mgn', 'pcb'].map(
+const FILES = ['networks', 'bn-inception', 'mgn', 'pcb', 'abe'].map(
   (name) => JSON.parse(readFileSync(new URL(`../golden/${name}.json`, import.meta.url), 'utf8')) as Golden,
 );
 
@@ -44,6 +44,7 @@ const FAMILIES = {
   'bn-inception': bnInception,
   mgn,
   pcb,
+  abe,
 };
 
 export function build({ options }: GoldenCase): Network {

@@ -1,5 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import {
+  abeLoss,
   amSoftmaxLoss,
   arcFaceLoss,
   type ClassHead,
@@ -57,6 +58,7 @@ const PAIR_LEVEL = {
   'triplet-of-parts': pairLossOfParts(tripletLoss({ normalize: false }), { of: 4, first: 3 }),
   'triplet-semi-hard': tripletLoss({ mining: 'semi-hard' }),
   contrastive: contrastiveLoss({ margin: 1.2 }),
+  abe: abeLoss({ learners: 4, margin: 1.2, divergenceMargin: 1.5, divergenceWeight: 0.7 }),
   'n-pair': nPairLoss(),
   'n-pair-normalized': nPairLoss({ normalize: true, normWeight: 0 }),
   'lifted-structure': liftedStructureLoss(),

@@ -141,6 +141,19 @@ def multi_similarity(epsilon):
     return per_batch
 
 
+def abe(e):
+    learners = [F.normalize(part, dim=1) for part in e.chunk(4, 1)]
+    out = []
+    for i in range(B):
+        loss = 0.7 * sum(F.relu(1.5 - (learners[p][i] - learners[q][i]).square().sum()) for q in range(4) for p in range(q))
+        positives = [j for j in range(B) if j != i and labels[j] == labels[i]]
+        for x in learners:
+            squared = (x - x[i]).square().sum(1)
+            loss = loss + F.relu(1.2 - squared[labels != labels[i]]).mean() / 2 + (squared[positives].mean() / 2 if positives else 0)
+        out.append(loss)
+    return torch.stack(out), [1] * B
+
+
 def pair_batch(per_batch):
     e = embeddings.clone().requires_grad_()
     losses, valid = per_batch(e)
@@ -234,6 +247,7 @@ print(json.dumps({
         "triplet-of-parts": pair_level(batch_hard, False, 4, 3),
         "triplet-semi-hard": pair_level(semi_hard, True),
         "contrastive": pair_level(contrastive, True),
+        "abe": pair_batch(abe),
         "n-pair": pair_batch(n_pair(lambda e: e @ e.T, 0.002)),
         "n-pair-normalized": pair_batch(n_pair(lambda e: F.normalize(e, dim=1) @ F.normalize(e, dim=1).T, 0)),
         "lifted-structure": pair_batch(lambda e: lifted_structure(F.normalize(e, dim=1))),

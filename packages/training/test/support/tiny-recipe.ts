@@ -30,6 +30,7 @@ export const LOSSES = {
   'n-pair': { kind: 'n-pair' },
   'lifted-structure': { kind: 'lifted-structure' },
   'multi-similarity': { kind: 'multi-similarity' },
+  abe: { kind: 'abe', learners: 2 },
   'proxy-nca': { kind: 'proxy-nca' },
   'proxy-anchor': { kind: 'proxy-anchor', alpha: 8 },
   'subcenter-arcface': { kind: 'subcenter-arcface', scale: 16, margin: 0.2, centers: 2 },

@@ -23,7 +23,7 @@ export type GraphOp =
       readonly epsilon: number;
     }
   | { readonly kind: 'prelu'; readonly x: GraphValue; readonly slope: Constant }
-  | { readonly kind: 'relu'; readonly x: GraphValue }
+  | { readonly kind: 'relu' | 'sigmoid'; readonly x: GraphValue }
   /** Padding never wins. */
   | {
       readonly kind: 'maxPool';
@@ -41,12 +41,14 @@ export type GraphOp =
   | { readonly kind: 'concat'; readonly xs: readonly GraphValue[] }
   /** Over height and width. */
   | { readonly kind: 'mean'; readonly x: GraphValue }
+  /** Over features: [B, F] → [B, 1]. */
+  | { readonly kind: 'sum'; readonly x: GraphValue }
   | { readonly kind: 'flatten'; readonly x: GraphValue }
   | { readonly kind: 'linear'; readonly x: GraphValue; readonly weight: Constant; readonly bias: Constant | null }
   | { readonly kind: Elementwise; readonly a: GraphValue; readonly b: GraphValue };
 
-/** Of two values of one shape, or of one and a single number. */
-export type Elementwise = 'add' | 'divide' | 'maximum' | 'power';
+/** Of two values of one shape, or of one and a single number, for all images or for each. */
+export type Elementwise = 'add' | 'multiply' | 'divide' | 'maximum' | 'power';
 
 /** Height and width, in cells. */
 export type Sides = readonly [height: number, width: number];
@@ -57,7 +59,7 @@ export type GraphValue = Constant | Computed | { readonly kind: 'input'; readonl
 
 export interface Constant {
   readonly kind: 'constant';
-  /** That of a parameter or running statistic, or one of its own. */
+  /** That of a parameter or running statistic, or one of its own. Constants of one name are equal: those of a layer that runs twice. */
   readonly name: string;
   readonly shape: readonly number[];
   readonly values: Float32Array;
@@ -82,16 +84,19 @@ export function operands(op: GraphOp): GraphValue[] {
     case 'linear':
       return [op.x, op.weight, ...(op.bias === null ? [] : [op.bias])];
     case 'relu':
+    case 'sigmoid':
     case 'maxPool':
     case 'averagePool':
     case 'pad':
     case 'rows':
     case 'mean':
+    case 'sum':
     case 'flatten':
       return [op.x];
     case 'concat':
       return [...op.xs];
     case 'add':
+    case 'multiply':
     case 'divide':
     case 'maximum':
     case 'power':

@@ -76,6 +76,10 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
     const x = value('x');
     return computed({ kind: 'relu', x }, x.shape);
   });
+  kernel('Sigmoid', ({ value }) => {
+    const x = value('x');
+    return computed({ kind: 'sigmoid', x }, x.shape);
+  });
   kernel('CircletBiasAdd', ({ value }) => {
     const x = value('x');
     const bias = value('bias') as Constant;
@@ -115,6 +119,10 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
     const x = value('x');
     return computed({ kind: 'mean', x }, [x.shape[0] ?? 1, x.shape[3] ?? 1]);
   });
+  kernel('Sum', ({ value }) => {
+    const x = value('x');
+    return computed({ kind: 'sum', x }, [x.shape[0] ?? 1, 1]);
+  });
   kernel('Reshape', ({ value, inputs, attrs }) => {
     const x = value('x');
     const wanted = attrs?.['shape'] as unknown as number[];
@@ -147,6 +155,7 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
       return computed({ kind, a, b }, a.shape.length >= b.shape.length ? a.shape : b.shape);
     });
   elementwise('Add', 'add');
+  elementwise('Multiply', 'multiply');
   elementwise('RealDiv', 'divide');
   elementwise('Maximum', 'maximum');
   elementwise('Pow', 'power');

@@ -45,14 +45,14 @@ export function encodeOnnx(output: Computed, { version, metadata }: OnnxOptions)
 
 function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
   const names = new Map<GraphValue, string>();
+  const written = new Set<string>();
   const node: onnx.NodeProto.$Properties[] = [];
   const initializer: onnx.TensorProto.$Properties[] = [];
   const input: onnx.ValueInfoProto.$Properties[] = [];
   const constant = (value: Constant, { shape, values }: Pick<Constant, 'shape' | 'values'> = value): string => {
-    const name = names.get(value) ?? value.name;
-    if (!names.has(value)) initializer.push(floatTensor(name, shape, values));
-    names.set(value, name);
-    return name;
+    if (!written.has(value.name)) initializer.push(floatTensor(value.name, shape, values));
+    written.add(value.name);
+    return value.name;
   };
   for (const value of inOrder(output)) {
     if (value.kind === 'constant') continue; // with what takes it, which knows its layout
@@ -86,7 +86,7 @@ type WholeNumbers = (what: string, values: readonly number[]) => string;
 
 type Named = (value: Constant, as?: Pick<Constant, 'shape' | 'values'>) => string;
 
-const ELEMENTWISE = { add: 'Add', divide: 'Div', maximum: 'Max', power: 'Pow' } as const;
+const ELEMENTWISE = { add: 'Add', multiply: 'Mul', divide: 'Div', maximum: 'Max', power: 'Pow' } as const;
 
 function onnxNode(
   op: GraphOp,
@@ -122,6 +122,8 @@ function onnxNode(
     }
     case 'relu':
       return { opType: 'Relu', input: [of(op.x)] };
+    case 'sigmoid':
+      return { opType: 'Sigmoid', input: [of(op.x)] };
     case 'maxPool':
       return {
         opType: 'MaxPool',
@@ -151,6 +153,8 @@ function onnxNode(
       return { opType: 'Concat', input: op.xs.map(of), attribute: [integer('axis', 1)] };
     case 'mean':
       return { opType: 'ReduceMean', input: [of(op.x)], attribute: [integers('axes', [2, 3]), integer('keepdims', 0)] };
+    case 'sum':
+      return { opType: 'ReduceSum', input: [of(op.x), whole('axes', [1])] };
     case 'flatten':
       return { opType: 'Flatten', input: [of(op.x)], attribute: [integer('axis', 1)] };
     case 'linear': {
@@ -159,6 +163,7 @@ function onnxNode(
       return { opType: 'Gemm', input: [of(op.x), weight, ...bias], attribute: [integer('transB', 1)] };
     }
     case 'add':
+    case 'multiply':
     case 'divide':
     case 'maximum':
     case 'power':

@@ -36,6 +36,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
   const nodes: TensorflowNode[] = [];
   const constants: TensorflowConstant[] = [];
   const names = new Map<GraphValue, string>();
+  const written = new Set<string>();
 
   function add(name: string, op: string, input: readonly string[], attr: TensorflowNode['attr'] = {}): string {
     nodes.push({ name, op, input, attr: { T: FLOAT, ...attr } });
@@ -52,7 +53,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     const known = names.get(value);
     if (known !== undefined) return known;
     const { name, shape, values } = value as Constant; // all else comes before what needs it
-    names.set(value, constant(name, shape, values));
+    if (!written.has(name)) written.add(constant(name, shape, values));
     return name;
   }
   function withBias(name: string, input: string, bias: Constant | null): string {
@@ -108,6 +109,8 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
       }
       case 'relu':
         return add(name, 'Relu', [of(op.x)]);
+      case 'sigmoid':
+        return add(name, 'Sigmoid', [of(op.x)]);
       case 'maxPool': {
         const { size, stride, padding } = op;
         const sides = Int32Array.of(0, 0, padding, padding, padding, padding, 0, 0);
@@ -145,6 +148,8 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const axes = constant(inner('axes'), [2], Int32Array.of(1, 2));
         return add(name, 'Mean', [of(op.x), axes], { keep_dims: { b: false } });
       }
+      case 'sum':
+        return add(name, 'Sum', [of(op.x), constant(inner('axes'), [1], Int32Array.of(1))], { keep_dims: { b: true } });
       case 'flatten': {
         const numFeatures = op.x.shape.slice(1).reduce((product, side) => product * side, 1);
         return add(name, 'Reshape', [of(op.x), constant(inner('shape'), [2], Int32Array.of(-1, numFeatures))]);
@@ -156,6 +161,8 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
       }
       case 'add':
         return add(name, 'AddV2', [of(op.a), of(op.b)]);
+      case 'multiply':
+        return add(name, 'Mul', [of(op.a), of(op.b)]);
       case 'divide':
         return add(name, 'RealDiv', [of(op.a), of(op.b)]);
       case 'maximum':

@@ -1,0 +1,64 @@
+import * as tf from '@tensorflow/tfjs-core';
+import { callable } from './callable.ts';
+import { failOn, numberProblems } from './circle-parameters.ts';
+import type { LossResult, MemoryLoss } from './contract.ts';
+import { contrastiveLoss } from './contrastive-loss.ts';
+import { hinge } from './hinge.ts';
+import { checkInputs } from './inputs.ts';
+import type { EmbeddingMemory } from './memory.ts';
+import { upperTriangle } from './pairs.ts';
+import { pairLossOfParts } from './parts.ts';
+import { tidyResult } from './result.ts';
+import { unitRows } from './unit-vectors.ts';
+
+// Shapes: B = samples of the batch, L = learners, E = dimensions of one, D = of all.
+
+export interface AbeLossOptions {
+  /** M: how many learners' embeddings lie side by side, of equal length. Default 8. */
+  readonly learners?: number;
+  /** m_c: squared distance that negatives are to keep. Default 1. */
+  readonly margin?: number;
+  /** m_div: squared distance that two learners' embeddings of one sample are to keep. Default 1. */
+  readonly divergenceMargin?: number;
+  /** λ_div. Default 1. */
+  readonly divergenceWeight?: number;
+}
+
+/**
+ * The loss of the attention-based ensemble (Kim et al., ECCV 2018, sections 3.4 and 4): a contrastive loss for each learner, and a
+ * divergence loss that keeps learners from all seeing the same. Of one anchor x, with distances d between unit vectors:
+ *
+ *     L = Σ_m ½ (mean d_p² + mean [m_c − d_n²]₊) + λ_div Σ_{p<q} [m_div − d(B_p(x), B_q(x))²]₊
+ *
+ * The paper draws as many positive as negative pairs; here all pairs of the batch count, each kind by half. Statistics are means over the learners.
+ *
+ * @throws LossOptionsError
+ */
+export function abeLoss(options: AbeLossOptions = {}): MemoryLoss {
+  const { learners = 8, margin = 1, divergenceMargin = 1, divergenceWeight = 1 } = options;
+  const name = 'abe';
+  failOn(name, [
+    ...(Number.isInteger(learners) && learners >= 2 ? [] : [`learners must be an integer from 2, got ${learners}`]),
+    ...numberProblems({ margin, divergenceMargin }, ['margin', 'divergenceMargin'], { positive: true }),
+    ...numberProblems({ divergenceWeight }, ['divergenceWeight']),
+  ]);
+  const meanOfLearners = pairLossOfParts(contrastiveLoss({ margin, squared: true }), { of: learners });
+  const loss = (embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D, memory?: EmbeddingMemory): LossResult => {
+    checkInputs(name, 'embeddings', embeddings_BD, labels_B);
+    return tidyResult(() => {
+      const metric = meanOfLearners(embeddings_BD, labels_B, memory);
+      const divergence_B = tf.mul(divergence(embeddings_BD, learners, divergenceMargin), metric.valid_B);
+      const losses_B = tf.add<tf.Tensor1D>(tf.mul(metric.losses_B, learners), tf.mul(divergence_B, divergenceWeight));
+      return { ...metric, losses_B, loss: tf.div(tf.sum(losses_B), tf.maximum(metric.statistics.validAnchors, 1)) };
+    });
+  };
+  return callable(loss, { kind: 'pair' as const, name });
+}
+
+function divergence(embeddings_BD: tf.Tensor2D, learners: number, margin: number): tf.Tensor1D {
+  const [numSamples] = embeddings_BD.shape;
+  const { unit_BD: units } = unitRows(tf.reshape(embeddings_BD, [numSamples * learners, -1]));
+  const unit_BLE = tf.reshape(units, [numSamples, learners, -1]);
+  const squared_BLL = tf.mul(tf.sub(1, tf.matMul(unit_BLE, unit_BLE, false, true)), 2);
+  return tf.sum(tf.mul(hinge(tf.sub(margin, squared_BLL)), upperTriangle(learners, learners)), [1, 2]);
+}
