@@ -29,7 +29,7 @@ describe('a run to which faults are done', () => {
     writeFileSync(join(place.path, 'faults.txt'), lines.join('\n'));
     const { code, stdout, stderr } = await chaos(place.path, [
       '--schedule=faults.txt',
-      '--steps=100',
+      '--steps=150',
       '--min-workers=2',
       '--json',
     ]);
@@ -37,7 +37,7 @@ describe('a run to which faults are done', () => {
     const verdict = JSON.parse(stdout) as Verdict;
     expect(verdict.broken).toEqual([]);
     expect(verdict.outcomes.map(({ result }) => result.kind)).toEqual(Array(4).fill('recovered'));
-    expect(verdict.audit).toMatchObject({ isProven: true, trainedPositions: 100 * 4 });
+    expect(verdict.audit).toMatchObject({ isProven: true, trainedPositions: 150 * 4 });
     expect(verdict.bits.bits).toBeGreaterThan(100_000);
     expect(verdict.bits.differing).toEqual([]);
     // The kill may come before the step that the dropped link has broken is given up.

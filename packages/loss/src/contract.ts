@@ -44,7 +44,7 @@ export interface PairLevelLoss {
 
 /** A pair-level loss whose partners may be embeddings of past batches too. */
 export interface MemoryLoss extends PairLevelLoss {
-  /** @param memory further partners, as constants (`remember`); none is an anchor. Default: none. */
+  /** @param memory further partners, of past batches (`remember`) or, with a gradient, of other ranks; none is an anchor. Default: none. */
   (embeddings_BD: Tensor2D, labels_B: Tensor1D, memory?: EmbeddingMemory): LossResult;
 }
 

@@ -49,7 +49,7 @@ export function remember(memory: EmbeddingMemory, embeddings_BD: tf.Tensor2D, la
   });
 }
 
-/** A memory as losses compare with it: constants, with the rows that have a direction. */
+/** A memory as losses compare with it, with the rows that have a direction. */
 export interface Remembered {
   readonly embeddings_MD: tf.Tensor2D;
   readonly unit_MD: tf.Tensor2D;

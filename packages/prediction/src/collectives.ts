@@ -17,6 +17,9 @@ export interface Collective {
 /** A count for each of 4 wishes, 32 bits of the step and 64 of a hash (apps/worker/src/vote.ts). */
 const VOTE: Exchange = { name: 'vote', kind: 'allReduce', lane: 'urgent', bytes: 400, readySeconds: Infinity };
 
+/** Sums of the gradient of all embeddings, of sharded anchors or a sharded head: they have a row for each image of every worker. */
+const OF_GLOBAL_BATCH = /^(anchors|head)\/embeddings/;
+
 /**
  * All collectives of a step in the order in which they begin on their lane, the vote last. Of the runs that are accumulated only
  * the last sums gradients; what the pass itself waits for is exchanged in each.
@@ -37,7 +40,8 @@ export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: 
   let numBulk = 0;
   return [...exchanges, VOTE].map((exchange, index) => {
     const isUrgent = exchange.lane === 'urgent';
-    const moves = movesOf(exchange, cluster, strategy);
+    const growth = OF_GLOBAL_BATCH.test(exchange.name) ? cluster.workers / profile.measured.workers : 1;
+    const moves = movesOf({ ...exchange, bytes: growth * exchange.bytes }, cluster, strategy);
     return {
       index,
       readySeconds: exchange.readySeconds,

@@ -1,6 +1,6 @@
 import type { Group } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
-import type { DeviceTensor, Engine, Program, Variable } from '@circlet/tensorflow';
+import type { DeviceTensor, Engine, PortTimes, Program, Variable } from '@circlet/tensorflow';
 import { sumOfSquares } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { groupCollectives } from './group-collectives.ts';
@@ -26,6 +26,8 @@ export interface CachedGradients {
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
   /** [B, D], of the global batch. */
   readonly embeddings: Float32Array;
+  /** What the losses waited for, in order: sums of sharded anchors and of a sharded head. */
+  readonly ports: readonly PortTimes[];
 }
 
 /** What changes from step to step beside the samples. */
@@ -74,9 +76,11 @@ export function gradientCache(
         group === null
           ? local
           : await waited(group.allGather(local, counts, { name: 'embeddings', lane: 'urgent', ...options }));
+      const ports: PortTimes[] = [];
+      const onPort = (times: PortTimes): void => void (times.port.lane === 'urgent' && ports.push(times));
       const outputs = await batchLoss.run(
         { embeddings, labels, ...headRows },
-        { ...options, ...(collectives === undefined ? {} : { collectives }) },
+        { ...options, ...(collectives === undefined ? {} : { collectives, onPort }) },
       );
       const gradients = await readAndDispose(outputs['gradients']);
       return {
@@ -86,6 +90,7 @@ export function gradientCache(
         own: gradients.slice(firstOwn, firstOwn + (counts[plan.rank] as number)),
         head: await headOf(outputs),
         embeddings,
+        ports,
       };
     },
   };

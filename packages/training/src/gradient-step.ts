@@ -182,7 +182,9 @@ export function gradientStep(
             runs: times,
             backwardEndMs: readyMs,
           }),
-          exchanges: ports.sort((a, b) => a.port.index - b.port.index).map((times) => exchangeTimes(times, beginMs)),
+          exchanges: [...(cached?.ports ?? []), ...ports.sort((a, b) => a.port.index - b.port.index)].map((times) =>
+            exchangeTimes(times, beginMs),
+          ),
         };
       } catch (error) {
         disposeAll(sums);

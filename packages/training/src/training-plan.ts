@@ -121,7 +121,9 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     );
   }
   const rowCounts = ranks.map(({ count }) => count * shardSize);
-  const canShardAnchors = size > 1 && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
+  // Ports are ordered by their depth, which all ranks are sure to agree on only where their programs have the same ops.
+  const haveSameOps = !joined || synchronised || numShards % size === 0;
+  const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   return {
     recipe,
     model: buildModel(network, recipe, head),

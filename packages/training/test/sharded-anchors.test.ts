@@ -22,18 +22,7 @@ async function trained(overrides: Overrides, numWorkers: number, shardAnchors: b
     losses: [CIRCLE],
     ...overrides,
   });
-  const ports: string[] = [];
-  await using workers = cluster({
-    ...{ recipe, numWorkers, numShards: 3, numClasses: 12 },
-    watch: (engine) => ({
-      ...engine,
-      compile(definition) {
-        const program = engine.compile(definition);
-        ports.push(...program.ports.map(({ name }) => name));
-        return program;
-      },
-    }),
-  });
+  await using workers = cluster({ recipe, numWorkers, numShards: 3, numClasses: 12 });
   expect(new Set(workers.trainers.map(({ planHash }) => planHash)).size).toBe(1);
   const lonely = batchOf({ size: SIZE, numClasses: 4, seed: 2 });
   lonely.labels.set([4, 5, 6, 7, 8, 9, 10, 11]);
@@ -41,7 +30,7 @@ async function trained(overrides: Overrides, numWorkers: number, shardAnchors: b
   const [uneven] = (await workers.step(lonely)) as [PendingStep];
   expect(new Set(await Promise.all(workers.trainers.map((trainer) => trainer.weightsHash()))).size).toBe(1);
   const [state] = (await workers.snapshots()) as [TrainerState];
-  return { balanced, uneven, state, isSharded: ports.some((name) => name.startsWith('anchors/')) };
+  return { balanced, uneven, state, isSharded: balanced.exchanges.some(({ name }) => name.startsWith('anchors/')) };
 }
 
 describe('anchors that are shared out to workers', () => {
@@ -51,7 +40,7 @@ describe('anchors that are shared out to workers', () => {
     ['a shard each', 3, {}],
     ['cached gradients, and more on one worker than on the other', 2, {}],
     ['a memory and parts', 2, { losses: [{ ...CIRCLE, memory: { size: 32 }, parts: { of: 2 } }] }],
-    ['a sharded head', 2, { losses: [CIRCLE, LOSSES.softmax], 'head.sharded': true, 'batch.keepActivations': true }],
+    ['a sharded head', 3, { losses: [CIRCLE, LOSSES.softmax], 'head.sharded': true }],
     ['other losses', 2, { losses: others }],
     ['losses beside them that need all pairs', 2, { losses: [LOSSES.unified, ...whole] }],
   ])('change nothing but rounding, with %s', async (_case, numWorkers, overrides) => {
@@ -67,6 +56,10 @@ describe('anchors that are shared out to workers', () => {
       expect(own.balanced.statistics[mean], mean).toBeCloseTo(all.balanced.statistics[mean], 5);
     }
     expect(largestDifference(own.state, all.state)).toBeLessThan(ROUNDING);
+  });
+
+  it('are not, where workers run different numbers of shards in one program', async () => {
+    expect((await trained({ 'batch.keepActivations': true }, 2, true)).isSharded).toBe(false);
   });
 
   it('are chosen where pairs are many, unless bits must not depend on the workers', () => {

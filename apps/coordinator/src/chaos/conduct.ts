@@ -37,6 +37,7 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
   const { run, plan, scene, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
   const ofBrokenGenerations: Promise<FaultOutcome>[] = [];
+  const ofCoordinators: Promise<FaultOutcome>[] = [];
   const finish = async (outcome: FaultOutcome): Promise<FaultOutcome> => {
     await report(outcome);
     return outcome;
@@ -47,12 +48,13 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
     // Frames and links go with their generation: of one that is falling apart, none may be left by the time a worker is asked.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
     if (needsLinks) await Promise.all(ofBrokenGenerations);
+    if (fault.kind === 'coordinator') await Promise.all(ofCoordinators);
     const victim = 'victim' in fault ? (fault.victim as number) : null;
     const isDue = await run.until(
       (view) =>
         view.steps >= step &&
         (!waitsForAll || view.workers === workers) &&
-        (!needsLinks || view.workers > 0) &&
+        (!needsLinks || view.workers >= Math.min(2, workers)) &&
         (victim === null || scene.processOf(victim) !== null),
     );
     if (!isDue) {
@@ -63,6 +65,7 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
     const isPerformed = new Promise<void>((resolve) => (performed = resolve));
     const outcome = oneFault(options, planned, performed);
     if (breaksGeneration(fault)) ofBrokenGenerations.push(outcome);
+    if (fault.kind === 'coordinator') ofCoordinators.push(outcome);
     outcomes.push(outcome.then(finish));
     // A frame that is to be corrupted has to be sent before its worker may be killed, say.
     await isPerformed;

@@ -1,3 +1,5 @@
+import { get, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { askInside } from './inside-messages.ts';
 import { lookAt, slotOf } from './processes.ts';
 
@@ -42,7 +44,12 @@ export async function takeVitals(
 /** Of a metrics page: lines that are no comment. Each is a name with labels, which must not become more and more. */
 export async function countSeries(address: string): Promise<number> {
   try {
-    const page = await (await fetch(address)).text();
+    // Not by fetch, which is loaded when it is first called: a run of small steps would be past its first faults by then.
+    const page = await text(
+      await new Promise<IncomingMessage>((resolve, reject) =>
+        get(address, { agent: false }, resolve).on('error', reject),
+      ),
+    );
     return page.split('\n').filter((line) => line !== '' && !line.startsWith('#')).length;
   } catch {
     return NaN; // The run has just ended.

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, UsageError } from '../errors.ts';
 import { countParts } from './count-parts.ts';
+import { threadsOf } from './derive.ts';
 import { MOST_WORKERS, wholeNumber } from './options.ts';
 import { runInWorker } from './worker-program.ts';
 
@@ -38,7 +39,8 @@ export async function evaluate({ workers, ...flags }: EvaluateFlags): Promise<nu
   const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
   try {
     const files = Array.from({ length: numWorkers }, (_, index) => join(folder, `${index + 1}.counts`));
-    const code = await countParts(flagsOfParts, files);
+    const threads = flags.threads ?? String(threadsOf(null, undefined, numWorkers).value);
+    const code = await countParts({ ...flagsOfParts, threads }, files);
     return code === EXIT.OK ? await runInWorker('evaluate', { ...flags, merge: files.join(',') }, 'scores') : code;
   } finally {
     rmSync(folder, { recursive: true, force: true });

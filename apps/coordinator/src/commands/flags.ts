@@ -215,7 +215,7 @@ export const EVALUATE_FLAGS: readonly Flag[] = [
   { name: 'counts', value: 'FILE', help: 'where the counts of that part are written' },
   { name: 'merge', value: 'FILE,FILE…', help: 'scores the counts of all parts together, as one process would' },
   { name: 'json', help: 'the last line is one object with the scores' },
-  { name: 'threads', value: 'N', help: 'of each process; default: all cores' },
+  { name: 'threads', value: 'N', help: 'of each process; default: the cores, shared out' },
 ];
 
 export const EMBED_FLAGS: readonly Flag[] = [

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { DataCacheError } from '../errors.ts';
+import { isAlive } from '../is-alive.ts';
 
 /** A builder that has not touched its lock for this long is taken for dead, whatever its process number says. */
 const staleLockMs = 60_000;
@@ -69,15 +70,6 @@ async function isAbandoned(lockPath: string): Promise<boolean> {
     return holder.host === hostname() && !isAlive(holder.pid);
   } catch {
     return false; // gone already, or not yet written: the next look will tell
-  }
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0); // sends nothing, only asks
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM'; // another user's process
   }
 }
 

@@ -7,6 +7,7 @@ import { column } from '../container/columns.ts';
 import { type ImageDataset } from '../dataset/image-dataset.ts';
 import { type Item } from '../contract.ts';
 import { DataError, PrepareError, PrepareWriteError } from '../errors.ts';
+import { isAlive } from '../is-alive.ts';
 import { MAX_PREPARED_SHARDS } from '../limits.ts';
 import { findDuplicates } from './duplicates.ts';
 import { encodeEntry } from './index-entry.ts';
@@ -118,15 +119,6 @@ async function mustBeOurs(folder: string, wanted: Settings): Promise<void> {
   const owner = begun.owner?.process ?? process.pid;
   if (begun.owner?.host === hostname() && owner !== process.pid && isAlive(owner)) {
     throw new PrepareError(folder, `process ${owner} is preparing it`);
-  }
-}
-
-function isAlive(processId: number): boolean {
-  try {
-    process.kill(processId, 0); // sends nothing, only asks
-    return true;
-  } catch {
-    return false;
   }
 }
 
