@@ -7,7 +7,7 @@ it.each(['anchors/embeddings#2', 'head/embeddings#3'])(
   (name) => {
     const onSixteen = (name: string, bytes: number) => {
       const ofTwo = profileOf([{ name, kind: 'allReduce', lane: 'urgent', bytes, readySeconds: 1 }]);
-      return collectivesOf(ofTwo, clusterOf(16), strategyOf());
+      return collectivesOf(ofTwo, clusterOf(16), strategyOf()).flatMap(({ moves }) => moves.map((move) => move.bytes));
     };
     expect(onSixteen(name, 4_096)).toEqual(onSixteen('statistics#0', 8 * 4_096));
   },
