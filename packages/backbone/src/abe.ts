@@ -6,6 +6,7 @@ import { type ImageShape } from './input-size.ts';
 import { convolution, type Layer, linear, parameterOf } from './layers.ts';
 import { type Initializer, type Network } from './network.ts';
 import { networkOf, type NetworkTable, networkTable } from './network-table.ts';
+import { partsProblems } from './option-checks.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, E = dimensions of one learner, D = of all.
 
@@ -77,10 +78,6 @@ function ofUnitLength(x_BE: tf.Tensor2D): tf.Tensor2D {
 
 function mustBeBuildable(options: Required<AbeOptions>): void {
   const problems = inceptionProblems(options);
-  if (options.embeddingDimension % NUM_LEARNERS !== 0) {
-    problems.push(
-      `embeddingDimension must be a multiple of ${NUM_LEARNERS}, one share for each learner, got ${options.embeddingDimension}`,
-    );
-  }
+  problems.push(...partsProblems(options.embeddingDimension, NUM_LEARNERS, 'learner'));
   if (problems.length > 0) throw new BackboneOptionsError('abe', problems);
 }

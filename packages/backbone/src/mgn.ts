@@ -7,7 +7,7 @@ import { type ImageShape } from './input-size.ts';
 import { batchNorm, convolution, type Layer, recomputedLayer, sequence } from './layers.ts';
 import { type ForwardContext, type Initializer, type Network } from './network.ts';
 import { networkOf, networkTable, type NetworkTable } from './network-table.ts';
-import { sharedProblems } from './option-checks.ts';
+import { partsProblems, sharedProblems } from './option-checks.ts';
 import { maximumOfRows } from './pooling.ts';
 
 /** Of each branch: the stride of its last stage, and how many strips it is cut into beside the whole. */
@@ -131,10 +131,6 @@ function mustBeBuildable(options: Required<MgnOptions>): void {
       `inputShape must have a height that is a multiple of 96, for halves and thirds of the map, got ${inputShape[0]}`,
     );
   }
-  if (embeddingDimension % NUM_PARTS !== 0) {
-    problems.push(
-      `embeddingDimension must be a multiple of ${NUM_PARTS}, one share for each part, got ${embeddingDimension}`,
-    );
-  }
+  problems.push(...partsProblems(embeddingDimension, NUM_PARTS, 'part'));
   if (problems.length > 0) throw new BackboneOptionsError('mgn', problems);
 }

@@ -26,3 +26,10 @@ export function sharedProblems(options: SharedOptions): string[] {
   }
   return problems;
 }
+
+/** Of an embedding that is equal parts side by side. @param part what one is called */
+export function partsProblems(embeddingDimension: number, numParts: number, part: string): string[] {
+  return embeddingDimension % numParts === 0
+    ? []
+    : [`embeddingDimension must be a multiple of ${numParts}, one share for each ${part}, got ${embeddingDimension}`];
+}

@@ -7,7 +7,7 @@ import { type ImageShape } from './input-size.ts';
 import { dropout as dropoutLayer } from './layers.ts';
 import { type Network } from './network.ts';
 import { networkOf, networkTable } from './network-table.ts';
-import { sharedProblems } from './option-checks.ts';
+import { partsProblems, sharedProblems } from './option-checks.ts';
 import { resnet50Trunk, trunkChannels } from './resnet50-trunk.ts';
 
 const NUM_STRIPS = 6;
@@ -72,10 +72,6 @@ function mustBeBuildable(options: Required<PcbOptions>): void {
       `inputShape must have a height that is a multiple of 96, for six strips of whole rows, got ${inputShape[0]}`,
     );
   }
-  if (embeddingDimension % NUM_STRIPS !== 0) {
-    problems.push(
-      `embeddingDimension must be a multiple of ${NUM_STRIPS}, one share for each strip, got ${embeddingDimension}`,
-    );
-  }
+  problems.push(...partsProblems(embeddingDimension, NUM_STRIPS, 'strip'));
   if (problems.length > 0) throw new BackboneOptionsError('pcb', problems);
 }

@@ -8,7 +8,7 @@ import { checkInputs } from './inputs.ts';
 import type { EmbeddingMemory } from './memory.ts';
 import { upperTriangle } from './pairs.ts';
 import { pairLossOfParts } from './parts.ts';
-import { tidyResult } from './result.ts';
+import { meanOverAnchors, tidyResult } from './result.ts';
 import { unitRows } from './unit-vectors.ts';
 
 // Shapes: B = samples of the batch, L = learners, E = dimensions of one, D = of all.
@@ -49,7 +49,7 @@ export function abeLoss(options: AbeLossOptions = {}): MemoryLoss {
       const metric = meanOfLearners(embeddings_BD, labels_B, memory);
       const divergence_B = tf.mul(divergence(embeddings_BD, learners, divergenceMargin), metric.valid_B);
       const losses_B = tf.add<tf.Tensor1D>(tf.mul(metric.losses_B, learners), tf.mul(divergence_B, divergenceWeight));
-      return { ...metric, losses_B, loss: tf.div(tf.sum(losses_B), tf.maximum(metric.statistics.validAnchors, 1)) };
+      return { ...metric, losses_B, loss: meanOverAnchors(losses_B, metric.statistics.validAnchors) };
     });
   };
   return callable(loss, { kind: 'pair' as const, name });

@@ -5,7 +5,7 @@ import type { ClassHead } from './class-head.ts';
 import type { LossResult, MemoryLoss, PairLevelLoss } from './contract.ts';
 import { LossInputError } from './errors.ts';
 import type { EmbeddingMemory } from './memory.ts';
-import { tidyResult } from './result.ts';
+import { meanOverAnchors, tidyResult } from './result.ts';
 
 // Shapes: B = samples, C = classes, D = embedding dimension, N = any rows.
 
@@ -73,7 +73,7 @@ function meanOf(results: readonly LossResult[]): LossResult {
   const valid_B = results.map((result) => result.valid_B).reduce((one, other) => tf.maximum(one, other));
   const validAnchors = tf.sum<tf.Scalar>(valid_B);
   return {
-    loss: tf.div(tf.sum(losses_B), tf.maximum(validAnchors, 1)),
+    loss: meanOverAnchors(losses_B, validAnchors),
     losses_B,
     valid_B,
     statistics: {

@@ -26,7 +26,7 @@ export interface Sample {
 export function lossResult(losses_B: tf.Tensor1D, valid_B: tf.Tensor1D, tallies: Tallies): LossResult {
   const validAnchors = tf.sum<tf.Scalar>(valid_B);
   return {
-    loss: mean({ sum: tf.sum(losses_B), count: validAnchors }),
+    loss: meanOverAnchors(losses_B, validAnchors),
     losses_B,
     valid_B,
     statistics: {
@@ -38,6 +38,11 @@ export function lossResult(losses_B: tf.Tensor1D, valid_B: tf.Tensor1D, tallies:
     },
     sample_2RK: tf.stack([tallies.sample.similarities_RK, tallies.sample.kinds_RK]) as tf.Tensor3D,
   };
+}
+
+/** @param losses_B 0 where the anchor is not valid */
+export function meanOverAnchors(losses_B: tf.Tensor1D, validAnchors: tf.Scalar): tf.Scalar {
+  return mean({ sum: tf.sum(losses_B), count: validAnchors });
 }
 
 function mean({ sum, count }: Tally): tf.Scalar {

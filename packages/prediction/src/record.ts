@@ -87,19 +87,25 @@ interface ComputedStep {
   readonly exchanges: readonly Exchange[];
 }
 
+/**
+ * How long the pass itself has waited for other ranks: for the exchanges of the urgent lane.
+ * @param exchanges in the order in which they began
+ * @param until seconds from the beginning of the gradients. Default: their end.
+ */
+export function secondsWaited(exchanges: readonly MeasuredExchange[], until: number = Infinity): number {
+  let waited = 0;
+  let waitedUntil = 0;
+  for (const { readySeconds, endSeconds } of exchanges.filter(({ lane }) => lane === 'urgent')) {
+    // One may become ready while another is waited for.
+    const begin = Math.min(until, Math.max(readySeconds, waitedUntil));
+    waitedUntil = Math.max(begin, Math.min(until, endSeconds));
+    waited += waitedUntil - begin;
+  }
+  return waited;
+}
+
 function withoutWaiting({ dataSeconds, gradientSeconds, applySeconds, exchanges }: MeasuredStep): ComputedStep {
-  const urgent = exchanges.filter(({ lane }) => lane === 'urgent');
-  const computedUntil = (at: number): number => {
-    let waited = 0;
-    let waitedUntil = 0;
-    for (const { readySeconds, endSeconds } of urgent) {
-      // One may become ready while another is waited for.
-      const begin = Math.min(at, Math.max(readySeconds, waitedUntil));
-      waitedUntil = Math.max(begin, Math.min(at, endSeconds));
-      waited += waitedUntil - begin;
-    }
-    return at - waited;
-  };
+  const computedUntil = (at: number): number => at - secondsWaited(exchanges, at);
   const backwardEnd = Math.max(0, ...exchanges.map(({ readySeconds }) => readySeconds));
   const lastEnd = Math.max(backwardEnd, ...exchanges.map(({ endSeconds }) => endSeconds));
   return {

@@ -1,3 +1,5 @@
+// Long, and one piece: tables without logic, of which commands share rows.
+
 /** One flag of a command: what the program takes, and what its help says. */
 export interface Flag {
   readonly name: string;

@@ -1,3 +1,4 @@
+import { secondsWaited } from '@circlet/prediction';
 import type { ControlBodies } from '@circlet/protocol';
 import type { PendingStep } from '@circlet/training';
 import type { HostLoad } from './host-load.ts';
@@ -33,16 +34,8 @@ export function tellPace({ send, load, queues, nowMs, intervalMs }: PaceTellerDe
     step(step, seconds, pending) {
       const { exchanges } = pending;
       const { forwardBackward, gatherWait } = pending.seconds;
-      // In the middle of forward and backward the rank waits for these; one may be ready while the one before it is under way.
-      const waitedSeconds = exchanges
-        .filter(({ lane }) => lane === 'urgent')
-        .reduce(
-          (sum, { readySeconds, endSeconds }, at, all) =>
-            sum + endSeconds - Math.max(readySeconds, all[at - 1]?.endSeconds ?? 0),
-          0,
-        );
       const bulk = exchanges.filter(({ lane }) => lane === 'bulk');
-      const own = Math.max(0, forwardBackward - gatherWait - waitedSeconds) + (seconds['apply'] ?? 0);
+      const own = Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (seconds['apply'] ?? 0);
       sums = {
         steps: sums.steps + 1,
         seconds: sums.seconds + PHASES.reduce((sum, phase) => sum + (seconds[phase] ?? 0), 0),

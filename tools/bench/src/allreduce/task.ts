@@ -42,8 +42,8 @@ export function fillInput(buffer: Float32Array, rank: number): void {
 export function firstWrongSum(buffer: Float32Array, size: number, wire: WireType = 'fp32'): number {
   const ranks = (size * (size + 1)) / 2;
   const share = wire === 'fp32' ? 0 : size * 2 ** -9;
-  for (let index = 0, place = 1; index < buffer.length; index++, place = place === 97 ? 1 : place + 1) {
-    const sum = ranks * place;
+  for (let index = 0; index < buffer.length; index++) {
+    const sum = ranks * (1 + (index % 97));
     // Written so that NaN is wrong.
     if (!(Math.abs((buffer[index] as number) - sum) <= share * sum)) return index;
   }
