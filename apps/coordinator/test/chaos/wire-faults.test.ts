@@ -37,13 +37,15 @@ describe('a corrupted frame', () => {
 });
 
 describe.skipIf(process.platform !== 'linux')('a dropped link', () => {
-  it('ends at both ends, and no other does', async () => {
+  // One test, for ZeroMQ closes connections some time after their socket: a second one would find those of the first.
+  it('cannot be had until somebody connects; then it ends at both ends, and no other does', async () => {
     const pull = new Pull({ linger: 0 });
     const pushes = [new Push({ linger: 0, reconnectInterval: -1 }), new Push({ linger: 0, reconnectInterval: -1 })];
     try {
       // Named as the sockets of a rank are.
       const address = `ipc://@circlet-${process.pid}-${randomUUID().replaceAll('-', '')}-bulk`;
       await pull.bind(address);
+      await expect(dropLink(0)).rejects.toThrow('no other rank is connected to this one');
       const lost = pushes.map((push) => new Promise<void>((resolve) => push.events.on('disconnect', () => resolve())));
       for (const push of pushes) {
         push.connect(address);
@@ -59,9 +61,5 @@ describe.skipIf(process.platform !== 'linux')('a dropped link', () => {
     } finally {
       [pull, ...pushes].forEach((socket) => socket.close());
     }
-  });
-
-  it('cannot be had where nobody is connected', async () => {
-    await expect(dropLink(0)).rejects.toThrow('no other rank is connected to this one');
   });
 });
