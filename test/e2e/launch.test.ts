@@ -28,7 +28,7 @@ describe('circlet launch', () => {
     const run = join(place.path, 'runs', readlinkSync(join(place.path, 'runs/latest')));
     const training = place.events(run).find(({ event }) => event === 'training');
     const ofWorker = await (await fetch(training?.workers?.[1]?.metrics ?? '')).text();
-    expect(ofWorker).toMatch(/circlet_collective_bytes_total\{.*bucket="vote".*rank="1".*\} [1-9]/);
+    expect(ofWorker).toMatch(/circlet_collective_bytes_total\{.*bucket="totals#\d+".*rank="1".*\} [1-9]/);
     expect(ofWorker).toMatch(/circlet_collective_duration_seconds_count\{.*bucket="bucket0#\d+".*\} [1-9]/);
     // Half of each global batch of 8.
     const [, images = 0, steps = 0] = /images_total\S* (\d+)[^]*worker_steps_total\S* (\d+)/.exec(ofWorker) ?? [];

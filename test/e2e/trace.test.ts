@@ -17,7 +17,7 @@ function sums(timeline: Timeline, rank: number): Map<string, { begin: number; en
     // Backwards: the first step that is kept may have lost what its predecessor's message took along.
     for (const { name, begin, end } of spansOf(timeline, rank, lane).toReversed()) {
       // Who sends in a broadcast may be done before others begin.
-      if (!/^(bucket\d|vote$)/.test(name)) continue;
+      if (!/^(bucket\d|totals)/.test(name)) continue;
       seen.set(name, (seen.get(name) ?? 0) + 1);
       found.set(`${lane}: ${name}, ${seen.get(name)} from the end`, { begin, end });
     }
@@ -47,10 +47,10 @@ describe('circlet launch --trace', () => {
       expect(names.filter((name) => name.startsWith('step '))).toEqual(
         Array.from({ length: 8 }, (_, index) => `step ${12 + index}`),
       );
-      const phases = ['waiting for data', 'gradients', 'forward', 'backward', 'sums not hidden', 'vote', 'apply'];
+      const phases = ['waiting for data', 'gradients', 'forward', 'backward', 'sums not hidden', 'apply'];
       for (const phase of [...phases, 'validation', 'checkpoint']) expect(names).toContain(phase);
       expect(spansOf(timeline, rank, 'bulk lane').some(({ name }) => name.startsWith('bucket0'))).toBe(true);
-      expect(spansOf(timeline, rank, 'urgent lane').some(({ name }) => name === 'vote')).toBe(true);
+      expect(spansOf(timeline, rank, 'bulk lane').some(({ name }) => name.startsWith('totals'))).toBe(true);
     }
     expect(timeline.ports.filter(({ name }) => name.startsWith('bucket0'))).toHaveLength(2 * 8);
     mustNest(timeline);

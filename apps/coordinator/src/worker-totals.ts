@@ -30,7 +30,7 @@ const METRICS: Readonly<Record<string, TotalMetric>> = {
   },
   circlet_workers_waiting_seconds_total: {
     fold: 'counter',
-    help: 'Time spent waiting for data, and for other workers at the vote, over all workers',
+    help: 'Time spent waiting for data, and for other workers, over all workers',
     labels: ['for'],
   },
   circlet_workers_all_reduce_seconds_total: {

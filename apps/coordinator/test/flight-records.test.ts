@@ -19,7 +19,7 @@ const entry: ControlBodies['flightRecord']['entries'][number] = {
   failed: false,
 };
 
-const whereabouts = { generation: 1, step: 4, phase: 'vote', idleSeconds: 3, waiting: [] };
+const whereabouts = { generation: 1, step: 4, phase: 'apply', idleSeconds: 3, waiting: [] };
 
 function records(store?: () => void, patienceMs?: number) {
   const files = new Map<string, unknown>();

@@ -28,7 +28,6 @@ describe('step', () => {
     hasState: true,
     step: 1,
     batches: 1,
-    hasPending: false,
     refused: [],
     endpoints: [],
     arithmetic: [],

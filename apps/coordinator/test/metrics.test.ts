@@ -26,7 +26,7 @@ it('codes that no release has are counted together, whatever workers say', async
 it('phases, scores and outcomes that no release has are told together too', async () => {
   const metrics = coordinatorMetrics();
   for (const made of ['made up', 'made up too']) {
-    const seconds = ['vote', made].map((phase) => ({ phase, seconds: 1 }));
+    const seconds = ['apply', made].map((phase) => ({ phase, seconds: 1 }));
     metrics.progress({ ...emptyProgress, seconds });
     const scores = ['mapAtR', made].map((name) => ({ name, value: 0.5 }));
     metrics.evaluation({ step: 1, what: 'unseen', scores, conventions: [], numImages: 1, numClasses: 1 });
@@ -36,7 +36,7 @@ it('phases, scores and outcomes that no release has are told together too', asyn
     }
   }
   const phases = new Set((await seriesOf(metrics, 'circlet_step_duration_seconds', 'phase')).map(([phase]) => phase));
-  expect([...phases]).toEqual(['vote', 'other']);
+  expect([...phases]).toEqual(['apply', 'other']);
   expect(await seriesOf(metrics, 'circlet_validation_score', 'score')).toEqual([
     ['mapAtR', 0.5],
     ['other', 0.5],

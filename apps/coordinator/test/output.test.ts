@@ -146,13 +146,13 @@ describe('textReporter', () => {
     const stream = streamOf(true);
     let now = 0;
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => (now += 1_000) });
-    reporter.workers([worker({}), worker({ rank: 1, phase: 'vote' })]);
+    reporter.workers([worker({}), worker({ rank: 1, phase: 'apply' })]);
     reporter.progress(progressAt(49), run);
     const [before, after] = drawnOn(stream.text);
-    expect(before?.[0]).toBe('1 gradients, 1 vote');
+    expect(before?.[0]).toBe('1 gradients, 1 apply');
     expect(after).toHaveLength(3);
     expect(after?.[0]).toMatch(/ left$/);
-    expect(after?.[2]).toBe('  rank 1  gpu-01  vote       step 39  612 MB');
+    expect(after?.[2]).toBe('  rank 1  gpu-01  apply      step 39  612 MB');
   });
 
   it('draws the moving line no more often than an eye can follow, and the last step always', () => {
@@ -161,7 +161,7 @@ describe('textReporter', () => {
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => (now += 10) });
     for (let step = 0; step < 100; step++) {
       reporter.progress(progressAt(step), run);
-      reporter.workers([doing('gradients'), doing('vote')].slice(step % 2));
+      reporter.workers([doing('gradients'), doing('apply')].slice(step % 2));
     }
     const drawn = drawnOn(stream.text).length;
     // 300 looks at the clock are 3 s.
@@ -266,7 +266,7 @@ describe('the lines of workers', () => {
   });
 
   it('counts workers by what they do, most first', () => {
-    expect(doingLine([doing('vote'), doing('gradients'), doing('gradients')])).toBe('2 gradients, 1 vote');
+    expect(doingLine([doing('apply'), doing('gradients'), doing('gradients')])).toBe('2 gradients, 1 apply');
   });
 });
 

@@ -119,7 +119,7 @@ describe('runLedger', () => {
     const run = change === null ? folder : before;
     using ledger = runLedger({ ...options, resumed: { run, ledger: ledgerOf(run) }, takenOver: killed });
     // It did a step while nobody listened, and does the last two now.
-    const standing = { generation: 1, hasState: true, hasPending: false, step: 4, batches: 4, refused: [] };
+    const standing = { generation: 1, hasState: true, step: 4, batches: 4, refused: [] };
     ledger.account({ ...standing, endpoints: [], arithmetic: [], metricsAddress: '' });
     for (const at of [4, 5]) ledger.message({ kind: 'progress', body: { ...emptyProgress, step: at, batch: at } });
     const finished = { step: 6, modelPath: '', trainSeconds: 1, complete: true, skippedImages: [] };

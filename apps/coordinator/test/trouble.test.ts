@@ -41,7 +41,7 @@ function watched(nowMs: () => number) {
   return { files, warnings, wanted, trouble, happens };
 }
 
-const entry = { generation: 1, step: 4, kind: 'phase', name: 'vote', lane: '', sequence: 0, phase: '', chunk: 0 };
+const entry = { generation: 1, step: 4, kind: 'phase', name: 'apply', lane: '', sequence: 0, phase: '', chunk: 0 };
 const entries = [{ ...entry, waits: [], beganAgo: 2, endedAgo: 1, failed: false }];
 
 it('a run that ends for want of workers leaves a flight record of all that trained last', () => {

@@ -10,7 +10,7 @@ export interface CollectiveMetrics {
   readonly waiting: Counter;
 }
 
-/** From 0.1 ms (a vote within a host) to 13 s (a large gradient over a slow network), factor 4. */
+/** From 0.1 ms (a barrier within a host) to 13 s (a large gradient over a slow network), factor 4. */
 const BUCKETS = [0.0001, 0.0004, 0.0016, 0.0064, 0.0256, 0.1024, 0.4096, 1.6384, 6.5536, 13.1072];
 
 /** @param rank this worker's, now: in another generation the same two may have other ranks */

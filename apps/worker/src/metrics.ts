@@ -38,6 +38,8 @@ export interface StepMetrics {
   /** In which gradients were summed over ranks; of these, behind the backward pass. */
   readonly allReduceSeconds: number;
   readonly hiddenSeconds: number;
+  /** For other ranks, with nothing to compute: before, in and behind the passes. */
+  readonly waitedSeconds: number;
   readonly loss: number;
   readonly learningRate: number;
   /** Trained by this worker in the step. */
@@ -60,7 +62,7 @@ export function workerMetrics(): WorkerMetrics {
   collectDefaultMetrics({ register: registry });
   const phases = new Histogram({
     name: 'circlet_worker_phase_duration_seconds',
-    help: 'Time of one step by phase; "waiting for data" is input, "vote" is waiting for the slowest worker',
+    help: 'Time of one step by phase; "waiting for data" is input, "gradients" includes waiting for the slowest worker',
     labelNames: ['phase'],
     buckets: STEP_BUCKETS,
     registers,
@@ -150,7 +152,7 @@ export function workerMetrics(): WorkerMetrics {
     step(facts) {
       Object.entries(facts.seconds).forEach(([phase, value]) => phases.observe({ phase }, value));
       waiting.inc({ for: 'data' }, facts.seconds['waiting for data'] ?? 0);
-      waiting.inc({ for: 'workers' }, facts.seconds['vote'] ?? 0);
+      waiting.inc({ for: 'workers' }, facts.waitedSeconds);
       allReduce.inc({ part: 'hidden' }, facts.hiddenSeconds);
       allReduce.inc({ part: 'exposed' }, facts.allReduceSeconds - facts.hiddenSeconds);
       loss.set(facts.loss);

@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, copyState, type JsonValue, type Trainer } from '@circlet/training';
 import { decodeProgress, freshProgress, type Progress } from './progress.ts';
-import type { HeldStep, RefusedBatch } from './train.ts';
+import type { RefusedBatch } from './train.ts';
 
 type Prepare = ControlBodies['prepare'];
 
@@ -11,7 +11,6 @@ export interface Standing {
   /** Whether the trainer has the run's state: it was in a generation, and has done nothing to it since. */
   hasState: boolean;
   readonly progress: Progress;
-  readonly held: HeldStep;
   /** The step at which its replica was last healed; −∞: never. */
   healedAt: number;
   /** Of the last generation. */
@@ -19,7 +18,7 @@ export interface Standing {
 }
 
 export function noStanding(): Standing {
-  return { hasState: false, progress: freshProgress(), held: { pending: null }, healedAt: -Infinity, refused: [] };
+  return { hasState: false, progress: freshProgress(), healedAt: -Infinity, refused: [] };
 }
 
 /** Whoever is left tells of it when the generation ends: rank 0 may be lost with its word. */
@@ -29,10 +28,10 @@ export function noteRefused({ refused }: Standing, { step, batch, pending }: Ref
 
 /** What a worker says of itself between two generations, but for its host. */
 export function whereItStands(
-  { hasState, progress, held, refused }: Standing,
+  { hasState, progress, refused }: Standing,
   { step }: Pick<Trainer, 'step'>,
 ): Omit<ControlBodies['available'], 'generation' | 'endpoints' | 'arithmetic' | 'metricsAddress'> {
-  return { hasState, step, batches: progress.position, hasPending: held.pending !== null, refused };
+  return { hasState, step, batches: progress.position, refused };
 }
 
 /** How all ranks of a generation come to the same state. */
@@ -53,8 +52,7 @@ export interface StandingDependencies {
 /**
  * Puts this rank where its generation goes on from. Every member calls it with the same record; afterwards all have the same state.
  *
- * A rank whose vote was abandoned while another's came through holds the gradients that the other has applied, with the same bits:
- * it applies them too. Whoever is further back, or new, receives the state.
+ * Whoever is new receives it, and so does a rank that is behind: the last bucket of a step may have come through on others alone.
  *
  * Before that, those that have it make sure that it is the same on all of them: a copy of a wrong one would be one more voice for it.
  */
@@ -65,14 +63,15 @@ export async function takeStanding(
   record: Prepare,
   { settle, goBack, begin, onShare }: StandingDependencies,
 ): Promise<void> {
-  await catchUp(standing, trainer, record);
   const { source, receivers, resumePath } = record;
   if (source >= 0) {
+    // Heard before the copy and taken with it: a rank whose copy breaks off still stands where its weights do.
+    const progress = await broadcastJson(group, source, standing.progress, 'progress');
     if (receivers.length > 0) {
       await settle(receivers);
       await copyState(trainer, group, source, receivers, onShare);
     }
-    Object.assign(standing.progress, await broadcastJson(group, source, standing.progress, 'progress'));
+    Object.assign(standing.progress, progress);
   } else {
     const restored = await goBack(resumePath);
     if (restored !== null) {
@@ -86,15 +85,4 @@ export async function takeStanding(
   }
   standing.hasState = true;
   standing.refused = [];
-}
-
-/** Ends an abandoned vote as it has ended elsewhere; gradients that nobody applied are thrown away. */
-async function catchUp({ hasState, progress, held }: Standing, trainer: Trainer, record: Prepare): Promise<void> {
-  const { pending } = held;
-  held.pending = null;
-  if (pending === null) return;
-  const isNext = hasState && record.source >= 0 && record.batches === progress.position + 1;
-  if (isNext && record.step === trainer.step + 1) await trainer.apply(pending);
-  else trainer.discard(pending);
-  if (isNext) progress.position++;
 }

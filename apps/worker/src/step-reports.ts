@@ -1,4 +1,5 @@
 import type { RetrievalScores } from '@circlet/evaluation';
+import { secondsWaited } from '@circlet/prediction';
 import type { Recipe } from '@circlet/recipe';
 import type { ControlLink } from './control-link.ts';
 import { scoresMessage } from './evaluation.ts';
@@ -51,9 +52,25 @@ export function stepReporting(
   return {
     onStep({ step, batch, pending, seconds }: StepFacts) {
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
-      const { allReduce: allReduceSeconds, allReduceHidden: hiddenSeconds } = pending.seconds;
+      const {
+        allReduce: allReduceSeconds,
+        allReduceHidden: hiddenSeconds,
+        gatherWait,
+        allReduceWait,
+      } = pending.seconds;
+      const waitedSeconds = gatherWait + secondsWaited(pending.exchanges) + allReduceWait;
       const skipped = data.skipped.length;
-      metrics.step({ seconds, allReduceSeconds, hiddenSeconds, loss, learningRate, images, skipped, flops });
+      metrics.step({
+        seconds,
+        allReduceSeconds,
+        hiddenSeconds,
+        waitedSeconds,
+        loss,
+        learningRate,
+        images,
+        skipped,
+        flops,
+      });
       timeline?.applied(step, pending);
       pace.step(step, seconds, pending);
       tellOfReplaced();

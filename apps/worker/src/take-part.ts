@@ -222,8 +222,6 @@ export async function takePart(
   } finally {
     isOver = true;
     (lanes as BoundLanes | null)?.[Symbol.dispose]();
-    const { pending } = standing.held;
-    if (pending !== null) here().discard(pending);
     await saves.settled();
   }
 }

@@ -22,7 +22,7 @@ import { type StepObservers, stepReporting } from './step-reports.ts';
 import { train } from './train.ts';
 import { untilRecorded } from './until-recorded.ts';
 import { periodicValidation } from './validation.ts';
-import { voting, type Wishes } from './vote.ts';
+import { stepBallot, type Wishes } from './vote.ts';
 import { announceCompiling } from './whereabouts.ts';
 
 export interface GenerationOptions {
@@ -119,7 +119,6 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     trainer,
     data,
     progress,
-    held: standing.held,
     onStep(facts) {
       onStep(facts);
       record.add(facts);
@@ -146,7 +145,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       link.setPhase(step, phase);
       observers.flight.phase(step, phase);
     }, observers.timeline?.phase),
-    castVote: voting(group, trainer, wishes, signal),
+    nextBallot: () => stepBallot(group.size, trainer, wishes),
     replicas,
     validation: periodicValidation({
       settings: recipe.validation,

@@ -8,19 +8,17 @@ import type { TrainingData } from './training-data.ts';
 import type { Progress } from './progress.ts';
 import { unlessEnded } from './unless-ended.ts';
 import type { Validation } from './validation.ts';
-import type { CastVote, Vote } from './vote.ts';
+import type { StepBallot, Vote } from './vote.ts';
 
 export interface TrainingLoop {
   readonly trainer: Trainer;
   readonly data: TrainingData;
   readonly progress: Progress;
   readonly phases: Phases;
-  readonly castVote: CastVote;
+  readonly nextBallot: () => Promise<StepBallot>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
   readonly replicas: ReplicaCare;
-  /** Where gradients stay whose vote is abandoned. */
-  readonly held: HeldStep;
   /** Whenever the gradients of a step have begun. */
   readonly meanwhile: () => void;
   readonly ended: AbortSignal;
@@ -62,18 +60,12 @@ export type Ending =
   /** The generation ends: the next one goes on from here. */
   | 'drained';
 
-/** What a rank is in the middle of, so that an abandoned vote can be made up for. */
-export interface HeldStep {
-  /** Gradients whose vote was begun and not ended here. */
-  pending: StepFacts['pending'] | null;
-}
-
 /**
- * The loop: data → gradients → vote → apply. Every rank decides the same, because votes are summed over all ranks and
+ * The loop: data → gradients and vote → apply. Every rank decides the same, because votes are summed over all ranks and
  * validation scores are shared. What is due after the last step of another generation is done first.
  */
 export async function train(loop: TrainingLoop): Promise<Ending> {
-  const { trainer, data, progress, phases, castVote, checkpoints, replicas, held, ended } = loop;
+  const { trainer, data, progress, phases, nextBallot, checkpoints, replicas, ended } = loop;
   let differedInRow = 0;
   let vote: Pick<Vote, 'stop' | 'regroup'> = { stop: false, regroup: false };
   let wantsSave = false;
@@ -85,14 +77,12 @@ export async function train(loop: TrainingLoop): Promise<Ending> {
     const { step } = trainer;
     const batch = progress.position;
     const shards = await phases.run('waiting for data', step, () => unlessEnded(data.batches(batch), ended));
-    const pending = await phases.run('gradients', step, () => {
-      const computing = trainer.gradients(shards, ended);
+    const { pending, decided } = await phases.run('gradients', step, async () => {
+      const ballot = await nextBallot();
+      const computing = trainer.gradients(shards, ended, ballot);
       loop.meanwhile();
-      return computing;
+      return { pending: await computing, decided: ballot.outcome() };
     });
-    held.pending = pending;
-    const decided = await phases.run('vote', step, () => castVote(pending.finite));
-    held.pending = null;
     if (decided.differ) {
       trainer.discard(pending);
       if (++differedInRow >= MAX_DIFFERED) throw new ReplicasUnsteadyError(step, differedInRow);
@@ -103,7 +93,7 @@ export async function train(loop: TrainingLoop): Promise<Ending> {
     differedInRow = 0;
     vote = decided;
     progress.position++;
-    if (decided.refuse) {
+    if (!pending.finite) {
       trainer.discard(pending);
       loop.onRefused({ step, batch, pending, shards });
       if (++progress.refusedInRow >= loop.maxRefused) {

@@ -1,9 +1,6 @@
-import type { Group } from '@circlet/collective';
-import type { Trainer } from '@circlet/training';
+import type { Ballot, Trainer } from '@circlet/training';
 
 export interface Vote {
-  /** Nobody applies the step: some rank's loss or gradient was not finite. */
-  readonly refuse: boolean;
   /** All stop after this step: some rank was asked to. */
   readonly stop: boolean;
   /** All leave the generation after this step: some rank was told that the next one forms. */
@@ -21,37 +18,38 @@ export interface Wishes {
   readonly save: boolean;
 }
 
-export type CastVote = (finite: boolean) => Promise<Vote>;
+/** Of the next step: to be handed to its gradients. */
+export interface StepBallot extends Ballot {
+  /** What all ranks have decided, once the gradients are there. */
+  outcome(): Vote;
+}
+
+const NUM_WISHES = 3;
 
 /**
- * One small all-reduce on the urgent lane: a step is refused, or the run or the generation ended, when any rank asks for
- * it. So all decide the same, and no replica gets out of step. Each ballot has the hash of one slice of the replica, another in every step:
- * after K steps all of it was compared.
+ * The run or the generation is ended, or a checkpoint saved, when any rank asks for it. So all decide the same, and no replica gets out
+ * of step. Each ballot has the hash of one slice of the replica, another in every step: after K steps all of it was compared.
  *
- * Ranks are counted: those that ask for each wish, and those that have each bit of step and hash set. All have the same where every
- * bit's count is 0 or the number of ranks. So a ballot's size, and but for its logarithm its time, are the same for any number of
- * ranks; float32 counts up to 2²⁴ of them.
+ * Each bit of step and hash has two places, one marked by the ranks that have it set and one by the others: all have the same where no
+ * bit comes back with both. So a ballot has 780 bytes for any number of ranks.
  */
-export function voting(
-  group: Group,
-  trainer: Pick<Trainer, 'step' | 'replica'>,
+export async function stepBallot(
+  numRanks: number,
+  { step, replica }: Pick<Trainer, 'step' | 'replica'>,
   wishes: () => Wishes,
-  ended: AbortSignal,
-): CastVote {
-  return async (finite) => {
-    const { step, replica } = trainer;
-    const hash = group.size === 1 ? [] : await replica.hash(step % replica.numSlices);
-    const { stop, regroup, save } = wishes();
-    const counts = Float32Array.from([!finite, stop, regroup, save, ...bitsOf(step, ...hash)], Number);
-    await group.allReduce(counts, { name: 'vote', lane: 'urgent', signal: ended });
-    const [refusing = 0, stopping = 0, regrouping = 0, saving = 0, ...bits] = counts;
-    return {
-      refuse: refusing > 0,
-      stop: stopping > 0,
-      regroup: regrouping > 0,
-      save: saving > 0,
-      differ: bits.some((count) => count !== 0 && count !== group.size),
-    };
+): Promise<StepBallot> {
+  const bits = numRanks === 1 ? [] : bitsOf(step, ...(await replica.hash(step % replica.numSlices)));
+  const marks = new Float32Array(NUM_WISHES + 2 * bits.length);
+  return {
+    marks,
+    mark() {
+      const { stop, regroup, save } = wishes();
+      marks.set([stop, regroup, save, ...bits.flatMap((bit) => [bit, !bit])].map(Number));
+    },
+    outcome() {
+      const [stop = false, regroup = false, save = false, ...ofBits] = Array.from(marks, (sum) => sum > 0);
+      return { stop, regroup, save, differ: ofBits.filter(Boolean).length > bits.length };
+    },
   };
 }
 

@@ -3,8 +3,7 @@ import type { RetrievalScores } from '@circlet/evaluation';
 import { describe, expect, it } from 'vitest';
 import { freshProgress } from '../src/progress.ts';
 import { periodicValidation } from '../src/validation.ts';
-import { voting } from '../src/vote.ts';
-import { fakeTrainer } from './support/fake-trainer.ts';
+import { stepBallot, type Vote, type Wishes } from '../src/vote.ts';
 
 // What all ranks must decide alike.
 
@@ -14,67 +13,36 @@ function ranks(size: number): Group[] {
 
 const signal = new AbortController().signal;
 
-const NOTHING = () => ({ stop: false, regroup: false, save: false });
+const NOTHING: Wishes = { stop: false, regroup: false, save: false };
+
+/** What each of these ranks hears, with the wire that has the fewest digits. */
+function vote(voters: readonly { step?: number; hash?: number; wishes?: Partial<Wishes> }[]): Promise<Vote[]> {
+  return Promise.all(
+    ranks(voters.length).map(async (group) => {
+      const { step = 5, hash = 0, wishes } = voters[group.rank] ?? {};
+      const replica = { numSlices: 4, tensorsOf: () => [], hash: () => Promise.resolve(Int32Array.of(-1, hash)) };
+      const ballot = await stepBallot(group.size, { step, replica }, () => ({ ...NOTHING, ...wishes }));
+      ballot.mark();
+      await group.allReduce(ballot.marks, { name: 'bucket', wire: 'bf16', signal });
+      return ballot.outcome();
+    }),
+  );
+}
 
 describe('the vote', () => {
   it.each([
+    ['nobody objects', [{}, {}, {}], {}],
+    ['one is asked to stop', [{}, { wishes: { stop: true } }, {}], { stop: true }],
     [
-      'nobody objects',
-      [true, true, true],
-      [false, false, false],
-      { refuse: false, stop: false, regroup: false, save: false },
+      'two have a wish each',
+      [{ wishes: { regroup: true } }, { wishes: { save: true } }, {}],
+      { regroup: true, save: true },
     ],
-    [
-      'one loss is not finite',
-      [true, true, false],
-      [false, false, false],
-      { refuse: true, stop: false, regroup: false, save: false },
-    ],
-    [
-      'one is asked to stop',
-      [true, true, true],
-      [false, true, false],
-      { refuse: false, stop: true, regroup: false, save: false },
-    ],
-    [
-      'both, by different ranks',
-      [false, true, true],
-      [false, false, true],
-      { refuse: true, stop: true, regroup: true, save: true },
-    ],
-  ])('%s: all hear the same', async (_what, finite, stops, expected) => {
-    const groups = ranks(3);
-    const votes = groups.map((group, rank) =>
-      voting(
-        group,
-        fakeTrainer(),
-        () => ({
-          stop: stops[rank] === true,
-          regroup: rank === 0 && stops[2] === true,
-          save: rank === 1 && stops[2] === true,
-        }),
-        signal,
-      ),
-    );
-    const heard = await Promise.all(votes.map((cast, rank) => cast(finite[rank] === true)));
-    expect(heard).toEqual(Array.from({ length: 3 }, () => ({ ...expected, differ: false })));
-  });
-
-  it.each([
-    ['none differs', ['a', 'a', 'a'], false],
-    ['the last word of one hash differs', ['a', 'a', 'b'], true],
-    ['one is a step ahead', ['a', 'a', 'later'], true],
-  ])('of replicas, where %s: all hear the same', async (_what, replicas, differ) => {
-    const groups = ranks(3);
-    const votes = groups.map((group, rank) => {
-      const hash = Int32Array.of(-1, replicas[rank] === 'b' ? 1 : 0);
-      const replica = { numSlices: 4, tensorsOf: () => [], hash: () => Promise.resolve(hash) };
-      return voting(group, { step: replicas[rank] === 'later' ? 6 : 5, replica }, NOTHING, signal);
-    });
-    const heard = await Promise.all(votes.map((cast) => cast(true)));
-    expect(heard).toEqual(
-      Array.from({ length: 3 }, () => ({ refuse: false, stop: false, regroup: false, save: false, differ })),
-    );
+    ['one is alone with its wish', [{ wishes: { save: true } }], { save: true }],
+    ['the last bit of one hash differs', [{}, {}, { hash: -(2 ** 31) }], { differ: true }],
+    ['one is a step ahead', [{}, {}, { step: 6 }], { differ: true }],
+  ])('%s: all hear the same', async (_what, voters, expected) => {
+    expect(await vote(voters)).toEqual(voters.map(() => ({ ...NOTHING, differ: false, ...expected })));
   });
 
   it('asks for another slice in every step, and for none when the rank is alone', async () => {
@@ -87,12 +55,9 @@ describe('the vote', () => {
         return Promise.resolve(new Int32Array(2));
       },
     };
-    const cast = async (size: number, step: number) =>
-      Promise.all(ranks(size).map((group) => voting(group, { step, replica }, NOTHING, signal)(true)));
-    for (let step = 0; step < 4; step++) await cast(2, step);
-    expect(asked).toEqual([0, 0, 1, 1, 2, 2, 0, 0]);
-    await cast(1, 0);
-    expect(asked.length).toBe(8);
+    for (let step = 0; step < 4; step++) await stepBallot(2, { step, replica }, () => NOTHING);
+    await stepBallot(1, { step: 4, replica }, () => NOTHING);
+    expect(asked).toEqual([0, 1, 2, 0]);
   });
 });
 

@@ -54,7 +54,8 @@ describe('what a worker tells the coordinator', () => {
     metrics.belongTo('run-1');
     metrics.takePlace(2, 1);
     metrics.step({
-      seconds: { 'waiting for data': 0.5, gradients: 2, vote: 0.25 },
+      seconds: { 'waiting for data': 0.5, gradients: 2 },
+      waitedSeconds: 0.375,
       allReduceSeconds: 1,
       hiddenSeconds: 0.75,
       loss: 1,
@@ -77,6 +78,7 @@ describe('what a worker tells the coordinator', () => {
     );
     expect(told.get('circlet_workers_phase_seconds_total gradients')).toBe(2);
     expect(told.get('circlet_workers_waiting_seconds_total data')).toBe(0.5);
+    expect(told.get('circlet_workers_waiting_seconds_total workers')).toBe(0.375);
     expect(told.get('circlet_workers_all_reduce_seconds_total exposed')).toBe(0.25);
     expect(told.get('circlet_workers_collective_bus_bytes_total ring')).toBe(6000);
     expect(told.get('circlet_workers_collective_seconds_total ring')).toBe(0.5);

@@ -16,7 +16,7 @@ import { replicaEvidence } from '../src/replica-evidence.ts';
 import { noStanding } from '../src/standing.ts';
 import { type Ending, train } from '../src/train.ts';
 import type { TrainingData } from '../src/training-data.ts';
-import { voting } from '../src/vote.ts';
+import { stepBallot } from '../src/vote.ts';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
 // flipped through the trainer's own snapshot and restore.
@@ -123,10 +123,9 @@ async function training(
           } as unknown as TrainingData,
           progress: freshProgress(),
           phases: stepPhases(() => undefined),
-          held: { pending: null },
           meanwhile: () => undefined,
           onSaveVoted: () => undefined,
-          castVote: voting(group, trainer, () => ({ stop: false, regroup: false, save: false }), ended.signal),
+          nextBallot: () => stepBallot(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),
           replicas: replicaCare({
             trainer,
             group,

@@ -91,6 +91,25 @@ describe('a worker that has the weights of a training which nobody can go on wit
   });
 });
 
+describe('a rank that is a step behind', () => {
+  it('stands where its weights do when the group breaks as they arrive', async () => {
+    const record = { generation: 2, members: [], step: STEP, batches: STEP, source: 0, receivers: [1], resumePath: '' };
+    const none = () => Promise.reject(new Error('somebody has the state'));
+    const how = { settle: () => Promise.resolve(), goBack: none, begin: none, onShare: () => undefined };
+    const places = memoryGroups(2, { generation: 2 }).map(async (group, rank) => {
+      const trainer = fakeTrainer();
+      const { restore } = trainer;
+      await restore({ step: STEP - rank, tensors: new Map() });
+      trainer.restore = (state) => restore(state).then(() => group.abort('the source is lost'));
+      const standing = { ...noStanding(), hasState: true };
+      standing.progress.position = trainer.step;
+      await Promise.allSettled([takeStanding(standing, trainer, group, { ...record, rank }, how)]);
+      return [trainer.step, standing.progress.position];
+    });
+    expect((await Promise.all(places))[1]).toEqual([STEP, STEP]);
+  });
+});
+
 describe('a newcomer', () => {
   it('receives the state that all others have', async () => {
     expect(await joined([true, true])).toEqual({

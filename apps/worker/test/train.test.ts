@@ -79,16 +79,19 @@ function rehearse(script: Script): Rehearsal {
     data,
     progress: freshProgress(),
     phases: stepPhases(() => undefined),
-    castVote: (finite) =>
-      abandonsAt === positions.length
-        ? Promise.reject(new Error('abandoned'))
-        : Promise.resolve({
-            refuse: !finite,
-            stop: positions.length === stopsAfter,
-            regroup: positions.length === regroupsAfter,
-            save: positions.length === asksAfter,
-            differ: differs(votes++),
-          }),
+    nextBallot: () =>
+      Promise.resolve({
+        marks: new Float32Array(),
+        mark() {
+          if (abandonsAt === positions.length) throw new Error('abandoned');
+        },
+        outcome: () => ({
+          stop: positions.length === stopsAfter,
+          regroup: positions.length === regroupsAfter,
+          save: positions.length === asksAfter,
+          differ: differs(votes++),
+        }),
+      }),
     validation: {
       isDue: () => true,
       run: () => Promise.resolve(),
@@ -112,7 +115,6 @@ function rehearse(script: Script): Rehearsal {
         return Promise.resolve();
       },
     },
-    held: { pending: null },
     meanwhile: () => undefined,
     onSaveVoted: () => void occasions.push('granted'),
     ended: new AbortController().signal,
@@ -245,11 +247,10 @@ describe('the loop', () => {
     expect(positions).toEqual([0, 1, 2, 3]);
   });
 
-  it('keeps the gradients of a vote that is abandoned, and counts neither step nor batch', async () => {
+  it('counts neither step nor batch of a vote that is abandoned', async () => {
     const { trainer, loop } = rehearse({ totalSteps: 4, abandonsAt: 2 });
     await expect(train(loop)).rejects.toThrow('abandoned');
     expect([trainer.step, loop.progress.position]).toEqual([1, 1]);
-    expect(loop.held.pending).not.toBe(null);
   });
 
   it('does what was due after a step only once, and makes up for what was abandoned', async () => {
@@ -275,10 +276,10 @@ describe('stepPhases', () => {
   it('announces a phase, times it even when it fails, and starts over once taken', async () => {
     const announced: string[] = [];
     const phases = stepPhases((step, phase) => announced.push(`${step} ${phase}`));
-    expect(await phases.run('vote', 7, () => Promise.resolve('result'))).toBe('result');
+    expect(await phases.run('gradients', 7, () => Promise.resolve('result'))).toBe('result');
     await expect(phases.run('apply', 7, () => Promise.reject(new Error('no')))).rejects.toThrow('no');
-    expect(announced).toEqual(['7 vote', '7 apply']);
-    expect(Object.keys(phases.take())).toEqual(['vote', 'apply']);
+    expect(announced).toEqual(['7 gradients', '7 apply']);
+    expect(Object.keys(phases.take())).toEqual(['gradients', 'apply']);
     expect(phases.take()).toEqual({});
   });
 });

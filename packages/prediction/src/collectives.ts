@@ -5,7 +5,7 @@ import type { Exchange, StepProfile } from './profile.ts';
 /** One collective of a step. */
 export interface Collective {
   readonly index: number;
-  /** Computing of a rank until it is ready; Infinity: not a matter of computing. */
+  /** Computing of a rank until it is ready. */
   readonly readySeconds: number;
   readonly isUrgent: boolean;
   readonly lane: number;
@@ -14,14 +14,11 @@ export interface Collective {
   readonly chunks: readonly number[];
 }
 
-/** A count for each of 4 wishes, 32 bits of the step and 64 of a hash (apps/worker/src/vote.ts). */
-const VOTE: Exchange = { name: 'vote', kind: 'allReduce', lane: 'urgent', bytes: 400, readySeconds: Infinity };
-
 /** Sums of the gradient of all embeddings, of sharded anchors or a sharded head: they have a row for each image of every worker. */
 const OF_GLOBAL_BATCH = /^(anchors|head)\/embeddings/;
 
 /**
- * All collectives of a step in the order in which they begin on their lane, the vote last. Of the runs that are accumulated only
+ * All collectives of a step in the order in which they begin on their lane. Of the runs that are accumulated only
  * the last sums gradients; what the pass itself waits for is exchanged in each.
  */
 export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: Strategy): readonly Collective[] {
@@ -38,7 +35,7 @@ export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: 
       .map((exchange) => ({ ...exchange, readySeconds: inRun(run, exchange.readySeconds) })),
   ).flat();
   let numBulk = 0;
-  return [...exchanges, VOTE].map((exchange, index) => {
+  return exchanges.map((exchange, index) => {
     const isUrgent = exchange.lane === 'urgent';
     const growth = OF_GLOBAL_BATCH.test(exchange.name) ? cluster.workers / profile.measured.workers : 1;
     const moves = movesOf({ ...exchange, bytes: growth * exchange.bytes }, cluster, strategy);

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { ProfileInvalidError } from './errors.ts';
 import { MAX_EXCHANGED_BYTES, MAX_EXCHANGES, MAX_PROFILE_BYTES } from './limits.ts';
 
-/** What one worker does in a step, measured. The vote is not in it, as every step has it. */
+/** What one worker does in a step, measured. The 780 bytes of the vote, which ride with the last bucket, are left out. */
 export interface StepProfile {
   readonly version: 1;
   /** What was trained, for people. */
@@ -27,7 +27,7 @@ export interface StepProfile {
   readonly dataSeconds: number;
   /** Forward and backward until the last gradient, without waiting for other workers. */
   readonly computeSeconds: number;
-  /** From the last gradient and the last sum to the vote: gradients cut up, norms. */
+  /** From the last gradient and the last sum to apply: gradients cut up, norms. */
   readonly settleSeconds: number;
   readonly applySeconds: number;
   /** Standard deviation of `computeSeconds` over steps, as a share of it. */

@@ -26,8 +26,7 @@ export interface SimulationOptions {
 }
 
 /**
- * One step of all ranks, event by event: computing, buckets that leave in backward order, frames on lanes and links, additions,
- * the vote, apply.
+ * One step of all ranks, event by event: computing, buckets that leave in backward order, frames on lanes and links, additions, apply.
  *
  * Where all ranks compute at one pace, hosts are interchangeable: turning the ring by a host, or exchanging halves of the hosts,
  * changes nothing. What a host sends to another it therefore receives at that very moment from a third, and one host whose frames
@@ -46,7 +45,6 @@ export function simulate(
   const { perHost } = hostsOf(cluster);
   const numRanks = slowness === undefined && !everyRank ? perHost : cluster.workers;
   const collectives = collectivesOf(profile, cluster, strategy);
-  const vote = collectives.length - 1;
   const numBuckets = collectives.filter(({ isUrgent }) => !isUrgent).length;
   const events = eventQueue();
   const watch = reduceWatch();
@@ -58,11 +56,10 @@ export function simulate(
   const applies = (): void => {
     stepSeconds = Math.max(stepSeconds, events.nowSeconds + profile.applySeconds);
   };
-  const votes = (rank: number): void => (vote < 0 ? applies() : ranks.ready(rank, vote));
   const gradientsCome = (rank: number): void => {
     const left = (numAwaited[rank] ?? 0) - 1;
     numAwaited[rank] = left;
-    if (left === 0) events.at(events.nowSeconds + profile.settleSeconds, () => votes(rank));
+    if (left === 0) events.at(events.nowSeconds + profile.settleSeconds, applies);
   };
 
   const ranks = collectiveRanks({
@@ -75,9 +72,8 @@ export function simulate(
     begins(rank, { isUrgent }) {
       if (rank === 0 && !isUrgent) watch.begins(events.nowSeconds);
     },
-    ends(rank, { index, isUrgent }) {
-      if (index === vote) applies();
-      else if (isUrgent) computing.goesOn(rank);
+    ends(rank, { isUrgent }) {
+      if (isUrgent) computing.goesOn(rank);
       else {
         if (rank === 0) watch.ends(events.nowSeconds);
         gradientsCome(rank);
@@ -87,7 +83,6 @@ export function simulate(
   const computing: Computation = computation({
     numRanks,
     marks: collectives
-      .slice(0, -1)
       .map(({ index, readySeconds, isUrgent }) => ({ atSeconds: readySeconds, collective: index, waits: isUrgent }))
       .sort((a, b) => a.atSeconds - b.atSeconds),
     computeSeconds: strategy.accumulation * profile.computeSeconds,

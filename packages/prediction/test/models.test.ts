@@ -74,7 +74,6 @@ describe('efficiency of ResNet100 on GPUs', () => {
   const efficiency = (milliseconds: number, workers: number, gigabits: number, readyShare: number) => {
     const seconds = milliseconds / 1000;
     const profile = profileOf([bucket(RESNET100_BYTES, readyShare * seconds)], { computeSeconds: seconds });
-    // The vote is not in the model.
     const { reduceSeconds } = simulate(profile, clusterOf(workers, link(gigabits)), strategyOf());
     return Math.round((100 * seconds) / Math.max(seconds, readyShare * seconds + reduceSeconds));
   };
@@ -148,9 +147,7 @@ describe('formulas', () => {
         const laneBytesPerSecond = evenShare(cluster.link.bytesPerSecond, workersPerHost);
         agree(allReduceSeconds({ ...cluster, laneBytesPerSecond }, { algorithm: 'two-level' }, each.bytes), formula);
         const inTurns = allReduceSeconds(cluster, { algorithm: 'two-level' }, each.bytes);
-        // Whoever has had its turn votes, while others of its host still use the link: 400 bytes there and back.
-        const votes = (workersPerHost * 2 * 400) / cluster.link.bytesPerSecond;
-        expect(inTurns).toBeLessThanOrEqual(formula * (1 + 1e-9) + votes + 1e-9);
+        expect(inTurns).toBeLessThanOrEqual(formula * (1 + 1e-9) + 1e-9);
       }),
     );
   });

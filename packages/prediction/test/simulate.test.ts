@@ -103,23 +103,30 @@ describe('a step', () => {
   it('waits in the pass for what is urgent, in each accumulated run', () => {
     const urgent = { name: 'statistics', kind: 'allReduce', lane: 'urgent', bytes: 0, readySeconds: 0.05 } as const;
     const profile = profileOf([urgent], { computeSeconds: 0.1 });
-    // Two hops of 100 µs, each run; the vote of 400 bytes takes as many once more.
+    // Two hops of 100 µs, each run.
     const { stepSeconds } = simulate(profile, clusterOf(2), strategyOf({ accumulation: 3 }));
-    expect(stepSeconds).toBeCloseTo(0.3 + 3 * 200e-6 + 200e-6 + 400 / clusterOf(2).link.bytesPerSecond + 200 / 13e9, 9);
+    expect(stepSeconds).toBeCloseTo(0.3 + 3 * 200e-6, 9);
   });
 
-  it('votes in a number of hops that grows with the logarithm of that of ranks', () => {
-    const voteSeconds = (workers: number) =>
-      simulate(profileOf([], { computeSeconds: 0.1 }), clusterOf(workers), strategyOf()).stepSeconds - 0.1;
+  it('sums what is urgent in a number of hops that grows with the logarithm of that of ranks', () => {
+    const urgent = { name: 'statistics', kind: 'allReduce', lane: 'urgent', bytes: 400, readySeconds: 0.05 } as const;
+    const seconds = (workers: number) =>
+      simulate(profileOf([urgent], { computeSeconds: 0.1 }), clusterOf(workers), strategyOf()).stepSeconds - 0.1;
     for (const [workers, hops] of [
       [2, 2],
       [16, 8],
       [1_000, 20],
       [1_024, 20],
     ] as const) {
-      expect(voteSeconds(workers) / 100e-6).toBeGreaterThanOrEqual(hops);
-      expect(voteSeconds(workers) / 100e-6).toBeLessThan(hops + 0.1);
+      expect(seconds(workers) / 100e-6).toBeGreaterThanOrEqual(hops);
+      expect(seconds(workers) / 100e-6).toBeLessThan(hops + 0.1);
     }
+  });
+
+  it('takes 0.6 µs more at 1,000 workers for a ballot in the last bucket', () => {
+    const seconds = (bytes: number) =>
+      simulate(profileOf([bucket(bytes, 0.1)], { computeSeconds: 0.1 }), clusterOf(1_000), strategyOf()).stepSeconds;
+    expect(1e6 * (seconds(300_780) - seconds(300_000))).toBeCloseTo(0.6, 1);
   });
 
   it('adds while the next chunk travels', () => {

@@ -774,9 +774,6 @@ export namespace circlet {
             /** Available batches. */
             batches: number;
 
-            /** Available hasPending. */
-            hasPending: boolean;
-
             /** Available refused. */
             refused: circlet.control.Refusal.$Properties[];
 
@@ -859,9 +856,6 @@ export namespace circlet {
 
                 /** Available batches */
                 batches?: (number|null);
-
-                /** Available hasPending */
-                hasPending?: (boolean|null);
 
                 /** Available refused */
                 refused?: (circlet.control.Refusal.$Properties[]|null);

@@ -2080,7 +2080,6 @@ export const circlet = $root.circlet = (() => {
             Available.prototype.hasState = false;
             Available.prototype.step = 0;
             Available.prototype.batches = 0;
-            Available.prototype.hasPending = false;
             Available.prototype.refused = $util.emptyArray;
             Available.prototype.endpoints = $util.emptyArray;
             Available.prototype.arithmetic = $util.emptyArray;
@@ -2101,8 +2100,6 @@ export const circlet = $root.circlet = (() => {
                     writer.uint32(24).uint32(message.step);
                 if (message.batches != null && $Object.hasOwnProperty.call(message, "batches") && message.batches !== 0)
                     writer.uint32(32).uint32(message.batches);
-                if (message.hasPending != null && $Object.hasOwnProperty.call(message, "hasPending") && message.hasPending !== false)
-                    writer.uint32(40).bool(message.hasPending);
                 if (message.refused != null && message.refused.length)
                     for (let i = 0; i < message.refused.length; ++i)
                         $root.circlet.control.Refusal.encode(message.refused[i], writer.uint32(50).fork(), _depth + 1).ldelim();
@@ -2183,15 +2180,6 @@ export const circlet = $root.circlet = (() => {
                                 delete message.batches;
                             continue;
                         }
-                    case 5: {
-                            if (wireType !== 0)
-                                break;
-                            if (value = reader.bool())
-                                message.hasPending = value;
-                            else
-                                delete message.hasPending;
-                            continue;
-                        }
                     case 6: {
                             if (wireType !== 2)
                                 break;
@@ -2261,9 +2249,6 @@ export const circlet = $root.circlet = (() => {
                 if (message.batches != null && $Object.hasOwnProperty.call(message, "batches"))
                     if (!$util.isInteger(message.batches))
                         return "batches: integer expected";
-                if (message.hasPending != null && $Object.hasOwnProperty.call(message, "hasPending"))
-                    if (typeof message.hasPending !== "boolean")
-                        return "hasPending: boolean expected";
                 if (message.refused != null && $Object.hasOwnProperty.call(message, "refused")) {
                     if (!$Array.isArray(message.refused))
                         return "refused: array expected";
@@ -2315,9 +2300,6 @@ export const circlet = $root.circlet = (() => {
                 if (object.batches != null)
                     if ($Number(object.batches) !== 0)
                         message.batches = object.batches >>> 0;
-                if (object.hasPending != null)
-                    if (object.hasPending)
-                        message.hasPending = $Boolean(object.hasPending);
                 if (object.refused) {
                     if (!$Array.isArray(object.refused))
                         throw $TypeError(".circlet.control.Available.refused: array expected");
@@ -2366,7 +2348,6 @@ export const circlet = $root.circlet = (() => {
                     object.hasState = false;
                     object.step = 0;
                     object.batches = 0;
-                    object.hasPending = false;
                     object.metricsAddress = "";
                 }
                 if (message.generation != null && $Object.hasOwnProperty.call(message, "generation"))
@@ -2377,8 +2358,6 @@ export const circlet = $root.circlet = (() => {
                     object.step = message.step;
                 if (message.batches != null && $Object.hasOwnProperty.call(message, "batches"))
                     object.batches = message.batches;
-                if (message.hasPending != null && $Object.hasOwnProperty.call(message, "hasPending"))
-                    object.hasPending = message.hasPending;
                 if (message.refused && message.refused.length) {
                     object.refused = $Array(message.refused.length);
                     for (let j = 0; j < message.refused.length; ++j)

@@ -4,7 +4,6 @@
 export const STEP_PHASES = [
   'waiting for data',
   'gradients',
-  'vote',
   'apply',
   'validation',
   'replica audit',

@@ -30,7 +30,6 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     hasState: fc.boolean(),
     step: u32,
     batches: u32,
-    hasPending: fc.boolean(),
     refused: fc.array(fc.record({ step: u32, batch: u32, loss: double, gradientNorm: double }), { maxLength: 3 }),
     endpoints: texts,
     arithmetic: texts,

@@ -101,9 +101,9 @@ export function createTrainer(options: TrainerOptions): Trainer {
         throw error;
       }
     },
-    async gradients(shards, signal): Promise<Pending> {
+    async gradients(shards, signal, ballot): Promise<Pending> {
       for (let { scale } = scaling; ; scale /= 2) {
-        const made = await gradients().run(shards, step, scale, signal);
+        const made = await gradients().run(shards, { step, lossScale: scale, signal, ballot });
         const pending = pendingOf(made, scale);
         // A loss that is not finite is no fault of the scale, and neither is what is left at 1.
         if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;

@@ -1,6 +1,7 @@
 import { defaultReducer, type Group } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
 import type { DeviceTensor, HostArray, PortTimes, Program } from '@circlet/tensorflow';
+import { carryingBallot } from './ballot.ts';
 import { BATCH_EMBEDDINGS, BATCH_LABELS } from './cross-batch-memory.ts';
 import { BatchShapeError } from './errors.ts';
 import { type CachedGradients, type GradientCache, gradientCache, type Waited } from './gradient-cache.ts';
@@ -24,7 +25,7 @@ import type { ProgramStore } from './program-store.ts';
 import { shardTree } from './shard-tree.ts';
 import type { NeededProgram, StepPrograms } from './step-programs.ts';
 import { similaritySampling } from './similarity-sample.ts';
-import type { PendingStep } from './trainer.ts';
+import type { Ballot, PendingStep } from './trainer.ts';
 import { planHash, type TrainingPlan } from './training-plan.ts';
 
 /** The gradient of a global batch, on the device, and what is known about it. */
@@ -50,8 +51,15 @@ export interface GradientStep {
   readonly planHash: string;
   /** Of this rank in a step; null where no graph is known. */
   readonly flops: number | null;
-  /** @param lossScale by which the backward pass in fp16 is scaled; what comes back is not */
-  run(shards: readonly ImageBatch[], step: number, lossScale: number, signal?: AbortSignal): Promise<StepGradients>;
+  run(shards: readonly ImageBatch[], circumstances: StepCircumstances): Promise<StepGradients>;
+}
+
+interface StepCircumstances {
+  readonly step: number;
+  /** By which the backward pass in fp16 is scaled; what comes back is not. */
+  readonly lossScale: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly ballot?: Ballot | undefined;
 }
 
 /** Makes ready what a rank runs in a step to get the gradient of the global batch, compiling what the store does not have. */
@@ -101,7 +109,7 @@ export function gradientStep(
       ...programs,
       ...(cachePrograms === null ? [] : [...programs.map(() => cachePrograms.embedding), cachePrograms.batchLoss]),
     ]),
-    async run(shards, step, lossScale, signal) {
+    async run(shards, { step, lossScale, signal, ballot }) {
       mustFitPlan(shards, plan);
       const beginMs = performance.now();
       waitedMs = 0;
@@ -137,9 +145,10 @@ export function gradientStep(
           const last = index === numRuns - 1;
           const runBeginMs = performance.now();
           const served = tree?.collectives(index) ?? (last ? collectives : undefined);
-          const outputs = await (programs[index] as Program).run(values, {
+          const program = programs[index] as Program;
+          const outputs = await program.run(values, {
             ...options,
-            ...(served === undefined ? {} : { collectives: served }),
+            ...(served === undefined ? {} : { collectives: carryingBallot(served, program, ballot) }),
             ...(last ? { onPort } : {}),
           });
           disposeAll(sums);
@@ -148,6 +157,8 @@ export function gradientStep(
           const [forwardSeconds = NaN] = await readAndDispose(takenOut(sums, FORWARD_SECONDS));
           times.push({ beginMs: runBeginMs, endMs, forwardSeconds });
         }
+        // Who is alone has the only vote.
+        if (!plan.ports) ballot?.mark();
         const endMs = times.at(-1)?.endMs ?? beginMs;
         const overlap = overlapOf(ports);
         const readyMs = overlap?.backwardEndMs ?? endMs;

@@ -6,7 +6,7 @@ import type { ReplicaHashes } from './replica-hashes.ts';
 /**
  * The training contract: what the worker's loop calls. One trainer per process, for all of its generations.
  *
- *     data → gradients (no side effect) → vote → apply | discard
+ *     data → gradients and vote (no side effect) → apply | discard
  */
 export interface Trainer extends AsyncDisposable {
   /** Applied steps since the start of training; the next step's number. */
@@ -20,8 +20,9 @@ export interface Trainer extends AsyncDisposable {
    * Forward, loss, backward and all-reduce of this rank's shards. No side effect: what comes back is either applied or discarded.
    * In fp16 that is done again with half the loss scale while gradients overflow: all ranks see the same sums, and so do the same.
    * @param shards this rank's micro-batches, in shard order
+   * @param ballot rides with the last bucket; of all ranks, or of none
    */
-  gradients(shards: readonly ImageBatch[], signal?: AbortSignal): Promise<PendingStep>;
+  gradients(shards: readonly ImageBatch[], signal?: AbortSignal, ballot?: Ballot): Promise<PendingStep>;
   /** Optimiser, running statistics and average in one run. Any error in it ends the worker. */
   apply(pending: PendingStep): Promise<void>;
   discard(pending: PendingStep): void;
@@ -54,12 +55,23 @@ export interface Trainer extends AsyncDisposable {
   compileAhead(numRanks: number): boolean;
 }
 
+/** What a rank brings to the vote of a step. */
+export interface Ballot {
+  /**
+   * 0 or 1, as many on all ranks. Once the gradients are there, each is above 0 where any rank had a 1. They are no counts: a sum in
+   * bf16 is rounded, and the deterministic mode adds a ballot for each shard.
+   */
+  readonly marks: Float32Array;
+  /** Writes all of this rank's marks: called as late as can be, and perhaps more than once. */
+  mark(): void;
+}
+
 export interface PendingStep {
   /** Mean loss over the global batch. */
   readonly loss: number;
   /** L2 norm over all gradients that would be applied, before clipping. */
   readonly gradientNorm: number;
-  /** False when loss or gradients are not finite: the step must be discarded on all ranks together. */
+  /** False when loss or gradients are not finite: the step must be discarded. They are sums, so all ranks see the same. */
   readonly finite: boolean;
   readonly learningRate: number;
   readonly statistics: {

@@ -23,7 +23,6 @@ export function hangText({ cause, seconds, chain }: Hang): string {
 function deed(wait: WaitEdge['wait']): string {
   const { name, kind } = wait;
   if (kind === 'send') return `taken ${thing(wait)}`;
-  if (name === 'vote') return 'voted';
   return `${name.startsWith('bucket') ? 'produced' : 'come to'} ${thing(wait)}`;
 }
 
@@ -37,7 +36,6 @@ const DOING: Readonly<Record<string, string>> = {
   'waiting for data': 'in the input pipeline',
   gradients: 'computing gradients',
   compiling: 'compiling a program',
-  vote: 'about to vote',
   apply: 'applying a step',
   validation: 'in validation',
   checkpoint: 'in a checkpoint',

@@ -119,6 +119,5 @@ const KINDS: Readonly<Record<string, TimelineSpan['kind']>> = {
   backward: 'backward',
   'forward and backward': 'passes',
   'sums not hidden': 'sum',
-  vote: 'vote',
   apply: 'apply',
 };

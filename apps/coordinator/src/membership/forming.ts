@@ -98,7 +98,9 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const { isFixed, numWorkers } = state.settings;
   const generation = state.generation + 1;
   const chosen = isFixed ? placed(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
-  const source = isFixed && !areTogether(chosen) ? -1 : sourceOf(chosen);
+  const receivers = behind(chosen);
+  // Nobody has a copy of another's class weights.
+  const source = isFixed && receivers.length > 0 ? -1 : sourceOf(chosen);
   const { step, batches } = chosen[source]?.standing ?? { step: 0, batches: 0 };
   const record = {
     generation,
@@ -111,7 +113,7 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     step,
     batches,
     source,
-    receivers: source < 0 ? [] : chosen.flatMap(({ standing }, rank) => (canReach(standing, batches) ? [] : [rank])),
+    receivers: source < 0 ? [] : receivers,
     resumePath: source < 0 ? checkpointsOf(state) : '',
   };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
@@ -167,15 +169,12 @@ function sourceOf(chosen: readonly Candidate[]): number {
   return chosen.findIndex(({ standing }) => standing.hasState && standing.batches === furthest);
 }
 
-/** Whether all come to the same state with what each has, and nobody needs a copy of what only a lost one had. */
-function areTogether(chosen: readonly Candidate[]): boolean {
-  const { batches = -1 } = chosen[sourceOf(chosen)]?.standing ?? {};
-  return chosen.every(({ standing }) => canReach(standing, batches));
-}
-
-/** Whether a worker is where the source is, or gets there with gradients that it holds: whoever applied them had the same bits. */
-function canReach({ hasState, batches, hasPending }: Candidate['standing'], target: number): boolean {
-  return hasState && (batches === target || (batches === target - 1 && hasPending));
+/** The ranks that are not where the furthest is. */
+function behind(chosen: readonly Candidate[]): number[] {
+  const furthest = chosen[sourceOf(chosen)]?.standing;
+  return chosen.flatMap(({ standing: { hasState, step, batches } }, rank) =>
+    hasState && step === furthest?.step && batches === furthest.batches ? [] : [rank],
+  );
 }
 
 function compare(a: readonly number[], b: readonly number[]): number {

@@ -67,7 +67,6 @@ export function onCameBack(
     batches,
     refused,
     hasState: true,
-    hasPending: false,
     step: 0,
     endpoints: [],
     arithmetic: [],

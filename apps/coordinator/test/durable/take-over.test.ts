@@ -7,7 +7,7 @@ import { stored } from '../support/ledger.ts';
 const drained: Incident = (run) => {
   const id = 'newcomer';
   const join = { circletVersion: '1.0.0', host: 'there', pid: 7, slot: -1, instance: 'newcomer' };
-  const standing = { generation: 0, hasState: false, step: 0, batches: 0, hasPending: false, refused: [] };
+  const standing = { generation: 0, hasState: false, step: 0, batches: 0, refused: [] };
   run.nowMs += 20_000;
   run.dispatch({ kind: 'message', id, nowMs: run.nowMs, message: { kind: 'join', body: join } });
   const available = { ...standing, endpoints: ['at-newcomer'], arithmetic: [], metricsAddress: '' };

@@ -74,9 +74,9 @@ describe('the verdict', () => {
       'rank 1 has not produced bucket 0: applying a step for 10 s (rank 0 for rank 1)',
     ],
     [
-      'a rank that computes, awaited at the vote',
-      ['vote 9 | vote from 1 9', 'gradients 12'],
-      'rank 1 has not voted: computing gradients for 12 s (rank 0 for rank 1)',
+      'a rank that computes, awaited at a gather',
+      ['gradients 9 | labels from 1 9', 'gradients 12'],
+      'rank 1 has not come to \'labels\': computing gradients for 12 s (rank 0 for rank 1)',
     ],
     [
       'a rank in validation',

@@ -200,7 +200,6 @@ export class ModelWorker {
       hasState: this.#hasState,
       step: this.numSteps,
       batches,
-      hasPending: false,
       arithmetic: [],
       metricsAddress: '',
     };

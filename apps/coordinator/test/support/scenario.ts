@@ -124,7 +124,7 @@ function eventOf(verb: string, words: readonly string[], nowMs: number, current:
       });
     }
     case 'available': {
-      // `available a` comes from no generation; `available a at=7/8 pending`: after 7 steps and 8 batches of the last one;
+      // `available a` comes from no generation; `available a at=7/8`: after 7 steps and 8 batches of the last one;
       // `available a arithmetic=caches:32K,threads:1`: in the deterministic mode.
       const [steps, batches] = named['at']?.split('/') ?? [];
       const refused = (named['refused'] ?? '').split(',').filter((batch) => batch !== '');
@@ -135,7 +135,6 @@ function eventOf(verb: string, words: readonly string[], nowMs: number, current:
           hasState: steps !== undefined,
           step: Number(steps ?? 0),
           batches: Number(batches ?? steps ?? 0),
-          hasPending: rest.includes('pending'),
           refused: refused.map((batch) => ({
             step: Number(batch),
             batch: Number(batch),

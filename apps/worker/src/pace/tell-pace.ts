@@ -52,4 +52,4 @@ export function tellPace({ send, load, queues, nowMs, intervalMs }: PaceTellerDe
 }
 
 /** Of a step; validation and checkpoints come between steps. */
-const PHASES = ['waiting for data', 'gradients', 'vote', 'apply'];
+const PHASES = ['waiting for data', 'gradients', 'apply'];

@@ -23,7 +23,7 @@ it('tells sums over steps once the time has come, and begins anew', () => {
     nowMs: () => now,
     intervalMs: 1_000,
   });
-  const seconds = { 'waiting for data': 0.1, gradients: 1.5, vote: 0.2, apply: 0.25, validation: 60 };
+  const seconds = { 'waiting for data': 0.1, gradients: 1.7, apply: 0.25, validation: 60 };
   now = 900;
   pace.step(7, seconds, pending);
   expect(sent).toEqual([]);

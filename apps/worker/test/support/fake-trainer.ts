@@ -19,7 +19,10 @@ export function fakeTrainer(isFinite: (batch: number) => boolean = () => true): 
     numParameters: 1,
     flopsPerStep: null,
     planHash: 'fake',
-    gradients: () => Promise.resolve(pendingStep(isFinite(batches++))),
+    gradients(_shards, _signal, ballot) {
+      ballot?.mark();
+      return Promise.resolve(pendingStep(isFinite(batches++)));
+    },
     apply() {
       log.push(`apply ${step++}`);
       return Promise.resolve();

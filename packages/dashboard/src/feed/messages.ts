@@ -139,7 +139,7 @@ export const MAX_DENSITIES = 48;
 
 /** One bar of a step. */
 export interface TimelineSpan {
-  readonly kind: 'data' | 'forward' | 'backward' | 'passes' | 'sum' | 'vote' | 'apply' | 'bucket' | 'other';
+  readonly kind: 'data' | 'forward' | 'backward' | 'passes' | 'sum' | 'apply' | 'bucket' | 'other';
   readonly name: string;
   /** Since the beginning of the step on the first rank that began it. */
   readonly beginMs: number;

@@ -3,7 +3,7 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { type Engine, locateRuntime, type Runtime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { createTrainer, type PendingStep, planShards, type Trainer, type TrainerState } from '../../src/index.ts';
+import { type Ballot, createTrainer, type PendingStep, planShards, type Trainer, type TrainerState } from '../../src/index.ts';
 import { shardsOf } from './images.ts';
 import { tinyNetwork } from './tiny-network.ts';
 
@@ -27,7 +27,8 @@ export interface Cluster extends AsyncDisposable {
   readonly trainers: readonly Trainer[];
   /** Null for one worker alone. */
   readonly groups: readonly (Group | null)[];
-  gradients(batch: ImageBatch): Promise<PendingStep[]>;
+  /** @param ballots by rank */
+  gradients(batch: ImageBatch, ballots?: readonly Ballot[]): Promise<PendingStep[]>;
   step(batch: ImageBatch): Promise<PendingStep[]>;
   /** Of every rank, all tensors. */
   snapshots(): Promise<TrainerState[]>;
@@ -63,12 +64,12 @@ export function cluster(options: ClusterOptions): Cluster {
     }),
   );
   const plan = planShards(numShards, numWorkers);
-  const gradients = (batch: ImageBatch) => {
+  const gradients = (batch: ImageBatch, ballots: readonly Ballot[] = []) => {
     const shards = shardsOf(batch, numShards);
     return Promise.all(
       trainers.map((trainer, rank) => {
         const { first = 0, count = 0 } = plan[rank] ?? {};
-        return trainer.gradients(shards.slice(first, first + count));
+        return trainer.gradients(shards.slice(first, first + count), undefined, ballots[rank]);
       }),
     );
   };

@@ -50,7 +50,7 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
     numParameters: 1,
     flopsPerStep: 0,
     planHash: 'simulated',
-    async gradients(shards, signal) {
+    async gradients(shards, signal, ballot) {
       // The shards of a simulated step are its batch's number.
       const batch = shards[0] as unknown as number;
       const before = held;
@@ -60,6 +60,10 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
       // Each compares its own with its successor's: around the ring that is all with all.
       const other = [all[((group?.rank ?? 0) + 1) % all.length]].find((one) => one !== own);
       if (other !== undefined) onMixed(`gradients of ${own} and of ${other} were summed`);
+      ballot?.mark();
+      if (ballot !== undefined && trainer.end !== null) {
+        await group?.allReduce(ballot.marks, { name: 'last bucket', ...(signal === undefined ? {} : { signal }) });
+      }
       const loss = isFinite(batch) ? 1 : NaN;
       return {
         ...{

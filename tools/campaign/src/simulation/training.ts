@@ -4,10 +4,10 @@ import {
   noteRefused,
   ofRankZero,
   type Standing,
+  stepBallot,
   train,
   unlessEnded,
   untilRecorded,
-  voting,
 } from '@circlet/worker/simulation';
 import type { Disk } from './disk.ts';
 import type { SimulatedLink } from './link.ts';
@@ -28,9 +28,7 @@ export interface SimulatedTraining {
   readonly stepsPerEpoch: number;
   readonly checkpointEvery: number;
   readonly writeMs: () => number;
-  readonly wishes: Parameters<typeof voting>[2];
-  /** A planted fault of the vote. */
-  readonly castVote?: ReturnType<typeof voting>;
+  readonly wishes: Parameters<typeof stepBallot>[2];
   readonly onDiffer: (problem: string) => void;
 }
 
@@ -48,12 +46,10 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
   const { inbox } = link;
   const { progress } = standing;
   const checkpoints = checkpointsOf(training);
-  const vote = training.castVote ?? voting(group, trainer, wishes, signal);
   const ending = await train({
     trainer,
     data: { totalSteps, batches: (batch: number) => Promise.resolve([batch]) } as never,
     progress,
-    held: standing.held,
     onStep({ step, batch }) {
       if (group.rank !== 0) return;
       const epoch = (step + 1) / training.stepsPerEpoch;
@@ -74,10 +70,16 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     onSaveVoted: () => undefined,
     ended: signal,
     phases: { run: (_phase, _step, body) => body(), take: () => ({}) },
-    async castVote(finite) {
-      const decided = await vote(finite);
-      if (decided.differ) training.onDiffer(`replicas differ at the vote of step ${trainer.step}`);
-      return decided;
+    async nextBallot() {
+      const ballot = await stepBallot(group.size, trainer, wishes);
+      return {
+        ...ballot,
+        outcome() {
+          const decided = ballot.outcome();
+          if (decided.differ) training.onDiffer(`replicas differ at the vote of step ${trainer.step}`);
+          return decided;
+        },
+      };
     },
     replicas: { settle: () => Promise.resolve() } as never,
     validation: { isDue: () => false, isBestAt: () => false, hasStalled: false, run: () => Promise.resolve() } as never,

@@ -243,9 +243,9 @@ export function startWorker(
         const end = await world.ringOf(record).connect(rank, process, signal);
         const formed = simulatedGroup(end, members.length, generation);
         group = formed;
-        trainer.end = end;
+        trainer.end = plant === 'apply-without-vote' ? null : end;
         trainer.regroup(formed);
-        const isLying = plant === 'rejoin-without-state' && record.receivers.includes(rank);
+        const isLying = plant === 'rejoin-without-state' && record.receivers.length > 0;
         const goBack = async (resumePath: string): Promise<{ readonly progress: JsonValue } | null> => {
           const found = rank === 0 ? newestOf(resumePath) : null;
           const all = { replica: found?.replica.id ?? -1, position: found?.progress.position ?? 0 };
@@ -274,13 +274,11 @@ export function startWorker(
         if (soundness === 'failing') throw new OwnFailure('a broken device');
         const { disk } = world;
         const { totalSteps, stepsPerEpoch, checkpointEvery } = facts;
-        const none = { refuse: false, stop: false, regroup: false, save: false, differ: false };
         return trainSimulated({
           ...{ process, trainer, group: group as Group, link, standing: own, signal, saves, disk, wishes },
           ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder },
           writeMs: world.writeMs,
           onDiffer: (problem) => observe.problem('equal replicas', problem),
-          ...(plant === 'apply-without-vote' ? { castVote: () => Promise.resolve(none) } : {}),
         });
       },
       abort: (reason) => group?.abort(reason),

@@ -5,7 +5,7 @@ import { few } from './few.ts';
 import type { Edge } from './network-findings.ts';
 import type { Measured } from './try-edge.ts';
 
-/** Beyond this a vote at every step is felt. */
+/** Beyond this the hops of a step's last bucket are felt. */
 const MOST_ROUND_TRIP_MS = 5;
 /** An edge this much slower than the fastest sets the pace of the whole ring. */
 const LEAST_SHARE = 0.5;

@@ -14,7 +14,6 @@ const KINDS: readonly (readonly [kind: TimelineSpan['kind'], name: string])[] = 
   ['passes', 'forward and backward'],
   ['bucket', 'gradient buckets'],
   ['sum', 'sums not hidden'],
-  ['vote', 'vote'],
   ['apply', 'apply'],
 ];
 /** With more ranks than this a row is a thin line. */

@@ -148,7 +148,6 @@ const BODIES: ControlBodies = {
     hasState: true,
     step: 7,
     batches: 8,
-    hasPending: true,
     refused: [{ step: 7, batch: 8, loss: NaN, gradientNorm: Infinity }],
     endpoints: member.endpoints,
     arithmetic: ['threads: 1'],

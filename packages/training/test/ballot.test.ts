@@ -1,0 +1,54 @@
+import type { OverrideValue } from '@circlet/recipe';
+import { describe, expect, it } from 'vitest';
+import type { Ballot } from '../src/index.ts';
+import { cluster } from './support/cluster.ts';
+import { batchOf } from './support/images.ts';
+import { tinyRecipe } from './support/tiny-recipe.ts';
+
+const batch = batchOf({ size: 16, numClasses: 4, pixels: 64, seed: 1 });
+
+/** Has a place for each of four ranks, and marks its own. */
+function ballotOf(rank: number): Ballot & { markedMs: number } {
+  return {
+    marks: new Float32Array(4),
+    markedMs: NaN,
+    mark() {
+      this.marks.fill(0).fill(1, rank, rank + 1);
+      this.markedMs = performance.now();
+    },
+  };
+}
+
+const SMALL_BUCKETS = { 'collective.firstBucketMegabytes': 1e-4, 'collective.bucketMegabytes': 1e-4 };
+
+describe('a ballot', () => {
+  it.each<[string, number, Record<string, OverrideValue>]>([
+    ['alone', 1, {}],
+    ['with shards that do not divide', 3, {}],
+    ['with bf16 on the wire', 2, { 'collective.wire': 'bf16' }],
+    ['in the deterministic mode', 3, { deterministic: true, threads: 1 }],
+    ['in the deterministic mode, alone', 1, { deterministic: true, threads: 1 }],
+  ])('comes back with the marks of all ranks %s', async (_how, numWorkers, settings) => {
+    const recipe = tinyRecipe({ 'batch.global': 16, 'batch.shardSize': 4, ...settings });
+    await using workers = cluster({ recipe, numWorkers, numShards: 4 });
+    const ballots = workers.trainers.map((_, rank) => ballotOf(rank));
+    await workers.gradients(batch, ballots);
+    const expected = [0, 1, 2, 3].map((rank) => rank < numWorkers);
+    for (const { marks } of ballots) expect([...marks].map((sum) => sum > 0)).toEqual(expected);
+  });
+
+  it('is marked when all other buckets are summed, and changes no gradient', async () => {
+    const recipe = tinyRecipe({ 'batch.global': 16, ...SMALL_BUCKETS });
+    await using workers = cluster({ recipe, numWorkers: 2, numShards: 2 });
+    const ballot = ballotOf(0);
+    const [without] = await workers.gradients(batch);
+    const [{ gradientNorm, beginMs, exchanges } = expect.unreachable()] = await workers.gradients(batch, [
+      ballot,
+      ballotOf(1),
+    ]);
+    const buckets = exchanges.filter(({ name }) => name.startsWith('bucket'));
+    expect(buckets.length).toBeGreaterThan(2);
+    expect(buckets.filter(({ endSeconds }) => beginMs + 1000 * endSeconds > ballot.markedMs)).toEqual([buckets.at(-1)]);
+    expect(gradientNorm).toBe(without?.gradientNorm);
+  });
+});
