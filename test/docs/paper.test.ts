@@ -39,7 +39,7 @@ it.each(paperNames())("%s has the paper's numbers in its row", (name) => {
 
 it('says of every row what became of it', () => {
   const without = rows.filter(({ recipe }) => recipe === '–');
-  expect(without.length).toBeGreaterThan(10);
+  expect(without.length).toBe(5);
   const why = /^not run: (the method|its loss) is not built here$/;
   expect(without.filter(({ ours }) => !why.test(ours))).toEqual([]);
   expect(rows.filter(({ paper, ours }) => paper === '' || ours === '')).toEqual([]);

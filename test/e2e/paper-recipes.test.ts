@@ -25,7 +25,7 @@ const SIZES: readonly (readonly [names: RegExp, settings: readonly string[]])[] 
   [/table4-.*-r50/, [...PAIRS, 'model.inputShape=[64,32,3]', 'model.embeddingDimension=256']],
   [/table4-.*-mgn/, [...PAIRS, 'model.inputShape=[96,32,3]', 'model.embeddingDimension=32']],
   [/table4-.*-pcb/, ['batch.global=8', 'model.inputShape=[96,32,3]', 'model.embeddingDimension=48']],
-  [/table5-/, [...PAIRS, 'model.inputShape=[32,32,3]', 'model.embeddingDimension=32']],
+  [/table5-/, [...PAIRS, 'model.inputShape=[32,32,3]', 'model.embeddingDimension=48']],
 ];
 
 const ALWAYS = [
@@ -35,6 +35,8 @@ const ALWAYS = [
   'paper/table4-msmt17-pcb-softmax',
   'paper/table5-cub-circle',
   'paper/table5-cars-abe',
+  'paper/table5-cars-hdc',
+  'paper/table5-cub-a-bier',
   'paper/table5-sop-lifted-structure',
 ];
 const recipes = process.env['CIRCLET_TEST_PAPER'] === 'all' ? paperNames() : ALWAYS;

@@ -1,27 +1,19 @@
-import { biasAdd, fp32 } from '@circlet/ops';
+import { biasAdd } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { inceptionModules, inceptionProblems, inceptionStem } from './bn-inception-trunk.ts';
+import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionStem } from './bn-inception-trunk.ts';
 import { BackboneOptionsError } from './errors.ts';
-import { type ImageShape } from './input-size.ts';
 import { convolution, type Layer, linear, parameterOf } from './layers.ts';
 import { type Initializer, type Network } from './network.ts';
 import { networkOf, type NetworkTable, networkTable } from './network-table.ts';
 import { partsProblems } from './option-checks.ts';
+import { ofUnitLength } from './unit-length.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, E = dimensions of one learner, D = of all.
 
 const NUM_LEARNERS = 8;
 
-export interface AbeOptions {
-  /** [height, width, channels]; sides as for `bnInception`. Default [224, 224, 3]. */
-  readonly inputShape?: ImageShape;
-  /** Of all eight learners side by side. Default 512: 64 of each. */
-  readonly embeddingDimension?: number;
-  /** Factor on all channels, which are multiples of 32. Default 1. */
-  readonly widthMultiplier?: number;
-  /** As for `bnInception`; the modules of the attention are of stage 2. Default: none. */
-  readonly recompute?: readonly number[];
-}
+/** As for `bnInception`; `embeddingDimension` is that of all eight learners side by side. The modules of the attention are of stage 2. */
+export type AbeOptions = Partial<InceptionOptions>;
 
 /**
  * ABE-8, the attention-based ensemble (Kim et al., ECCV 2018, section 3.3): B_m(x) = G(S(x) ∘ A_m(S(x))). Eight learners share a network's
@@ -70,10 +62,6 @@ function maskLayer(table: NetworkTable, path: string, from: number, to: number):
   const convolve = convolution(table, path, { from, to, size: 1, stride: 1, initializer });
   const bias = table.parameter(`${path}.bias`, [to], 'bias', { kind: 'constant', value: 0 });
   return (x_BHWC, context) => tf.sigmoid(biasAdd(convolve(x_BHWC, context), parameterOf(context, bias) as tf.Tensor1D));
-}
-
-function ofUnitLength(x_BE: tf.Tensor2D): tf.Tensor2D {
-  return fp32(() => tf.mul(x_BE, tf.pow(tf.maximum(tf.sum(tf.mul(x_BE, x_BE), 1, true), 1e-12), -0.5)));
 }
 
 function mustBeBuildable(options: Required<AbeOptions>): void {

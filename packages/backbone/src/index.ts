@@ -1,4 +1,6 @@
 export { abe, type AbeOptions } from './abe.ts';
+export { bier, type BierOptions } from './bier.ts';
+export { hdc, type HdcOptions } from './hdc.ts';
 export { bnInception, type BnInceptionOptions } from './bn-inception.ts';
 export { BackboneError, BackboneInputError, BackboneOptionsError, BackboneTensorMissingError } from './errors.ts';
 export { drawParameters, initialBuffers, initialParameters } from './initial-values.ts';

@@ -1,4 +1,4 @@
-import type { Tensor, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
+import type { Scalar, Tensor, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 
 /** What an optimiser may treat differently: norm scales, offsets and PReLU slopes usually take no weight decay. */
 export type ParameterRole = 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 'prelu';
@@ -73,4 +73,6 @@ export interface ForwardResult {
   readonly embeddings_BD: Tensor2D;
   /** Before the neck, for the pair-level loss of re-ID; the embeddings where there is no neck. */
   readonly features_BD: Tensor2D;
+  /** In training: a loss of the network's own, as a mean over the batch, to be added to the others. Most have none. */
+  readonly penalty?: Scalar;
 }

@@ -3,8 +3,10 @@ import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import {
   abe,
+  bier,
   bnInception,
   type ForwardContext,
+  hdc,
   initialBuffers,
   initialParameters,
   iresnet,
@@ -57,6 +59,13 @@ describe('options', () => {
     const options = { pooling: 'max', widthMultiplier: 0.015625, recompute: [4] };
     expect(() => bnInception(options as never)).toThrowError(
       /widthMultiplier must make 32 channels .* 0.015625; recompute must name stages from 1 to 3, got 4; pooling must be one of .* max/,
+    );
+  });
+
+  it('names every bad option of HDC and of BIER', () => {
+    expect(() => hdc({ embeddingDimension: 100 })).toThrowError('one share for each level, got 100');
+    expect(() => bier({ embeddingDimension: 100, diversityWeight: -1 })).toThrowError(
+      /multiple of 16.*at least 0, got -1/,
     );
   });
 

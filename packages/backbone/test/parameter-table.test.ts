@@ -1,6 +1,17 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { abe, bnInception, countParameters, iresnet, mgn, type Network, pcb, resnet50 } from '../src/index.ts';
+import {
+  abe,
+  bier,
+  bnInception,
+  countParameters,
+  hdc,
+  iresnet,
+  mgn,
+  type Network,
+  pcb,
+  resnet50,
+} from '../src/index.ts';
 import { golden } from './support/golden.ts';
 
 const networks: Record<string, () => Network> = {
@@ -14,6 +25,8 @@ const networks: Record<string, () => Network> = {
   mgn: () => mgn(),
   pcb: () => pcb(),
   abe: () => abe(),
+  hdc: () => hdc(),
+  bier: () => bier(),
 };
 
 const size = (shape: readonly number[]): number => shape.reduce((a, b) => a * b, 1);

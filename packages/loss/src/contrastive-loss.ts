@@ -7,7 +7,7 @@ import { batchGeometry } from './distances.ts';
 import { hinge } from './hinge.ts';
 import { checkInputs } from './inputs.ts';
 import { type EmbeddingMemory, remembered } from './memory.ts';
-import { pairMasks, pairTallies } from './pairs.ts';
+import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
 import { lossResult, tidyResult } from './result.ts';
 
 export interface ContrastiveOptions {
@@ -37,16 +37,15 @@ export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
     return tidyResult(() => {
       const past = remembered(name, memory, embeddings_BD);
       const { cosines_BR, distances_BR, directed_B } = batchGeometry(embeddings_BD, normalize, past);
-      const masks = pairMasks(labels_B, directed_B, past);
+      const masks = withAnyPair(pairMasks(labels_B, directed_B, past));
       const apart_BR = tf.square(distances_BR);
       const close_BR = squared ? hinge(tf.sub(margin, apart_BR)) : tf.square(hinge(tf.sub(margin, distances_BR)));
       const positive_B = tf.div(tf.sum(tf.mul(apart_BR, masks.positive_BR), 1), tf.maximum(masks.numPositive_B, 1));
       const negative_B = tf.div(tf.sum(tf.mul(close_BR, masks.negative_BR), 1), tf.maximum(masks.numNegative_B, 1));
       const losses_B = tf.mul<tf.Tensor1D>(tf.add(positive_B, negative_B), 0.5);
-      const valid_B = tf.minimum<tf.Tensor1D>(tf.add(masks.numPositive_B, masks.numNegative_B), 1);
       const past_BR = tf.greater<tf.Tensor2D>(detached(squared ? apart_BR : distances_BR), margin);
-      const tallies = pairTallies({ ...masks, valid_B }, cosines_BR, past_BR, directed_B);
-      return lossResult(losses_B, valid_B, tallies);
+      const tallies = pairTallies(masks, cosines_BR, past_BR, directed_B);
+      return lossResult(losses_B, masks.valid_B, tallies);
     });
   };
   return callable(loss, { kind: 'pair' as const, name });

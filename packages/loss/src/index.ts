@@ -1,4 +1,6 @@
 export { abeLoss, type AbeLossOptions } from './abe-loss.ts';
+export { bierLoss, type BierLossOptions } from './bier-loss.ts';
+export { hdcLoss, type HdcLossOptions } from './hdc-loss.ts';
 export { circleLoss, classCircleLoss, type CircleOptions, type ClassCircleOptions } from './circle-loss.ts';
 export { circlePresets, type CircleFive, type CircleMargin, type CircleParameters } from './circle-parameters.ts';
 export { classHead, classRange, shardedClassHead, type ClassHead } from './class-head.ts';

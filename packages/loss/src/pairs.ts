@@ -45,6 +45,11 @@ export function masksOf(positive_BR: tf.Tensor2D, negative_BR: tf.Tensor2D): Pai
   return { positive_BR, negative_BR, valid_B, numPositive_B, numNegative_B };
 }
 
+/** For losses of single pairs: an anchor with only positives or only negatives is valid too. */
+export function withAnyPair(masks: PairMasks): PairMasks {
+  return { ...masks, valid_B: tf.minimum(tf.add(masks.numPositive_B, masks.numNegative_B), 1) };
+}
+
 /** 1 above the diagonal of the batch, and for all of the memory: every unordered pair once. */
 export function upperTriangle(numAnchors: number, numPartners: number): tf.Tensor2D {
   const [index_B, index_R] = [tf.range(0, numAnchors), tf.range(0, numPartners)];

@@ -28,7 +28,7 @@ export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassH
     tidyResult(() => {
       const weights = cut('weights', weights_CD, parts);
       const embeddings = cut('embeddings', embeddings_BD, parts);
-      return meanOf(embeddings.map((part, index) => head(part, weights[index] as tf.Tensor2D, labels_B)));
+      return meanOfParts(embeddings.map((part, index) => head(part, weights[index] as tf.Tensor2D, labels_B)));
     });
 }
 
@@ -46,7 +46,7 @@ export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): Mem
         if (memory === undefined || embeddings_MD === undefined) return loss(part, labels_B);
         return (loss as MemoryLoss)(part, labels_B, { embeddings_MD, labels_M: memory.labels_M });
       });
-      return meanOf(results);
+      return meanOfParts(results);
     });
   return callable(evaluate, { kind: 'pair' as const, name: loss.name });
 }
@@ -57,16 +57,28 @@ function mustBeParts({ of, first = of }: EmbeddingParts): void {
 }
 
 function cut(argument: string, x_ND: tf.Tensor2D, { of, first = of }: EmbeddingParts): tf.Tensor2D[] {
+  return cutByShares(argument, x_ND, new Array<number>(of).fill(1)).slice(0, first);
+}
+
+/** Parts whose lengths are to each other as these whole numbers. @throws LossInputError */
+export function cutByShares(argument: string, x_ND: tf.Tensor2D, shares: readonly number[]): tf.Tensor2D[] {
   const [numRows, dimension] = x_ND.shape;
-  if (dimension % of !== 0) {
-    throw new LossInputError('parts', argument, `must have a multiple of ${of} dimensions, got ${dimension}`);
+  const sumOf = (some: readonly number[]): number => some.reduce((sum, share) => sum + share, 0);
+  const unit = dimension / sumOf(shares);
+  if (!Number.isInteger(unit)) {
+    throw new LossInputError(
+      'parts',
+      argument,
+      `must have a multiple of ${sumOf(shares)} dimensions, got ${dimension}`,
+    );
   }
-  const length = dimension / of;
-  return Array.from({ length: first }, (_, part) => tf.slice2d(x_ND, [0, part * length], [numRows, length]));
+  return shares.map((share, part) =>
+    tf.slice2d(x_ND, [0, unit * sumOf(shares.slice(0, part))], [numRows, unit * share]),
+  );
 }
 
 /** An anchor counts when it does in any part. */
-function meanOf(results: readonly LossResult[]): LossResult {
+export function meanOfParts(results: readonly LossResult[]): LossResult {
   const mean = <T extends tf.Tensor>(pick: (result: LossResult) => T): T =>
     tf.div<T>(tf.addN(results.map(pick)), results.length);
   const losses_B = mean((result) => result.losses_B);

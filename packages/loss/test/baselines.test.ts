@@ -3,8 +3,10 @@ import '@tensorflow/tfjs';
 import { describe, expect, it } from 'vitest';
 import {
   abeLoss,
+  bierLoss,
   circleLoss,
   classHead,
+  hdcLoss,
   liftedStructureLoss,
   multiSimilarityLoss,
   nPairLoss,
@@ -126,6 +128,8 @@ describe('sub-center ArcFace', () => {
     expect(() => subCenterArcFaceLoss({ centers: 0 })).toThrow('centers must be a positive integer, got 0');
     expect(() => subCenterArcFaceLoss({ margin: 2 })).toThrow('margin must be from 0 to π/2 radians, got 2');
     expect(() => nPairLoss({ normWeight: -1 })).toThrow('normWeight must be at least 0, got -1');
+    expect(() => hdcLoss({ hardShares: [1, 0] })).toThrow('above 0 and at most 1, got [1, 0]');
+    expect(() => bierLoss({ learners: [] })).toThrow('learners must be positive integers, got []');
     expect(() => abeLoss({ learners: 1 })).toThrow('learners must be an integer from 2, got 1');
     expect(() => liftedStructureLoss({ margin: Infinity })).toThrow('margin must be a finite number');
     expect(() => multiSimilarityLoss({ alpha: 0 })).toThrow('alpha must be a finite number greater than 0');

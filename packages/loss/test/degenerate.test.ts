@@ -5,10 +5,12 @@ import {
   abeLoss,
   amSoftmaxLoss,
   arcFaceLoss,
+  bierLoss,
   circleLoss,
   classCircleLoss,
   classHead,
   contrastiveLoss,
+  hdcLoss,
   liftedStructureLoss,
   multiSimilarityLoss,
   normFaceLoss,
@@ -46,6 +48,8 @@ const PAIR_LEVEL = [
   nPairLoss(),
   nPairLoss({ normalize: true, normWeight: 0 }),
   abeLoss({ learners: 2 }),
+  hdcLoss({ hardShares: [1, 0.5] }),
+  bierLoss({ learners: [1, 1] }),
 ].map((loss, index) => [`${loss.name} (${index})`, loss] as const);
 
 const CLASS_LEVEL = [
@@ -69,7 +73,7 @@ const [a, b, c] = [
 const zero = [0, 0];
 
 describe.each(PAIR_LEVEL)('%s', (name, loss) => {
-  const contrastive = /^(contrastive|abe)/.test(name);
+  const contrastive = /^(contrastive|abe|hdc|bier)/.test(name);
 
   it.each<[string, number[][], number[]]>([
     ['no positives', [a, b, c], [0, 1, 2]],

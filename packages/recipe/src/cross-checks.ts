@@ -11,6 +11,8 @@ const PAIR_LEVEL: readonly LossRecipe['kind'][] = [
   'lifted-structure',
   'multi-similarity',
   'abe',
+  'hdc',
+  'bier',
 ];
 
 /** Whether a loss compares samples with each other instead of with class weights. */
@@ -79,11 +81,11 @@ export function crossProblems(recipe: Recipe): string[] {
     );
   }
   for (const [index, loss] of losses.entries()) {
-    if (loss.kind !== 'abe') continue;
+    const [key, shares] = ensembleOf(loss) ?? ['', 1];
     const dimension = model.embeddingDimension / (loss.parts?.of ?? 1);
     refuse(
-      dimension % loss.learners !== 0,
-      `losses[${index}].learners: expected a divisor of the ${dimension} dimensions that the loss sees, got ${loss.learners}`,
+      shares > 1 && dimension % shares !== 0,
+      `losses[${index}].${key}: expected shares that divide the ${dimension} dimensions that the loss sees, got ${shares}`,
     );
   }
   const hasNPair = losses.some(({ kind }) => kind === 'n-pair');
@@ -118,6 +120,10 @@ export function crossProblems(recipe: Recipe): string[] {
   refuse(
     backbone !== 'resnet50' && model.lastStride !== 1,
     `model.lastStride: expected with resnet50 only, got ${model.lastStride} for ${backbone}`,
+  );
+  refuse(
+    backbone !== 'bier' && model.diversityWeight !== 0,
+    `model.diversityWeight: expected with bier only, got ${model.diversityWeight} for ${backbone}`,
   );
   refuse(
     backbone !== 'resnet50' && model.stemPool !== 'padded',
@@ -164,4 +170,11 @@ export function crossProblems(recipe: Recipe): string[] {
 /** The memory that the losses of a recipe share; null where none has one. */
 export function memoryOf({ losses }: Pick<Recipe, 'losses'>): MemoryRecipe | null {
   return losses.map((loss) => ('memory' in loss ? loss.memory : null)).find((memory) => memory !== null) ?? null;
+}
+
+/** Of a loss that cuts embeddings up: the key that says how, and into how many equal shares. */
+function ensembleOf(loss: LossRecipe): readonly [key: string, shares: number] | null {
+  if (loss.kind === 'abe') return ['learners', loss.learners];
+  if (loss.kind === 'hdc') return ['hardShares', loss.hardShares.length];
+  return loss.kind === 'bier' ? ['learners', loss.learners.reduce((sum, share) => sum + share)] : null;
 }

@@ -70,7 +70,7 @@ const memory = z
   .describe('Cross-batch memory: anchors are compared with embeddings of past batches too; null: none.');
 
 /**
- * One loss with its weight in the sum. `pair-…`, triplet, contrastive, unified, n-pair, lifted-structure, multi-similarity and abe compare
+ * One loss with its weight in the sum. `pair-…`, triplet, contrastive, unified, n-pair, lifted-structure, multi-similarity, abe, hdc and bier compare
  * samples; the others use class weights.
  */
 export const lossSchema: z.ZodType<LossRecipe> = z.discriminatedUnion('kind', [
@@ -143,6 +143,34 @@ export const lossSchema: z.ZodType<LossRecipe> = z.discriminatedUnion('kind', [
     divergenceMargin: z.number().positive().default(1).describe('m_div, that between two learners on one sample.'),
     divergenceWeight: z.number().min(0).default(1).describe('λ_div.'),
     memory,
+    ...shared,
+  }),
+  z.strictObject({
+    kind: z.literal('hdc'),
+    hardShares: z
+      .array(z.number().gt(0).max(1))
+      .min(1)
+      .default([1, 0.5, 0.2])
+      .describe('For each level, the share of the pairs that it learns from: the hardest.'),
+    margin: z.number().positive().default(1).describe('Squared distance that negatives should keep.'),
+    negativeWeight: z.number().positive().default(10).describe('Factor on what negative pairs lose.'),
+    ...shared,
+  }),
+  z.strictObject({
+    kind: z.literal('bier'),
+    learners: z
+      .array(z.int().positive())
+      .min(1)
+      .default([3, 5, 8])
+      .describe('Their shares of the dimensions: 3, 5 and 8 of the backbone bier.'),
+    scale: z.number().positive().default(2).describe('β₁.'),
+    threshold: z.number().default(0.5).describe('β₂, the cosine between positives and negatives.'),
+    negativeCost: z.number().positive().default(25).describe('C.'),
+    shrinkage: z
+      .number()
+      .positive()
+      .default(0.06)
+      .describe("How much of a learner's verdict on a pair the next ones hear."),
     ...shared,
   }),
   z.strictObject({ kind: z.literal('proxy-nca'), scale: scale.default(1), ...shared }),

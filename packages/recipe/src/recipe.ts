@@ -34,7 +34,8 @@ export interface Recipe {
 export type WrittenRecipe = Omit<Recipe, 'precision'> & { readonly precision: Recipe['precision'] | 'auto' };
 
 export interface ModelRecipe {
-  readonly backbone: 'iresnet' | 'resnet50' | 'bn-inception' | 'abe' | 'mgn' | 'pcb';
+  readonly backbone: 'iresnet' | 'resnet50' | 'bn-inception' | 'abe' | 'hdc' | 'bier' | 'mgn' | 'pcb';
+  readonly diversityWeight: number;
   readonly depth: 10 | 18 | 34 | 50 | 100 | 200;
   readonly width: number;
   readonly inputShape: readonly [number, number, 1 | 3];
@@ -121,6 +122,20 @@ export type LossRecipe = LossShare &
         readonly divergenceWeight: number;
         readonly memory: MemoryRecipe | null;
       }
+    | {
+        readonly kind: 'hdc';
+        readonly hardShares: readonly number[];
+        readonly margin: number;
+        readonly negativeWeight: number;
+      }
+    | {
+        readonly kind: 'bier';
+        readonly learners: readonly number[];
+        readonly scale: number;
+        readonly threshold: number;
+        readonly negativeCost: number;
+        readonly shrinkage: number;
+      }
     | { readonly kind: 'lifted-structure'; readonly margin: number; readonly normalize: boolean }
     | {
         readonly kind: 'multi-similarity';
@@ -198,6 +213,7 @@ export type ParameterGroup = 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 
 
 interface OptimizerShare {
   readonly learningRate: number;
+  readonly rateFactors: readonly { readonly layer: string; readonly factor: number }[];
   readonly weightDecay: number;
   readonly decayed: readonly ParameterGroup[];
   readonly clipNorm: number | null;

@@ -8,9 +8,9 @@ const share = z.number().min(0).max(1);
 
 const model = z.strictObject({
   backbone: z
-    .enum(['iresnet', 'resnet50', 'bn-inception', 'abe', 'mgn', 'pcb'])
+    .enum(['iresnet', 'resnet50', 'bn-inception', 'abe', 'hdc', 'bier', 'mgn', 'pcb'])
     .describe(
-      'iresnet: faces and small images; resnet50: re-ID and retrieval; bn-inception and abe: retrieval; mgn and pcb: re-ID.',
+      'iresnet: faces and small images; resnet50: re-ID and retrieval; bn-inception, abe, hdc and bier: retrieval; mgn and pcb: re-ID.',
     ),
   depth: z
     .union([z.literal(10), z.literal(18), z.literal(34), z.literal(50), z.literal(100), z.literal(200)])
@@ -44,6 +44,11 @@ const model = z.strictObject({
     .nullable()
     .default(null)
     .describe('Of the last map; null: average for resnet50, maximum for bn-inception. Others have no choice.'),
+  diversityWeight: z
+    .number()
+    .min(0)
+    .default(0)
+    .describe('Of bier: λ_div, the weight of the adversarial loss that makes it A-BIER.'),
   batchNorm: z
     .enum(['per-shard', 'synchronised', 'frozen'])
     .default('per-shard')

@@ -3,6 +3,18 @@ import { type OptimizerRecipe, type ScheduleRecipe } from './recipe.ts';
 
 const shared = {
   learningRate: z.number().positive().describe('At its peak; the schedule scales it.'),
+  rateFactors: z
+    .array(
+      z.strictObject({
+        layer: z
+          .string()
+          .min(1)
+          .describe('What the names of its parameters begin with: fc, layer4.2; head for class weights.'),
+        factor: z.number().min(0).describe('On the learning rate; 0: its parameters stay as they are.'),
+      }),
+    )
+    .default([])
+    .describe('Layers that learn at another rate, as new ones on a pretrained network do. The last that fits counts.'),
   weightDecay: z
     .number()
     .min(0)

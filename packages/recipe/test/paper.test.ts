@@ -61,7 +61,12 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
         : isRow('arcface')
           ? { kind: 'arcface', scale: 64, margin: 0.5 }
           : !isRow('circle')
-            ? { kind: name.replace(/.*-(softmax|normface|lifted-structure|multi-similarity|abe)(-triplet)?$/, '$1') }
+            ? {
+                kind: name.replace(
+                  /.*-(softmax|normface|lifted-structure|multi-similarity|abe|hdc|bier)(-triplet)?$/,
+                  '$1',
+                ),
+              }
             : name.includes('table5')
               ? { kind: 'pair-circle', gamma: 80, margin: 0.4 }
               : { kind: 'class-circle', gamma: name.includes('table4') ? 128 : 256, margin: 0.25 },

@@ -123,6 +123,11 @@ describe('a recipe that does not fit', () => {
     ['warmupEpochs: 1', 'warmupEpochs: 30', 'expected less than epochs 12, got 30'],
     ['depth: 18', 'depth: 19', 'model.depth'],
     ['depth: 18', 'depth: 18\n  lastStride: 2', 'model.lastStride: expected with resnet50 only, got 2 for iresnet'],
+    [
+      'depth: 18',
+      'depth: 18\n  diversityWeight: 1',
+      'model.diversityWeight: expected with bier only, got 1 for iresnet',
+    ],
     ['depth: 18', 'depth: 18\n  stemPool: ceil', 'model.stemPool: expected with resnet50 only, got ceil for iresnet'],
     ['depth: 18', 'depth: 18\n  pooling: gem', 'model.pooling: expected null for iresnet, which has its own, got gem'],
     ['unseenEvery: 2', 'unseenEvery: 2\n  maxBroken: -1', 'data.maxBroken: expected at least 0, got -1'],

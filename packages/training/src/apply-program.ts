@@ -13,6 +13,7 @@ import {
 import { HEAD, type Model, type ModelParameter, numValues } from './model.ts';
 import { NUM_STATISTICS } from './objective.ts';
 import { isSmall, pack, unpack } from './packing.ts';
+import { rateFactorOf } from './rate-factors.ts';
 import type { TrainingPlan } from './training-plan.ts';
 import { averageName, slotName, type TrainingVariables } from './variables.ts';
 
@@ -56,7 +57,12 @@ export function compileApply(
     },
     variables: { ...variables.parameters, ...variables.buffers, ...variables.optimizer },
     body(scope) {
-      updateParameters(plan, updated, scope);
+      const factorOf = ({ name }: ModelParameter): number => rateFactorOf(plan.recipe.optimizer, name);
+      for (const factor of new Set(updated.map(factorOf))) {
+        const alike = updated.filter((parameter) => factorOf(parameter) === factor);
+        const learningRate = tf.mul(scope.inputs['learningRate'] as tf.Tensor, factor);
+        updateParameters(plan, alike, { ...scope, inputs: { ...scope.inputs, learningRate } });
+      }
       updateRunningStatistics(model, scope);
       return {};
     },

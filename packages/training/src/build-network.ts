@@ -1,4 +1,4 @@
-import { abe, bnInception, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
+import { abe, bier, bnInception, hdc, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
 import type { ModelRecipe } from '@circlet/recipe';
 
 /** The network that a recipe describes. @throws BackboneOptionsError */
@@ -22,6 +22,10 @@ export function buildNetwork(model: ModelRecipe): Network {
       return bnInception({ ...shared, ...pooling, embeddingDimension });
     case 'abe':
       return abe({ ...shared, embeddingDimension });
+    case 'hdc':
+      return hdc({ ...shared, embeddingDimension });
+    case 'bier':
+      return bier({ ...shared, embeddingDimension, diversityWeight: model.diversityWeight });
     case 'mgn':
       return mgn({ ...shared, embeddingDimension });
     case 'pcb':

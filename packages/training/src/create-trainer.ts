@@ -6,6 +6,7 @@ import { disposeAll } from './host-arrays.ts';
 import { FIRST_SCALING, LOSS_SCALING, lossScaling } from './loss-scaling.ts';
 import { numValues } from './model.ts';
 import { programStore } from './program-store.ts';
+import { mustNameLayers } from './rate-factors.ts';
 import { replicaHashes } from './replica-hashes.ts';
 import { scheduleFactor } from './schedule.ts';
 import { compileNext, stepPrograms, type StepPrograms } from './step-programs.ts';
@@ -32,6 +33,7 @@ interface Pending extends PendingStep {
 export function createTrainer(options: TrainerOptions): Trainer {
   const { engine, group, recipe, totalSteps, stepsPerEpoch } = options;
   let plan = planTraining(options, group ?? options.place ?? null);
+  mustNameLayers(recipe.optimizer, plan.model);
   const variables = createVariables(engine, plan.model, recipe);
   const store = programStore();
   const needed = (planned: TrainingPlan): StepPrograms => stepPrograms(engine, planned, variables);

@@ -10,6 +10,8 @@ export interface TrainingForward {
   readonly outputs: Readonly<Record<LossInput, tf.Tensor2D>>;
   /** Batch mean and variance of every batch norm, in the order of the model's buffers, laid end to end; the sum over the batches. */
   readonly batchStatistics: tf.Tensor1D;
+  /** The network's own loss, of each batch; empty where it has none. */
+  readonly penalties: readonly tf.Scalar[];
 }
 
 /** (pixels − mean) / deviation, per channel. */
@@ -42,6 +44,7 @@ export function forwardRun(
   return {
     outputs: { embeddings: joined('embeddings'), features: joined('features') },
     batchStatistics: fp32(() => tf.addN(forwards.map(({ batchStatistics }) => batchStatistics))),
+    penalties: forwards.flatMap(({ penalties }) => penalties),
   };
 }
 
@@ -69,6 +72,7 @@ function forwardTraining(
   return {
     outputs: { embeddings: result.embeddings_BD, features: result.features_BD },
     batchStatistics: inOrder.length === 0 ? tf.zeros([0]) : fp32(() => tf.concat(inOrder)),
+    penalties: result.penalty === undefined ? [] : [result.penalty],
   };
 }
 

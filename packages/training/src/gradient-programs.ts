@@ -152,7 +152,7 @@ function gradientsOfRun(plan: TrainingPlan, scope: ProgramScope): RunOutputs {
     const forward = forwardRun(plan, parameters, scope.inputs);
     const { value, statistics, sample_2RK, remembered_BD } = lossOfRun(
       plan,
-      forward.outputs,
+      forward,
       parameters[0] as Tensors,
       scope.inputs,
     );

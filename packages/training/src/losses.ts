@@ -2,10 +2,12 @@ import {
   abeLoss,
   amSoftmaxLoss,
   arcFaceLoss,
+  bierLoss,
   circleLoss,
   classCircleLoss,
   contrastiveLoss,
   type EmbeddingParts,
+  hdcLoss,
   liftedStructureLoss,
   multiSimilarityLoss,
   normFaceLoss,
@@ -98,6 +100,10 @@ function buildLoss(recipe: LossRecipe): PairLevelLoss | ShardableLoss {
       return multiSimilarityLoss(recipe);
     case 'abe':
       return abeLoss(recipe);
+    case 'hdc':
+      return hdcLoss(recipe);
+    case 'bier':
+      return bierLoss(recipe);
     case 'proxy-nca':
       return proxyNcaLoss({ scale: recipe.scale });
     case 'proxy-anchor':

@@ -2,6 +2,7 @@ import { allGather, fp32 } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { batchLossInputs, batchObjective } from './batch-loss.ts';
 import { memoryIn } from './cross-batch-memory.ts';
+import type { TrainingForward } from './forward.ts';
 import type { LossInput } from './losses.ts';
 import { HEAD } from './model.ts';
 import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from './objective.ts';
@@ -16,7 +17,12 @@ type Outputs = Readonly<Record<LossInput, tf.Tensor2D>>;
  *
  * @param inputs of the program: `labels`, with losses over the global batch `allLabels` or `embeddingGradients`
  */
-export function lossOfRun(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Objective {
+export function lossOfRun(
+  plan: TrainingPlan,
+  { outputs, penalties }: TrainingForward,
+  parameters: Tensors,
+  inputs: Tensors,
+): Objective {
   const { losses, recipe, head } = plan;
   const terms: Objective[] = [];
   if (plan.gathering === 'direct') terms.push(directBatchLoss(plan, outputs, parameters, inputs));
@@ -26,6 +32,8 @@ export function lossOfRun(plan: TrainingPlan, outputs: Outputs, parameters: Tens
     const head_CD = parameters[HEAD] as tf.Tensor2D;
     terms.push(classObjective(losses.classLevel, outputs, head_CD, labels_B, recipe.batch.global));
   }
+  const shareOfBatch = plan.runSize / plan.batchesInRun / recipe.batch.global;
+  for (const penalty of penalties) terms.push(fp32(() => bare(tf.mul(penalty, shareOfBatch))));
   // Statistics are those of the losses over the global batch where there are some.
   return sumOfObjectives(terms);
 }
@@ -55,11 +63,12 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
 /** 0, with the gradient that the losses over the global batch have for these embeddings: it was computed beside the program. */
 function cachedBatchLoss(plan: TrainingPlan, outputs: Outputs, inputs: Tensors): Objective {
   const own_BD = outputs[batchLossInputs(plan)[0] as LossInput];
-  return fp32(() => ({
-    value: withoutValue(tf.sum(tf.mul(own_BD, inputs['embeddingGradients'] as tf.Tensor))),
-    statistics: tf.zeros([NUM_STATISTICS]),
-    sample_2RK: null,
-  }));
+  return fp32(() => bare(withoutValue(tf.sum(tf.mul(own_BD, inputs['embeddingGradients'] as tf.Tensor)))));
+}
+
+/** A term that has compared nothing. */
+function bare(value: tf.Scalar): Objective {
+  return { value, statistics: tf.zeros([NUM_STATISTICS]), sample_2RK: null };
 }
 
 /** value / count with the gradient of value. */

@@ -11,6 +11,7 @@ it.each([
   ['class-level', [LOSSES['class-circle']], 2],
   ['pair-level, cached', [LOSSES['pair-circle']], 2],
   ['pair-level, direct, with softmax', [LOSSES['pair-circle'], LOSSES.softmax], 1],
+  ['of ensembles', [LOSSES.abe, LOSSES.hdc, LOSSES.bier], 1],
   [
     'of parts',
     [
@@ -52,6 +53,8 @@ it.each([
 /** Of the smallest size there is. */
 const MODELS: Readonly<Record<string, readonly [inputShape: readonly [number, number, number], dimension: number]>> = {
   'bn-inception': [[32, 32, 3], 8],
+  abe: [[32, 32, 3], 32],
+  bier: [[32, 32, 3], 16],
   mgn: [[96, 16, 3], 8],
   pcb: [[96, 16, 3], 12],
 };

@@ -9,7 +9,7 @@ import './support/eager-engine.ts';
 /**
  * Parameters of the networks of the paper's tables, from their layers' shapes: IResNet34 and 100 as arcface_torch has them, ResNet50
  * without its classifier with a BNNeck (2 × 2,048), a linear layer to 64 (with bias) or one to 256 (with a norm) in PCB, BN-Inception as
- * published, with its classifier 11,295,240, with a linear layer to 512 in the place of that; ABE as PyTorch counts it.
+ * published, with its classifier 11,295,240, with a linear layer to 512 in the place of that; the ensembles as PyTorch counts them.
  */
 const PARAMETERS: readonly (readonly [RegExp, number])[] = [
   [/-r34-/, 34_139_328],
@@ -19,6 +19,8 @@ const PARAMETERS: readonly (readonly [RegExp, number])[] = [
   [/-r50-/, 23_508_032 + 2 * 2048],
   [/lifted-structure/, 23_508_032 + 2048 * 64 + 64],
   [/-abe$/, 16_478_656],
+  [/-hdc$/, 10_553_248],
+  [/-bier$/, 11_321_216],
   [/table5/, 11_295_240 - 1024 * 1000 - 1000 + 1024 * 512 + 512],
 ];
 

@@ -104,11 +104,11 @@ const fastReid: NameMap = {
   },
 };
 
-/** BN-Inception of Cadene/pretrained-models.pytorch: `last_linear` is the classifier of ImageNet; the linear layer here, and ABE's masks, are not in it. */
+/** BN-Inception of Cadene/pretrained-models.pytorch: `last_linear` is the classifier of ImageNet; linear layers here, ABE's masks and BIER's regressors are not in it. */
 const pretrainedModels: NameMap = {
   ...same,
   toOurs: (name) => (COUNTER.test(name) || name.startsWith('last_linear.') ? null : name),
-  isOptional: (name) => /^(fc|masks)\./.test(name),
+  isOptional: (name) => /^(fc|masks|regressors)\./.test(name),
   isOverBgr: (name) => name === 'conv1_7x7_s2.weight',
 };
 
@@ -129,7 +129,7 @@ export const NAME_MAPS: Readonly<Record<WeightNames, NameMap>> = {
 /** Whose names a network's own are like, by the family that its name begins with. */
 export function usualNames(network: string): WeightNames {
   if (network.startsWith('iresnet')) return 'insightface';
-  return /^(bn-inception|abe)/.test(network) ? 'pretrainedmodels' : 'torchvision';
+  return /^(bn-inception|abe|hdc|bier)/.test(network) ? 'pretrainedmodels' : 'torchvision';
 }
 
 /** Whose names these look like, for a network of that name. */

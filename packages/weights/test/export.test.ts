@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import '@tensorflow/tfjs'; // the cpu backend
-import { abe, bnInception, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
+import { abe, bier, bnInception, hdc, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
 import { loadGraphModel } from '@tensorflow/tfjs';
 import * as tf from '@tensorflow/tfjs-core';
 import * as ort from 'onnxruntime-web';
@@ -37,6 +37,8 @@ const networks: readonly (readonly [string, Network, number])[] = [
   ],
   ['bn-inception', bnInception({ widthMultiplier: 0.125, inputShape: [64, 35, 3], embeddingDimension: 24 }), 0],
   ['abe', abe({ widthMultiplier: 0.0625, inputShape: [32, 32, 3], embeddingDimension: 32 }), 0],
+  ['hdc', hdc({ widthMultiplier: 0.0625, inputShape: [32, 32, 3], embeddingDimension: 24 }), 0],
+  ['bier', bier({ widthMultiplier: 0.0625, inputShape: [32, 32, 3], embeddingDimension: 32 }), 0],
   ['mgn', mgn({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 32 }), 8],
   ['pcb', pcb({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 24 }), 0],
 ]; // prettier-ignore

@@ -76,7 +76,7 @@ describe('the verdict', () => {
     [
       'a rank that computes, awaited at a gather',
       ['gradients 9 | labels from 1 9', 'gradients 12'],
-      'rank 1 has not come to \'labels\': computing gradients for 12 s (rank 0 for rank 1)',
+      "rank 1 has not come to 'labels': computing gradients for 12 s (rank 0 for rank 1)",
     ],
     [
       'a rank in validation',

@@ -130,7 +130,7 @@ def ours(name, t, model):
     """A PyTorch tensor in our layout."""
     if t.dim() == 4:
         return t.permute(2, 3, 1, 0)
-    if name == 'fc.weight':
+    if t.dim() == 2:
         if hasattr(model, 'map'):
             c, h, w = model.map
             t = t.reshape(-1, c, h, w).permute(0, 2, 3, 1).reshape(t.shape)
@@ -176,6 +176,7 @@ def case(options, model, batch, fixed_power=False):
     model.train()
     embeddings, features = model(x)
     loss = (embeddings * pattern(1001, embeddings.shape)).sum() + (features * pattern(1002, features.shape)).sum()
+    loss = loss + getattr(model, 'penalty', 0)
     loss.backward()
     gradients = {}
     for i, (n, p) in enumerate(parameters):

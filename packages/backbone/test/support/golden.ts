@@ -1,5 +1,16 @@
 import { readFileSync } from 'node:fs';
-import { abe, bnInception, iresnet, type IResNetOptions, mgn, type Network, pcb, resnet50 } from '../../src/index.ts';
+import {
+  abe,
+  bier,
+  bnInception,
+  hdc,
+  iresnet,
+  type IResNetOptions,
+  mgn,
+  type Network,
+  pcb,
+  resnet50,
+} from '../../src/index.ts';
 import { pattern } from './pattern.ts';
 
 export interface GoldenCase {
@@ -29,7 +40,7 @@ interface Golden {
   readonly tables: Readonly<Record<string, GoldenTable>>;
 }
 
-const FILES = ['networks', 'bn-inception', 'mgn', 'pcb', 'abe'].map(
+const FILES = ['networks', 'bn-inception', 'mgn', 'pcb', 'abe', 'ensembles'].map(
   (name) => JSON.parse(readFileSync(new URL(`../golden/${name}.json`, import.meta.url), 'utf8')) as Golden,
 );
 
@@ -45,6 +56,8 @@ const FAMILIES = {
   mgn,
   pcb,
   abe,
+  hdc,
+  bier,
 };
 
 export function build({ options }: GoldenCase): Network {

@@ -154,6 +154,32 @@ def abe(e):
     return torch.stack(out), [1] * B
 
 
+def hdc(e):
+    out = [0] * B
+    for part, share in zip(e.chunk(2, 1), (1, 0.3)):
+        x = F.normalize(part, dim=1)
+        pairs = [((x[i] - x[j]).square().sum(), i, j) for j in range(B) for i in range(j)]
+        hardest = lambda some: [pair for pair in sorted(some, reverse=True)[: int(share * len(some))] if pair[0] > 0]
+        positives = hardest([(d, i, j) for d, i, j in pairs if labels[i] == labels[j]])
+        negatives = hardest([(3 * F.relu(1.8 - d), i, j) for d, i, j in pairs if labels[i] != labels[j]])
+        for loss, *samples in positives + negatives:
+            for i in samples:
+                out[i] = out[i] + B / 2 * loss / 2 / (len(positives) + 2 * len(negatives))
+    return torch.stack(out), [1] * B
+
+
+def bier(e):
+    same = labels[:, None] == labels
+    shares = torch.where(same, 1 / same.double().sum(), 1 / (~same).double().sum()).fill_diagonal_(0)
+    out, weights, verdicts = 0, 1, 0.5
+    for part in e.split([2, 2, 4], 1):
+        z = 2 * (cosines(part, part) - 0.5) * torch.where(same, 1, -4)
+        out = out + B * (F.softplus(-z) * weights * shares).sum(1) / 3
+        verdicts = (verdicts + 0.3 * z).detach().requires_grad_()
+        weights = -torch.autograd.grad(F.softplus(-verdicts).sum(), verdicts)[0] * torch.where(same, 1, 2)
+    return out, [1] * B
+
+
 def pair_batch(per_batch):
     e = embeddings.clone().requires_grad_()
     losses, valid = per_batch(e)
@@ -248,6 +274,8 @@ print(json.dumps({
         "triplet-semi-hard": pair_level(semi_hard, True),
         "contrastive": pair_level(contrastive, True),
         "abe": pair_batch(abe),
+        "hdc": pair_batch(hdc),
+        "bier": pair_batch(bier),
         "n-pair": pair_batch(n_pair(lambda e: e @ e.T, 0.002)),
         "n-pair-normalized": pair_batch(n_pair(lambda e: F.normalize(e, dim=1) @ F.normalize(e, dim=1).T, 0)),
         "lifted-structure": pair_batch(lambda e: lifted_structure(F.normalize(e, dim=1))),

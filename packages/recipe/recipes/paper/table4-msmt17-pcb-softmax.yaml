@@ -26,7 +26,11 @@ batch:
   global: 64 # ours: as PCB's paper has it (Sun et al., ECCV 2018, section 4.2)
 optimizer:
   kind: sgd # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py
-  learningRate: 0.01 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py: that of layers with ImageNet's weights; new ones have ten times that there
+  learningRate: 0.01 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py: that of layers with ImageNet's weights
+  rateFactors:
+    - { layer: local_conv, factor: 10 } # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py: new layers
+    - { layer: feat_bn2d, factor: 10 } # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py: new layers
+    - { layer: head, factor: 10 } # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py: new layers
   momentum: 0.9 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py
   nesterov: true # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py
   weightDecay: 5.0e-4 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py

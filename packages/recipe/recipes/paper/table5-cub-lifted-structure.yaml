@@ -30,7 +30,8 @@ batch:
   global: 128 # borrowed: rksltnl/Deep-Metric-Learning-CVPR16, whose batches are 64 pairs
 optimizer:
   kind: sgd # borrowed: rksltnl/Deep-Metric-Learning-CVPR16, solver for 64 dimensions
-  learningRate: 1.0e-4 # borrowed: rksltnl/Deep-Metric-Learning-CVPR16, solver for 64 dimensions; its embedding layer has ten times that, and biases twice
+  learningRate: 1.0e-4 # borrowed: rksltnl/Deep-Metric-Learning-CVPR16, solver for 64 dimensions; its biases have twice that
+  rateFactors: [{ layer: fc, factor: 10 }] # borrowed: rksltnl/Deep-Metric-Learning-CVPR16, network for 64 dimensions
   momentum: 0.9 # borrowed: rksltnl/Deep-Metric-Learning-CVPR16, solver for 64 dimensions
   weightDecay: 2.0e-4 # borrowed: rksltnl/Deep-Metric-Learning-CVPR16, solver for 64 dimensions
 schedule:

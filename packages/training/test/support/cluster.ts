@@ -3,7 +3,14 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { type Engine, locateRuntime, type Runtime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { type Ballot, createTrainer, type PendingStep, planShards, type Trainer, type TrainerState } from '../../src/index.ts';
+import {
+  type Ballot,
+  createTrainer,
+  type PendingStep,
+  planShards,
+  type Trainer,
+  type TrainerState,
+} from '../../src/index.ts';
 import { shardsOf } from './images.ts';
 import { tinyNetwork } from './tiny-network.ts';
 

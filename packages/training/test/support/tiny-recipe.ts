@@ -31,6 +31,8 @@ export const LOSSES = {
   'lifted-structure': { kind: 'lifted-structure' },
   'multi-similarity': { kind: 'multi-similarity' },
   abe: { kind: 'abe', learners: 2 },
+  hdc: { kind: 'hdc', hardShares: [1, 0.5] },
+  bier: { kind: 'bier', learners: [1, 1] },
   'proxy-nca': { kind: 'proxy-nca' },
   'proxy-anchor': { kind: 'proxy-anchor', alpha: 8 },
   'subcenter-arcface': { kind: 'subcenter-arcface', scale: 16, margin: 0.2, centers: 2 },

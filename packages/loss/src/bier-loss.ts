@@ -1,0 +1,76 @@
+import * as tf from '@tensorflow/tfjs-core';
+import { callable } from './callable.ts';
+import { failOn, numberProblems } from './circle-parameters.ts';
+import type { LossResult, PairLevelLoss } from './contract.ts';
+import { detached } from './custom-gradient.ts';
+import { batchCosines } from './distances.ts';
+import { checkInputs } from './inputs.ts';
+import { softplus } from './log-sum-exp.ts';
+import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
+import { cutByShares, meanOfParts } from './parts.ts';
+import { lossResult, tidyResult } from './result.ts';
+
+// Shapes: B = samples of the batch, E = dimensions of one learner, D = of all.
+
+export interface BierLossOptions {
+  /** How the dimensions are shared among the learners, in whole numbers. Default [3, 5, 8]: 96, 160 and 256 of 512. */
+  readonly learners?: readonly number[];
+  /** β₁. Default 2. */
+  readonly scale?: number;
+  /** β₂: the cosine between positives and negatives. Default 0.5. */
+  readonly threshold?: number;
+  /** C. Default 25. */
+  readonly negativeCost?: number;
+  /** ν: how much of a learner's verdict on a pair the next ones hear. Default 0.06. */
+  readonly shrinkage?: number;
+}
+
+/**
+ * The boosted loss of BIER (Opitz et al., TPAMI 2018), as its authors' program has it by default. Each learner has the binomial deviance of its
+ * own cosines s, in which a pair weighs more the worse the learners before it did:
+ *
+ *     z = β₁ (s − β₂) for positives, −C β₁ (s − β₂) for negatives
+ *     L = mean over learners of Σ_p w log(1 + e^−z) / (n_p + B) + Σ_n w log(1 + e^−z) / n_n
+ *
+ * over the ordered pairs of B samples. w is 1 for the first learner; for the others it is the constant σ(−½ − ν Σ z) over those before, and
+ * twice that for negatives. With one learner this is binomial deviance (Yi et al., ICPR 2014). Statistics are means over the learners.
+ *
+ * @throws LossOptionsError
+ */
+export function bierLoss(options: BierLossOptions = {}): PairLevelLoss {
+  const { learners = [3, 5, 8], scale = 2, threshold = 0.5, negativeCost = 25, shrinkage = 0.06 } = options;
+  const name = 'bier';
+  const areShares = learners.length > 0 && learners.every((share) => Number.isInteger(share) && share > 0);
+  failOn(name, [
+    ...(areShares ? [] : [`learners must be positive integers, got [${learners.join(', ')}]`]),
+    ...numberProblems({ scale, negativeCost, shrinkage }, ['scale', 'negativeCost', 'shrinkage'], { positive: true }),
+    ...numberProblems({ threshold }, ['threshold']),
+  ]);
+  const loss = (embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D): LossResult => {
+    checkInputs(name, 'embeddings', embeddings_BD, labels_B);
+    return tidyResult(() => {
+      let verdicts: tf.Tensor = tf.scalar(0.5);
+      const results = cutByShares('embeddings', embeddings_BD, learners).map((learner_BE, learner) => {
+        const { cosines_BR: cosines_BB, directed_B } = batchCosines(learner_BE);
+        const masks = withAnyPair(pairMasks(labels_B, directed_B));
+        const { positive_BR: positive_BB, negative_BR: negative_BB, valid_B } = masks;
+        const z_BB = tf.mul(
+          tf.mul(tf.sub(cosines_BB, threshold), scale),
+          tf.sub(positive_BB, tf.mul(negative_BB, negativeCost)),
+        );
+        const weights = learner === 0 ? 1 : tf.mul(tf.sigmoid(tf.neg(verdicts)), tf.add(negative_BB, 1));
+        verdicts = tf.add(verdicts, tf.mul(detached(z_BB), shrinkage));
+        const shares_BB = tf.add(
+          tf.div(positive_BB, tf.maximum(tf.add(tf.sum(positive_BB), tf.sum(directed_B)), 1)),
+          tf.div(negative_BB, tf.maximum(tf.sum(negative_BB), 1)),
+        );
+        const pairs_BB = tf.mul(softplus(tf.neg(z_BB)), tf.mul(shares_BB, weights));
+        const losses_B = tf.mul<tf.Tensor1D>(tf.sum(pairs_BB, 1), tf.sum(valid_B));
+        const past_BB = tf.less<tf.Tensor2D>(detached(cosines_BB), threshold);
+        return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, past_BB, directed_B));
+      });
+      return meanOfParts(results);
+    });
+  };
+  return callable(loss, { kind: 'pair' as const, name });
+}

@@ -1,0 +1,86 @@
+import * as tf from '@tensorflow/tfjs-core';
+import { callable } from './callable.ts';
+import { failOn, numberProblems } from './circle-parameters.ts';
+import type { LossResult, PairLevelLoss } from './contract.ts';
+import { constantOf, detached } from './custom-gradient.ts';
+import { batchCosines } from './distances.ts';
+import { hinge } from './hinge.ts';
+import { checkInputs } from './inputs.ts';
+import { pairMasks, pairTallies, upperTriangle, withAnyPair } from './pairs.ts';
+import { cutByShares, meanOfParts } from './parts.ts';
+import { lossResult, tidyResult } from './result.ts';
+
+// Shapes: B = samples of the batch, E = dimensions of one level, D = of all, N = B².
+
+export interface HdcLossOptions {
+  /** For each level, the share of the batch's pairs that it learns from: above 0, at most 1. Default [1, 0.5, 0.2]. */
+  readonly hardShares?: readonly number[];
+  /** m: squared distance that negatives are to keep. Default 1. */
+  readonly margin?: number;
+  /** w. Default 10. */
+  readonly negativeWeight?: number;
+}
+
+/**
+ * The loss of the hard-aware deeply cascaded embedding (Yuan et al., ICCV 2017), with the gradient of its authors' program. Embeddings are
+ * those of some levels side by side, of equal length; each level takes its share of the positive and of the negative pairs, those that lose
+ * most in it. With distances d between unit vectors, and counts n of the pairs among these that lose anything:
+ *
+ *     L = Σ_levels ½ (Σ d_p² + w Σ [m − d_n²]₊) / (n_p + 2 n_n)
+ *
+ * In the paper a level chooses among the pairs of the one before it; in the program, and here, among all. Equal pairs are all taken.
+ * Statistics are means over the levels.
+ *
+ * @throws LossOptionsError
+ */
+export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
+  const { hardShares = [1, 0.5, 0.2], margin = 1, negativeWeight = 10 } = options;
+  const name = 'hdc';
+  const areShares = hardShares.length > 0 && hardShares.every((share) => share > 0 && share <= 1);
+  failOn(name, [
+    ...(areShares ? [] : [`hardShares must be numbers above 0 and at most 1, got [${hardShares.join(', ')}]`]),
+    ...numberProblems({ margin, negativeWeight }, ['margin', 'negativeWeight'], { positive: true }),
+  ]);
+
+  const ofLevel = (level_BE: tf.Tensor2D, labels_B: tf.Tensor1D, share: number): LossResult => {
+    const { cosines_BR: cosines_BB, directed_B } = batchCosines(level_BE);
+    const masks = withAnyPair(pairMasks(labels_B, directed_B));
+    const apart_BB = hinge(tf.mul<tf.Tensor2D>(tf.sub(1, cosines_BB), 2));
+    const close_BB = tf.mul<tf.Tensor2D>(hinge(tf.sub(margin, apart_BB)), negativeWeight);
+    const positive_BB = hardest(apart_BB, masks.positive_BR, share);
+    const negative_BB = hardest(close_BB, masks.negative_BR, share);
+    const pairs_BB = tf.add(tf.mul(apart_BB, positive_BB), tf.mul(close_BB, negative_BB));
+    const count = tf.maximum(tf.add(tf.sum(positive_BB), tf.mul(tf.sum(negative_BB), 2)), 1);
+    // Half of a pair goes to each of its samples, scaled so that the mean over anchors and levels is L.
+    const scale = tf.div(tf.mul(tf.sum(masks.valid_B), hardShares.length / 4), count);
+    const losses_B = tf.mul<tf.Tensor1D>(tf.add(tf.sum(pairs_BB, 0), tf.sum(pairs_BB, 1)), scale);
+    const past_BB = tf.greater<tf.Tensor2D>(detached(apart_BB), margin);
+    return lossResult(losses_B, masks.valid_B, pairTallies(masks, cosines_BB, past_BB, directed_B));
+  };
+
+  const loss = (embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D): LossResult => {
+    checkInputs(name, 'embeddings', embeddings_BD, labels_B);
+    return tidyResult(() => {
+      const levels = cutByShares(
+        'embeddings',
+        embeddings_BD,
+        hardShares.map(() => 1),
+      );
+      return meanOfParts(hardShares.map((share, level) => ofLevel(levels[level] as tf.Tensor2D, labels_B, share)));
+    });
+  };
+  return callable(loss, { kind: 'pair' as const, name });
+}
+
+/** 1 for the share of these pairs, rounded down, that lose most, where they lose anything; each pair once, above the diagonal. */
+function hardest(losses_BB: tf.Tensor2D, pairs_BB: tf.Tensor2D, share: number): tf.Tensor2D {
+  return constantOf([losses_BB, pairs_BB], () => {
+    const once_BB = tf.mul(pairs_BB, upperTriangle(...pairs_BB.shape));
+    const own_BB = tf.mul(losses_BB, once_BB);
+    const falling_N = tf.topk(tf.reshape(own_BB, [-1]), own_BB.size).values;
+    // How many are taken depends on the labels, which a traced program does not know: a mask in the place of an index.
+    const isTaken_N = tf.lessEqual(tf.range(1, own_BB.size + 1), tf.mul(tf.sum(once_BB), share));
+    const least = tf.min(tf.where(isTaken_N, falling_N, tf.fill(falling_N.shape, Infinity)));
+    return tf.cast(tf.logicalAnd<tf.Tensor2D>(tf.greaterEqual(own_BB, least), tf.greater(own_BB, 0)), 'float32');
+  });
+}

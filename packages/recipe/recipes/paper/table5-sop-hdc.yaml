@@ -1,0 +1,41 @@
+# yaml-language-server: $schema=../../recipe.schema.json
+name: table5-sop-hdc
+description: Table 5, HDC (384). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 69.5 / 84.4 / 92.8 / 97.7.
+model:
+  backbone: hdc # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
+  inputShape: [224, 224, 3] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
+  embeddingDimension: 384 # paper
+  batchNorm: frozen # ours: GoogLeNet has no norms
+  pretrainedOn: ImageNet # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, README.md
+losses:
+  - kind: hdc # paper
+    hardShares: [1, 0.5, 0.2] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
+    margin: 1 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
+    negativeWeight: 10 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, README.md
+data:
+  resize:
+    kernel: pil-bilinear # ours: as for the other rows on BN-Inception
+    fit: cover # ours: the shorter side to 224; its program cuts 224 out of 256 × 256
+  normalization:
+    mean: [128, 117, 104] # borrowed: msight-tech/research-ms-loss, ret_benchmark/config/defaults.py, whose images are BGR
+    deviation: [1, 1, 1] # borrowed: msight-tech/research-ms-loss, ret_benchmark/config/defaults.py
+  augmentation:
+    flip: 0 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
+    cropPadding: 16 # ours: 224 out of 256
+  sampler:
+    P: 24 # ours: for a batch of 96; its program draws all images of 20 classes
+    K: 4 # ours: as for P
+batch:
+  global: 96 # ours: the nearest below its program's 100 that eight workers can share
+optimizer:
+  kind: sgd # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
+  learningRate: 0.01 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt; its biases have twice that
+  rateFactors: [{ layer: fc, factor: 10 }] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
+  momentum: 0.9 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
+  weightDecay: 2.0e-4 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
+schedule:
+  kind: step # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
+  milestones: [0.333, 0.667] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
+  factor: 0.96 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
+epochs: 101 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt: 60,000 iterations of 100, of 59,551 images
+precision: auto # ours: of the hardware; the paper does not say
