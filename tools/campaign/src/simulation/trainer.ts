@@ -60,8 +60,8 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
       // Each compares its own with its successor's: around the ring that is all with all.
       const other = [all[((group?.rank ?? 0) + 1) % all.length]].find((one) => one !== own);
       if (other !== undefined) onMixed(`gradients of ${own} and of ${other} were summed`);
-      ballot?.mark();
-      if (ballot !== undefined && trainer.end !== null) {
+      if (ballot !== undefined) {
+        ballot.mark();
         await group?.allReduce(ballot.marks, { name: 'last bucket', ...(signal === undefined ? {} : { signal }) });
       }
       const loss = isFinite(batch) ? 1 : NaN;

@@ -65,7 +65,7 @@ export interface WorkerObserver {
 
 /** Faults of the protocol, put in on purpose: the invariants must find each. */
 export type Plant =
-  | 'apply-without-vote'
+  | 'apply-alone'
   | 'no-fence'
   | 'commit-once-one-is-ready'
   | 'rejoin-without-state'
@@ -106,7 +106,7 @@ export function startWorker(
     history,
     run: () => facts.run,
     computeMs: world.computeMs,
-    isFinite: facts.isFinite,
+    isFinite: (batch) => facts.isFinite(batch) || (plant === 'apply-alone' && trainer.end?.rank === 1),
     onMixed: (problem) => observe.problem('equal replicas', problem),
     onApplied: (replica, before) => observe.applied(worker, replica, before),
   };
@@ -243,7 +243,7 @@ export function startWorker(
         const end = await world.ringOf(record).connect(rank, process, signal);
         const formed = simulatedGroup(end, members.length, generation);
         group = formed;
-        trainer.end = plant === 'apply-without-vote' ? null : end;
+        trainer.end = end;
         trainer.regroup(formed);
         const isLying = plant === 'rejoin-without-state' && record.receivers.length > 0;
         const goBack = async (resumePath: string): Promise<{ readonly progress: JsonValue } | null> => {
