@@ -11,7 +11,7 @@ import type { StepFacts, TrainingLoop } from './train.ts';
 import type { TrainingData } from './training-data.ts';
 import { quantilesOf } from './similarity-quantiles.ts';
 
-export interface StepReporting extends Pick<TrainingLoop, 'onStep' | 'onRefused'> {
+export interface StepReporting extends Pick<TrainingLoop, 'onLoaded' | 'onStep' | 'onRefused'> {
   /** Hands the scores through. */
   onValidated(step: number, scores: RetrievalScores | null): RetrievalScores | null;
 }
@@ -43,37 +43,26 @@ export function stepReporting(
 ): StepReporting {
   const { images, rank, flops } = own;
   const isSpeaker = rank === 0;
-  const tellOfReplaced = (): void => {
-    const replaced = data.takeReplaced();
-    for (let first = 0; first < replaced.length; first += MOST_IMAGES) {
-      link.send('imagesReplaced', { images: replaced.slice(first, first + MOST_IMAGES) });
-    }
-  };
   return {
+    onLoaded() {
+      const replaced = data.takeReplaced();
+      for (let first = 0; first < replaced.length; first += MOST_IMAGES) {
+        link.send('imagesReplaced', { images: replaced.slice(first, first + MOST_IMAGES) });
+      }
+    },
     onStep({ step, batch, pending, seconds }: StepFacts) {
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
-      const {
-        allReduce: allReduceSeconds,
-        allReduceHidden: hiddenSeconds,
-        gatherWait,
-        allReduceWait,
-      } = pending.seconds;
-      const waitedSeconds = gatherWait + secondsWaited(pending.exchanges) + allReduceWait;
-      const skipped = data.skipped.length;
       metrics.step({
+        ...timeWithOthers(pending),
         seconds,
-        allReduceSeconds,
-        hiddenSeconds,
-        waitedSeconds,
         loss,
         learningRate,
         images,
-        skipped,
+        skipped: data.skipped.length,
         flops,
       });
       timeline?.applied(step, pending);
       pace.step(step, seconds, pending);
-      tellOfReplaced();
       if (!isSpeaker) return;
       link.send('progress', {
         step,
@@ -92,7 +81,6 @@ export function stepReporting(
     },
     onRefused({ step, batch, pending: { loss, gradientNorm }, shards }) {
       metrics.refused();
-      tellOfReplaced();
       const { items } = data.split.train;
       const trained = shards.flatMap((shard) => [...shard.items].map((item) => items.at(item)?.id ?? ''));
       for (let first = 0; first < Math.max(1, trained.length); first += MOST_IMAGES) {
@@ -105,5 +93,13 @@ export function stepReporting(
       if (scores !== null && unseen !== null) link.send('evaluation', scoresMessage('unseen', step, scores, unseen));
       return scores;
     },
+  };
+}
+
+function timeWithOthers({ seconds, exchanges }: StepFacts['pending']) {
+  return {
+    allReduceSeconds: seconds.allReduce,
+    hiddenSeconds: seconds.allReduceHidden,
+    waitedSeconds: seconds.gatherWait + secondsWaited(exchanges) + seconds.allReduceWait,
   };
 }

@@ -55,7 +55,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   data.deal(own);
   const begin = performance.now();
   const images = own.count * (recipe.batch.global / welcome.numShards);
-  const { onStep, onRefused, onValidated } = stepReporting(link, observers, data, recipe, {
+  const { onLoaded, onStep, onRefused, onValidated } = stepReporting(link, observers, data, recipe, {
     images,
     rank,
     flops: trainer.flopsPerStep ?? 0,
@@ -119,6 +119,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     trainer,
     data,
     progress,
+    onLoaded,
     onStep(facts) {
       onStep(facts);
       record.add(facts);
@@ -145,6 +146,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       link.setPhase(step, phase);
       observers.flight.phase(step, phase);
     }, observers.timeline?.phase),
+    meet: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     nextBallot: () => stepBallot(group.size, trainer, wishes),
     replicas,
     validation: periodicValidation({

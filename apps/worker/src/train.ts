@@ -16,6 +16,8 @@ export interface TrainingLoop {
   readonly progress: Progress;
   readonly phases: Phases;
   readonly nextBallot: () => Promise<StepBallot>;
+  /** Resolves when all ranks have called it. */
+  readonly meet: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
   readonly replicas: ReplicaCare;
@@ -24,6 +26,8 @@ export interface TrainingLoop {
   readonly ended: AbortSignal;
   /** All save after this step because somebody asked for it. */
   readonly onSaveVoted: () => void;
+  /** This rank has its images of a batch. From here on the step may count, whatever becomes of the rank. */
+  readonly onLoaded: () => void;
   /** One applied step. */
   readonly onStep: (step: StepFacts) => void;
   readonly onRefused: (refused: RefusedBatch) => void;
@@ -73,10 +77,12 @@ export async function train(loop: TrainingLoop): Promise<Ending> {
     const isDone = await followUp(loop, { stop: vote.stop, save: wantsSave });
     if (isDone) return 'complete';
     if (vote.stop) return 'stopped';
-    if (vote.regroup) return 'drained';
+    // Who leaves ends the group: a rank whose last bucket is still on its way would be left a step behind.
+    if (vote.regroup) return await loop.meet().then(() => 'drained');
     const { step } = trainer;
     const batch = progress.position;
     const shards = await phases.run('waiting for data', step, () => unlessEnded(data.batches(batch), ended));
+    loop.onLoaded();
     const { pending, decided } = await phases.run('gradients', step, async () => {
       const ballot = await nextBallot();
       const computing = trainer.gradients(shards, ended, ballot);

@@ -123,6 +123,8 @@ async function training(
           } as unknown as TrainingData,
           progress: freshProgress(),
           phases: stepPhases(() => undefined),
+          meet: () => Promise.resolve(),
+          onLoaded: () => undefined,
           meanwhile: () => undefined,
           onSaveVoted: () => undefined,
           nextBallot: () => stepBallot(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),

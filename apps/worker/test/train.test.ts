@@ -115,6 +115,8 @@ function rehearse(script: Script): Rehearsal {
         return Promise.resolve();
       },
     },
+    meet: () => Promise.resolve(),
+    onLoaded: () => undefined,
     meanwhile: () => undefined,
     onSaveVoted: () => void occasions.push('granted'),
     ended: new AbortController().signal,
@@ -245,6 +247,19 @@ describe('the loop', () => {
     expect(trainer.step).toBe(2);
     expect(await train(loop)).toBe('complete');
     expect(positions).toEqual([0, 1, 2, 3]);
+  });
+
+  it('does not leave it before all have applied that step', async () => {
+    const { trainer, loop } = rehearse({ totalSteps: 4, regroupsAfter: 2 });
+    const meet = () => Promise.reject(new Error(`waited after ${trainer.step} steps`));
+    await expect(train({ ...loop, meet })).rejects.toThrow('waited after 2 steps');
+  });
+
+  it('tells of its images in a step that it does not see the end of: others may', async () => {
+    const { loop } = rehearse({ totalSteps: 4, abandonsAt: 2 });
+    const told: number[] = [];
+    await expect(train({ ...loop, onLoaded: () => told.push(loop.progress.position) })).rejects.toThrow('abandoned');
+    expect(told).toEqual([0, 1]);
   });
 
   it('counts neither step nor batch of a vote that is abandoned', async () => {

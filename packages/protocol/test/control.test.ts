@@ -255,14 +255,14 @@ describe('control messages', () => {
   it('of another version are refused by name', () => {
     const bytes = circlet.control.Envelope.encode({ version: 99, stop: { reason: 'x' } }).finish();
     expect(() => decodeControl(bytes)).toThrow(
-      'expected protocol version 4, got 99; run the same release of circlet on all hosts',
+      'expected protocol version 5, got 99; run the same release of circlet on all hosts',
     );
   });
 
   it('of another version are refused by name even when their bodies mean something else', () => {
-    // Field 1 (version) = 5, then field 24 (here a Stop with text) as bytes that are no message: tag 0xc2 0x01, length 2.
-    const bytes = Uint8Array.of(0x08, 5, 0xc2, 0x01, 2, 0xff, 0xff);
-    expect(() => decodeControl(bytes)).toThrow('expected protocol version 4, got 5');
+    // Field 1 (version) = 6, then field 24 (here a Stop with text) as bytes that are no message: tag 0xc2 0x01, length 2.
+    const bytes = Uint8Array.of(0x08, 6, 0xc2, 0x01, 2, 0xff, 0xff);
+    expect(() => decodeControl(bytes)).toThrow('expected protocol version 5, got 6');
   });
 
   it('with a field that cannot be sent are refused before they are', () => {

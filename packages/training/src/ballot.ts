@@ -2,7 +2,7 @@ import type { Collectives, Program } from '@circlet/tensorflow';
 import type { Ballot } from './trainer.ts';
 
 /**
- * Collectives that sum a ballot with the last bucket of a program: in the same frames, so that a vote takes no hop of its own.
+ * Collectives that sum a ballot with the last bucket of a program: in one all-reduce, so that a vote takes no hop of its own.
  *
  * @param ballot undefined: they stay as they are
  */

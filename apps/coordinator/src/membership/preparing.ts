@@ -39,7 +39,9 @@ export function onReady(
 
 function commit(state: MembershipState, nowMs: number, ranks: readonly MemberState[]): Decision {
   const { generation, hasTrained } = state;
-  const members = state.members.map((member) => (isInGeneration(member) ? { ...member, hasTrained: true } : member));
+  const members = state.members.map((member) =>
+    isInGeneration(member) ? { ...member, hasTrained: true } : outdated(member),
+  );
   // Behind the last one where all went back to a checkpoint.
   const step = ranks[0]?.ready?.firstStep ?? state.step;
   const running: MembershipState = {
@@ -60,6 +62,11 @@ function commit(state: MembershipState, nowMs: number, ranks: readonly MemberSta
   };
   const isLeft = !state.stopping && ranks.some(({ isLeaving }) => isLeaving);
   return isLeft ? andThen(committed, (next) => letGo(next, nowMs, 'a worker was asked to leave')) : committed;
+}
+
+/** Of one that training goes on without: should all others be lost, the last checkpoint is to be gone on from, not its old weights. */
+function outdated(member: MemberState): MemberState {
+  return member.standing === null ? member : { ...member, standing: { ...member.standing, hasState: false } };
 }
 
 /** Workers that have been training together cannot differ; a new one that does has no place among them. */

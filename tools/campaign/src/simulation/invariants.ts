@@ -39,7 +39,8 @@ const FENCED = new Set(['available', 'ready', 'suspect', 'settled']);
 export function watchInvariants(dependencies: InvariantsDependencies): Invariants {
   const { recipe, isFinite, state, workers, run, fail } = dependencies;
   let base: Replica | null = null;
-  let record: ControlBodies['prepare'] | null = null;
+  /** Since the last commit workers were sent back to a checkpoint: those that got there have its state, also in a later generation. */
+  let hasGoneBack = false;
   const committed = new Set<number>();
 
   const memberOf = (worker: SimulatedWorker) => state().members.find(({ id }) => id === worker.connection);
@@ -52,7 +53,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     committed.add(after.generation);
     const members = workersOf(after);
     const [first] = members;
-    if (first === undefined || record === null) return;
+    if (first === undefined) return;
     const { held } = first.trainer;
     for (const { trainer, position, process } of members) {
       if (trainer.held !== held || position !== first.position) {
@@ -62,7 +63,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
         );
       }
     }
-    if (record.source >= 0 && base !== null && !isFrom(held, base)) {
+    if (!hasGoneBack && base !== null && !isFrom(held, base)) {
       fail(
         'one history',
         `generation ${after.generation} begins with ${describe(held)}, which does not come from ${describe(base)}`,
@@ -76,6 +77,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
       }
     }
     base = held;
+    hasGoneBack = false;
   };
 
   const countsUp = (before: MembershipState, after: MembershipState): void => {
@@ -112,10 +114,9 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
   return {
     begins(from) {
       base = from;
-      record = null;
       committed.clear();
     },
-    prepared: (said) => (record = said),
+    prepared: ({ source }) => (hasGoneBack ||= source < 0),
     decided(event, before, after, numEffects) {
       if (before === after) return;
       countsUp(before, after);

@@ -50,6 +50,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     trainer,
     data: { totalSteps, batches: (batch: number) => Promise.resolve([batch]) } as never,
     progress,
+    onLoaded: () => undefined,
     onStep({ step, batch }) {
       if (group.rank !== 0) return;
       const epoch = (step + 1) / training.stepsPerEpoch;
@@ -70,6 +71,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     onSaveVoted: () => undefined,
     ended: signal,
     phases: { run: (_phase, _step, body) => body(), take: () => ({}) },
+    meet: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     async nextBallot() {
       const ballot = await stepBallot(group.size, trainer, wishes);
       return {
