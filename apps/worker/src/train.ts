@@ -77,8 +77,11 @@ export async function train(loop: TrainingLoop): Promise<Ending> {
     const isDone = await followUp(loop, { stop: vote.stop, save: wantsSave });
     if (isDone) return 'complete';
     if (vote.stop) return 'stopped';
-    // Who leaves ends the group: a rank whose last bucket is still on its way would be left a step behind.
-    if (vote.regroup) return await loop.meet().then(() => 'drained');
+    if (vote.regroup) {
+      // Who leaves ends the group: a rank whose last bucket is still on its way would be left a step behind.
+      await loop.meet();
+      return 'drained';
+    }
     const { step } = trainer;
     const batch = progress.position;
     const shards = await phases.run('waiting for data', step, () => unlessEnded(data.batches(batch), ended));

@@ -4,7 +4,7 @@ import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionSt
 import { BackboneOptionsError } from './errors.ts';
 import { convolution, type Layer, linear, parameterOf } from './layers.ts';
 import { type Initializer, type Network } from './network.ts';
-import { networkOf, type NetworkTable, networkTable } from './network-table.ts';
+import { networkName, networkOf, type NetworkTable, networkTable } from './network-table.ts';
 import { partsProblems } from './option-checks.ts';
 import { ofUnitLength } from './unit-length.ts';
 
@@ -32,7 +32,7 @@ export function abe(options: AbeOptions = {}): Network {
   mustBeBuildable(trunk);
 
   const table = networkTable();
-  const name = `abe${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName('abe', widthMultiplier);
   const stem = inceptionStem(table, trunk);
   const spatial = inceptionModules(table, trunk, { from: stem.channels, first: '3a', last: '3c' });
   const from = spatial.channels;

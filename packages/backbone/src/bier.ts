@@ -5,7 +5,7 @@ import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionSt
 import { BackboneOptionsError } from './errors.ts';
 import { linear } from './layers.ts';
 import { type Network } from './network.ts';
-import { networkOf, networkTable } from './network-table.ts';
+import { networkName, networkOf, networkTable } from './network-table.ts';
 import { ofUnitLength } from './unit-length.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, D = dimensions of all learners.
@@ -38,7 +38,7 @@ export function bier(options: BierOptions = {}): Network {
   mustBeBuildable({ ...trunk, diversityWeight, normWeight });
 
   const table = networkTable();
-  const name = `bier${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName('bier', widthMultiplier);
   const stem = inceptionStem(table, trunk);
   const modules = inceptionModules(table, trunk, { from: stem.channels, first: '3a', last: '5b' });
   const learners = SHARES.map((share, m) => {

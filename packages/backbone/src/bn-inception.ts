@@ -3,7 +3,7 @@ import { BackboneOptionsError } from './errors.ts';
 import { type ImageShape } from './input-size.ts';
 import { linear, sequence } from './layers.ts';
 import { type Network } from './network.ts';
-import { networkOf, networkTable } from './network-table.ts';
+import { networkName, networkOf, networkTable } from './network-table.ts';
 import { globalPool, type Pooling, poolingProblems } from './pooling.ts';
 
 export interface BnInceptionOptions {
@@ -40,7 +40,7 @@ export function bnInception(options: BnInceptionOptions = {}): Network {
   if (problems.length > 0) throw new BackboneOptionsError('bn-inception', problems);
 
   const table = networkTable();
-  const name = `bn-inception${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName('bn-inception', widthMultiplier);
   const stem = inceptionStem(table, trunk);
   const modules = inceptionModules(table, trunk, { from: stem.channels, first: '3a', last: '5b' });
   const convolutions = sequence(stem.layer, modules.layer);

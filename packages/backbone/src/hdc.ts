@@ -1,9 +1,15 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionStem } from './bn-inception-trunk.ts';
+import {
+  inceptionModules,
+  type InceptionOptions,
+  type InceptionPart,
+  inceptionProblems,
+  inceptionStem,
+} from './bn-inception-trunk.ts';
 import { BackboneOptionsError } from './errors.ts';
 import { linear } from './layers.ts';
 import { type Network } from './network.ts';
-import { networkOf, networkTable } from './network-table.ts';
+import { networkName, networkOf, networkTable } from './network-table.ts';
 import { partsProblems } from './option-checks.ts';
 import { ofUnitLength } from './unit-length.ts';
 
@@ -36,12 +42,13 @@ export function hdc(options: HdcOptions = {}): Network {
   if (problems.length > 0) throw new BackboneOptionsError('hdc', problems);
 
   const table = networkTable();
-  const name = `hdc${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName('hdc', widthMultiplier);
   const stem = inceptionStem(table, trunk);
-  let before = stem;
-  const levels = LEVELS.map(
-    (range) => (before = inceptionModules(table, trunk, { from: before.channels, ...range })),
-  ).map(({ layer, channels }, level) => ({
+  const parts: InceptionPart[] = [];
+  for (const range of LEVELS) {
+    parts.push(inceptionModules(table, trunk, { from: (parts.at(-1) ?? stem).channels, ...range }));
+  }
+  const levels = parts.map(({ layer, channels }, level) => ({
     layer,
     project: linear(table, `fc.${level}`, channels, embeddingDimension / LEVELS.length),
   }));

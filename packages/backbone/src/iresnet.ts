@@ -5,7 +5,7 @@ import { type ImageShape, stridedSize } from './input-size.ts';
 import { normalisedConvolution, normalisedLinear, unlessFolded } from './folded-layers.ts';
 import { batchNorm, dropout as dropoutLayer, type Layer, prelu, recomputedLayer, sequence } from './layers.ts';
 import { type Network } from './network.ts';
-import { networkOf, networkTable } from './network-table.ts';
+import { networkName, networkOf, networkTable } from './network-table.ts';
 import { sharedProblems } from './option-checks.ts';
 
 /**
@@ -55,7 +55,7 @@ export function iresnet(options: IResNetOptions): Network {
   mustBeBuildable({ depth, inputShape, embeddingDimension, widthMultiplier, dropout, firstStageStride, recompute });
 
   const table = networkTable();
-  const name = `iresnet${depth}${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName(`iresnet${depth}`, widthMultiplier);
   const width = 64 * widthMultiplier;
   const body: Layer[] = [
     normalisedConvolution(table, 'conv1', 'bn1', {

@@ -6,7 +6,7 @@ import { normalisedConvolution } from './folded-layers.ts';
 import { type ImageShape } from './input-size.ts';
 import { batchNorm, convolution, type Layer, recomputedLayer, sequence } from './layers.ts';
 import { type ForwardContext, type Initializer, type Network } from './network.ts';
-import { networkOf, networkTable, type NetworkTable } from './network-table.ts';
+import { networkName, networkOf, networkTable, type NetworkTable } from './network-table.ts';
 import { partsProblems, sharedProblems } from './option-checks.ts';
 import { maximumOfRows } from './pooling.ts';
 
@@ -46,7 +46,7 @@ export function mgn(options: MgnOptions = {}): Network {
   mustBeBuildable({ inputShape, embeddingDimension, widthMultiplier, recompute });
 
   const table = networkTable();
-  const name = `mgn${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName('mgn', widthMultiplier);
   const width = 64 * widthMultiplier;
   const stage = (path: string, number: number, blocks: readonly number[], stride: number): Layer => {
     const to = width * 2 ** (number - 1) * BOTTLENECK_EXPANSION;

@@ -82,6 +82,11 @@ export function networkOf(
   };
 }
 
+/** `resnet50`, `iresnet18-width0.5`. */
+export function networkName(family: string, widthMultiplier: number): string {
+  return widthMultiplier === 1 ? family : `${family}-width${widthMultiplier}`;
+}
+
 /** Elements of a shape; 1 for rank 0. */
 export function numElements(shape: readonly number[]): number {
   return shape.reduce((product, size) => product * size, 1);

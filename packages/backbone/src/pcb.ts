@@ -6,7 +6,7 @@ import { normalisedConvolution } from './folded-layers.ts';
 import { type ImageShape } from './input-size.ts';
 import { dropout as dropoutLayer } from './layers.ts';
 import { type Network } from './network.ts';
-import { networkOf, networkTable } from './network-table.ts';
+import { networkName, networkOf, networkTable } from './network-table.ts';
 import { partsProblems, sharedProblems } from './option-checks.ts';
 import { resnet50Trunk, trunkChannels } from './resnet50-trunk.ts';
 
@@ -39,7 +39,7 @@ export function pcb(options: PcbOptions = {}): Network {
   mustBeBuildable({ inputShape, embeddingDimension, widthMultiplier, dropout, recompute });
 
   const table = networkTable();
-  const name = `pcb${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName('pcb', widthMultiplier);
   const trunk = resnet50Trunk(table, { inputShape, widthMultiplier, lastStride: 1, stemPool: 'padded', recompute });
   const from = trunkChannels(widthMultiplier);
   const to = embeddingDimension / NUM_STRIPS;

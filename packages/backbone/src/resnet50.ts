@@ -3,7 +3,7 @@ import { BackboneOptionsError } from './errors.ts';
 import { type ImageShape } from './input-size.ts';
 import { batchNorm, type Layer, linear } from './layers.ts';
 import { type Network } from './network.ts';
-import { networkOf, networkTable } from './network-table.ts';
+import { networkName, networkOf, networkTable } from './network-table.ts';
 import { sharedProblems } from './option-checks.ts';
 import { globalPool, type Pooling, poolingProblems } from './pooling.ts';
 import { resnet50Trunk, trunkChannels } from './resnet50-trunk.ts';
@@ -61,7 +61,7 @@ export function resnet50(options: ResNet50Options = {}): Network {
   });
 
   const table = networkTable();
-  const name = `resnet50${widthMultiplier === 1 ? '' : `-width${widthMultiplier}`}`;
+  const name = networkName('resnet50', widthMultiplier);
   const trunk = resnet50Trunk(table, { inputShape, widthMultiplier, lastStride, stemPool, recompute });
   const pool = globalPool(table, pooling);
   const identity: Layer<Tensor2D> = (x_BD) => x_BD;

@@ -7,7 +7,7 @@ import { batchCosines } from './distances.ts';
 import { hinge } from './hinge.ts';
 import { checkInputs } from './inputs.ts';
 import { pairMasks, pairTallies, upperTriangle, withAnyPair } from './pairs.ts';
-import { cutByShares, meanOfParts } from './parts.ts';
+import { cut, meanOfParts } from './parts.ts';
 import { lossResult, tidyResult } from './result.ts';
 
 // Shapes: B = samples of the batch, E = dimensions of one level, D = of all, N = B².
@@ -61,11 +61,7 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   const loss = (embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D): LossResult => {
     checkInputs(name, 'embeddings', embeddings_BD, labels_B);
     return tidyResult(() => {
-      const levels = cutByShares(
-        'embeddings',
-        embeddings_BD,
-        hardShares.map(() => 1),
-      );
+      const levels = cut('embeddings', embeddings_BD, { of: hardShares.length });
       return meanOfParts(hardShares.map((share, level) => ofLevel(levels[level] as tf.Tensor2D, labels_B, share)));
     });
   };

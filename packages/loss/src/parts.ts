@@ -56,7 +56,8 @@ function mustBeParts({ of, first = of }: EmbeddingParts): void {
   failOn('parts', areCounts ? [] : [`expected 1 to \`of\` parts, as integers, got the first ${first} of ${of}`]);
 }
 
-function cut(argument: string, x_ND: tf.Tensor2D, { of, first = of }: EmbeddingParts): tf.Tensor2D[] {
+/** Equal parts. @throws LossInputError */
+export function cut(argument: string, x_ND: tf.Tensor2D, { of, first = of }: EmbeddingParts): tf.Tensor2D[] {
   return cutByShares(argument, x_ND, new Array<number>(of).fill(1)).slice(0, first);
 }
 

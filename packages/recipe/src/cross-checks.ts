@@ -81,10 +81,12 @@ export function crossProblems(recipe: Recipe): string[] {
     );
   }
   for (const [index, loss] of losses.entries()) {
-    const [key, shares] = ensembleOf(loss) ?? ['', 1];
+    const ensemble = ensembleOf(loss);
+    if (ensemble === null) continue;
+    const [key, shares] = ensemble;
     const dimension = model.embeddingDimension / (loss.parts?.of ?? 1);
     refuse(
-      shares > 1 && dimension % shares !== 0,
+      dimension % shares !== 0,
       `losses[${index}].${key}: expected shares that divide the ${dimension} dimensions that the loss sees, got ${shares}`,
     );
   }
