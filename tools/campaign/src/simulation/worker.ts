@@ -65,12 +65,7 @@ export interface WorkerObserver {
 
 /** Faults of the protocol, put in on purpose: the invariants must find each. */
 export type Plant =
-  | 'apply-alone'
-  | 'no-fence'
-  | 'commit-once-one-is-ready'
-  | 'rejoin-without-state'
-  | 'forget-survivors'
-  | 'commit-once';
+  'apply-alone' | 'no-fence' | 'commit-once-one-is-ready' | 'rejoin-without-state' | 'forget-survivors' | 'commit-once';
 
 export interface SimulatedWorker {
   readonly process: SimulatedProcess;
