@@ -21,7 +21,7 @@ const SMALL_DISK = `
   kept=small/run/checkpoints
   when() { until [ -e "$1" ]; do sleep 0.1; done; }
   (when free; rm small/filler; 
-   when read-only; mount --bind $kept $kept; until mount -o remount,bind,ro $kept; do :; done; when writable; umount -l $kept) &
+   when read-only; mount --bind $kept $kept; until mount -o remount,bind,ro $kept 2>/dev/null; do :; done; when writable; umount -l $kept) &
   exec "$@"
 `;
 
@@ -34,7 +34,7 @@ describe.skipIf(!canMount)('a disk that is full, then read-only', () => {
     const inside = ['bash', '-c', SMALL_DISK, 'bash', ...launch, `--recipe=${recipe}`];
     await using program = start('unshare', [...NAMESPACE, ...inside], { cwd: place.path });
     // What is never printed must not leave a training behind.
-    const impatient = setTimeout(() => program.child.kill('SIGKILL'), 500_000);
+    const impatient = setTimeout(() => void program[Symbol.asyncDispose](), 500_000);
     void program.ended.then(() => clearTimeout(impatient));
     /** The next match after what is printed now. */
     const next = async (pattern: RegExp): Promise<string> => {

@@ -23,7 +23,7 @@ export interface RunningProgram extends AsyncDisposable {
   readonly child: ChildProcess;
   readonly pid: number;
   readonly ended: Promise<Ended>;
-  /** Everything printed so far. */
+  /** Both streams so far, in the order of arrival: it grows at its end only, so a position in it stays where it is. */
   readonly output: string;
   /** The first match in what is printed; rejects when the program ends without one. */
   printed(pattern: RegExp): Promise<RegExpExecArray>;
@@ -74,10 +74,12 @@ export function start(command: string, args: readonly string[], { cwd, env = {} 
     env: { ...inherited, NO_COLOR: '1', ...env, CIRCLET_E2E_MARK: mark },
   });
   const texts = { stdout: '', stderr: '' };
+  let output = '';
   const listeners = new Set<() => void>();
   for (const name of ['stdout', 'stderr'] as const) {
     child[name].setEncoding('utf8').on('data', (text: string) => {
       texts[name] += text;
+      output += text;
       listeners.forEach((listener) => listener());
     });
   }
@@ -85,26 +87,25 @@ export function start(command: string, args: readonly string[], { cwd, env = {} 
     child.on('error', reject);
     child.on('close', (code, signal) => resolve({ code, signal, ...texts }));
   });
-  const output = (): string => texts.stdout + texts.stderr;
   const processes = (): LiveProcess[] => markedProcesses(mark);
   return {
     child,
     pid: child.pid as number,
     ended,
     get output() {
-      return output();
+      return output;
     },
     printed(pattern) {
       return new Promise((resolve, reject) => {
         const look = (): void => {
-          const match = pattern.exec(output());
+          const match = pattern.exec(output);
           if (match === null) return;
           listeners.delete(look);
           resolve(match);
         };
         listeners.add(look);
         look();
-        void ended.then(() => reject(new Error(`ended without printing ${String(pattern)}:\n${output()}`)));
+        void ended.then(() => reject(new Error(`ended without printing ${String(pattern)}:\n${output}`)));
       });
     },
     type: (text) => void child.stdin.write(text),
