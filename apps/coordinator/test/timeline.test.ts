@@ -23,6 +23,7 @@ function member(id: string, rank: number): MemberState {
     hasTrained: true,
     asideUntilMs: 0,
     isLeaving: false,
+    isOutdated: false,
     hasSettled: false,
     activity: '',
     lastBeatMs: 0,

@@ -30,5 +30,5 @@ export function lossOfAway({ members, settings }: MembershipState, member: Membe
 
 /** Whether others could go on from its weights. */
 export function holdsState(member: MemberState): boolean {
-  return member.hasTrained && (isInGeneration(member) || member.standing?.hasState === true);
+  return member.hasTrained && !member.isOutdated && (isInGeneration(member) || member.standing?.hasState === true);
 }

@@ -39,6 +39,7 @@ export function onJoin(state: MembershipState, id: string, nowMs: number, join: 
     ready: null,
     finished: null,
     hasTrained: false,
+    isOutdated: false,
     asideUntilMs: 0,
     isLeaving: false,
     hasSettled: false,
@@ -119,12 +120,13 @@ export function onAvailable(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
-  standing: ControlBodies['available'],
+  said: ControlBodies['available'],
 ): Decision {
   const expected = member.rank < 0 ? 0 : state.generation;
-  if (standing.generation !== expected) {
+  if (said.generation !== expected) {
     return { state, effects: [] };
   }
+  const standing = { ...said, hasState: said.hasState && !member.isOutdated };
   return ifAlike(state, member, standing, (alike) => takenIn(alike, member, nowMs, standing));
 }
 

@@ -24,7 +24,7 @@ export function onReady(
   if (state.phase !== 'preparing' || ready.generation !== state.generation || !isInGeneration(member)) {
     return { state, effects: [] };
   }
-  const heard = withMember(state, { ...member, ready });
+  const heard = withMember(state, { ...member, ready, isOutdated: false });
   const ranks = heard.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
   if (ranks.some((other) => other.ready === null)) {
     return { state: heard, effects: [] };
@@ -66,7 +66,8 @@ function commit(state: MembershipState, nowMs: number, ranks: readonly MemberSta
 
 /** Of one that training goes on without: should all others be lost, the last checkpoint is to be gone on from, not its old weights. */
 function outdated(member: MemberState): MemberState {
-  return member.standing === null ? member : { ...member, standing: { ...member.standing, hasState: false } };
+  if (member.standing?.hasState !== true) return member;
+  return { ...member, isOutdated: true, standing: { ...member.standing, hasState: false } };
 }
 
 /** Workers that have been training together cannot differ; a new one that does has no place among them. */

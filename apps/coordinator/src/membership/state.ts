@@ -16,6 +16,8 @@ export interface MemberState {
   readonly finished: ControlBodies['finished'] | null;
   /** Whether it has been a member of a generation that trained. */
   readonly hasTrained: boolean;
+  /** Training has gone on without it: whatever it says, its weights are not the run's until it has been ready for a generation again. */
+  readonly isOutdated: boolean;
   /** It takes part in no generation before this time: others cannot reach it. */
   readonly asideUntilMs: number;
   /** It was asked to go. */

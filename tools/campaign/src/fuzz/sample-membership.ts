@@ -3,7 +3,15 @@ import { initialState, type MembershipState } from '@circlet/coordinator/simulat
 /** A worker that trains, as its coordinator knows it. */
 const SAMPLE_MEMBER: MembershipState['members'][number] = {
   ...{ id: 'w1', rank: 0, standing: null, ready: null, finished: null, hasTrained: true, asideUntilMs: 0 },
-  ...{ isLeaving: false, hasSettled: false, activity: 'gradients', lastBeatMs: 0, heard: 3, isAway: false },
+  ...{
+    isOutdated: false,
+    isLeaving: false,
+    hasSettled: false,
+    activity: 'gradients',
+    lastBeatMs: 0,
+    heard: 3,
+    isAway: false,
+  },
   join: { circletVersion: '0.1.0', host: 'a', pid: 7, slot: 0, instance: 'one' },
   connectionMs: 0,
 };
