@@ -8,4 +8,3 @@ export { noStanding, noteRefused, type Standing, takeStanding, whereItStands } f
 export { train, type TrainingLoop } from './train.ts';
 export { unlessEnded } from './unless-ended.ts';
 export { untilRecorded } from './until-recorded.ts';
-export { stepBallot } from './vote.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Group } from '@circlet/collective';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
-import { planShards, type Trainer } from '@circlet/training';
+import { planShards, stepBallot, type Trainer, type Wishes } from '@circlet/training';
 import type { BackgroundSaves } from './background-saves.ts';
 import type { BuiltWorker } from './build-worker.ts';
 import { checkpointsOf } from './checkpoints.ts';
@@ -22,7 +22,6 @@ import { type StepObservers, stepReporting } from './step-reports.ts';
 import { train } from './train.ts';
 import { untilRecorded } from './until-recorded.ts';
 import { periodicValidation } from './validation.ts';
-import { stepBallot, type Wishes } from './vote.ts';
 import { announceCompiling } from './whereabouts.ts';
 
 export interface GenerationOptions {

@@ -1,5 +1,5 @@
 import type { ImageBatch } from '@circlet/data';
-import type { Trainer } from '@circlet/training';
+import type { StepBallot, Trainer, Vote } from '@circlet/training';
 import type { Checkpoints } from './checkpoints.ts';
 import { NotFiniteError, ReplicasUnsteadyError } from './errors.ts';
 import type { Phases } from './phases.ts';
@@ -8,7 +8,6 @@ import type { TrainingData } from './training-data.ts';
 import type { Progress } from './progress.ts';
 import { unlessEnded } from './unless-ended.ts';
 import type { Validation } from './validation.ts';
-import type { StepBallot, Vote } from './vote.ts';
 
 export interface TrainingLoop {
   readonly trainer: Trainer;

@@ -6,7 +6,7 @@ import type { ImageBatch } from '@circlet/data';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe } from '@circlet/recipe';
 import { locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { createTrainer, type Trainer, type TrainerOptions } from '@circlet/training';
+import { createTrainer, stepBallot, type Trainer, type TrainerOptions } from '@circlet/training';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import { stepPhases } from '../src/phases.ts';
@@ -16,7 +16,6 @@ import { replicaEvidence } from '../src/replica-evidence.ts';
 import { noStanding } from '../src/standing.ts';
 import { type Ending, train } from '../src/train.ts';
 import type { TrainingData } from '../src/training-data.ts';
-import { stepBallot } from '../src/vote.ts';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
 // flipped through the trainer's own snapshot and restore.

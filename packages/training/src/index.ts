@@ -26,3 +26,4 @@ export {
 } from './trainer-checkpoint.ts';
 export type * from './trainer.ts';
 export type { TrainerOptions } from './training-plan.ts';
+export { type StepBallot, stepBallot, type Vote, type Wishes } from './vote.ts';

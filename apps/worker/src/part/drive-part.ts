@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
+import type { Wishes } from '@circlet/training';
 import type { ControlLink } from '../control-link.ts';
 import { AbandonedError } from '../errors.ts';
-import type { Wishes } from '../vote.ts';
 import { initialPart, type PartEffect, type PartEvent } from './state.ts';
 import { step } from './step.ts';
 

@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import { applyOverrides, parseRecipe, presetText, type Recipe } from '@circlet/recipe';
 import type { MeasuredStep } from '@circlet/prediction';
 import type { Engine } from '@circlet/tensorflow';
-import { createTrainer, type PendingStep, planShards } from '@circlet/training';
+import { createTrainer, type PendingStep, planShards, stepBallot } from '@circlet/training';
 import type { StepConfiguration } from './configuration.ts';
 
 /** Steps before the clock counts: the first plans the graph and compiles oneDNN's primitives, the second fills caches. */
@@ -10,7 +10,7 @@ export const WARM_UP_STEPS = 2;
 
 /** A step of real training, ready to be timed. */
 export interface TrainingStep extends AsyncDisposable {
-  /** Upload, forward, loss, backward, the sums over ranks, optimiser and running statistics. */
+  /** Upload, forward, loss, backward, the sums over ranks with their vote, optimiser and running statistics. */
   run(): Promise<StepOutcome>;
   /** Equal on all ranks if their replicas are. */
   weightsHash(): Promise<string>;
@@ -62,7 +62,8 @@ export function trainingStep(
   return {
     async run() {
       const beginMs = performance.now();
-      const pending = await trainer.gradients(shards);
+      const ballot = await stepBallot(size, trainer, () => ({ stop: false, regroup: false, save: false }));
+      const pending = await trainer.gradients(shards, undefined, ballot);
       const appliesMs = performance.now();
       await trainer.apply(pending);
       const { loss, gradientNorm, seconds, exchanges } = pending;

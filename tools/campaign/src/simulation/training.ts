@@ -1,14 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
-import {
-  noteRefused,
-  ofRankZero,
-  type Standing,
-  stepBallot,
-  train,
-  unlessEnded,
-  untilRecorded,
-} from '@circlet/worker/simulation';
+import { stepBallot, type Wishes } from '@circlet/training';
+import { noteRefused, ofRankZero, type Standing, train, unlessEnded, untilRecorded } from '@circlet/worker/simulation';
 import type { Disk } from './disk.ts';
 import type { SimulatedLink } from './link.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -28,7 +21,7 @@ export interface SimulatedTraining {
   readonly stepsPerEpoch: number;
   readonly checkpointEvery: number;
   readonly writeMs: () => number;
-  readonly wishes: Parameters<typeof stepBallot>[2];
+  readonly wishes: () => Wishes;
   readonly onDiffer: (problem: string) => void;
 }
 

@@ -1,4 +1,4 @@
-import type { Ballot, Trainer } from '@circlet/training';
+import type { Ballot, Trainer } from './trainer.ts';
 
 export interface Vote {
   /** All stop after this step: some rank was asked to. */
