@@ -19,6 +19,7 @@ export function circletVitestConfig(name: string, overrides: ViteUserConfig['tes
       // For the slowest machine: nothing is measured by it, it only ends what hangs.
       testTimeout: 180_000,
       hookTimeout: 180_000,
+      expect: { poll: { timeout: 120_000 } },
       // Reports have the message of a failure and no diff: `[ Array(1) ]` would be all that is known of it.
       chaiConfig: { truncateThreshold: 1_000 },
       ...(results === undefined

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { writeImageFolder } from './support/images.ts';
@@ -45,16 +45,24 @@ function saved(output: string): number {
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as { next: number }).next : 0;
 }
 
+/** Once more where the program was through before this process had its turn. */
+async function killHalfway(output: string): Promise<void> {
+  for (let tries = 0; tries < 5; tries++) {
+    await using program = circlet(['embed', '--model=run', '--images=photos', `--output=${output}`], {
+      cwd: place.path,
+    });
+    await expect.poll(() => saved(output) > 0 || program.child.exitCode !== null, { interval: 2 }).toBe(true);
+    program.processes().forEach(({ pid }) => kill(pid));
+    await untilAllGone(program);
+    if (saved(output) > 0 && saved(output) < NUM_IMAGES) return;
+    const left = readdirSync(place.path).filter((name) => name.startsWith(output));
+    for (const name of left) rmSync(at(name), { recursive: true });
+  }
+}
+
 describe('circlet embed', () => {
   it('is killed, goes on, and has the bits of one that was not; broken images are named', async () => {
-    {
-      await using program = circlet(['embed', '--model=run', '--images=photos', '--output=killed.npy'], {
-        cwd: place.path,
-      });
-      while (saved('killed.npy') === 0) await new Promise((resolve) => setTimeout(resolve, 2));
-      program.processes().forEach(({ pid }) => kill(pid));
-      await untilAllGone(program);
-    }
+    await killHalfway('killed.npy');
     const before = saved('killed.npy');
     expect(before).toBeGreaterThan(0);
     expect(existsSync(at('killed.npy'))).toBe(false);

@@ -67,7 +67,7 @@ describe('circlet audit', () => {
     const recipe = place.recipe({ steps: 100_000 });
 
     await using first = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=first']);
-    await first.printed(/checkpoint saved \(step 10/);
+    await first.printed(/checkpoint saved[^]*checkpoint saved/);
     const worker = first.processes().find(({ command }) => command.includes('worker/dist/main.js join'));
     kill(worker?.pid ?? 0);
     await first.printed(/generation committed \(generation 2, workers 1/);
@@ -77,9 +77,12 @@ describe('circlet audit', () => {
     const afterFirst = await audited(place, 'first');
     expect(afterFirst.code).toBe(1);
     expect(kinds(afterFirst.audit)).toEqual(['unfinished']);
+    // The one that was killed may have applied and reported a step whose last bucket the other never got.
+    const goneOnAt = (afterFirst.audit.generations[1]?.step ?? NaN) * GLOBAL_BATCH;
+    const abandoned: unknown = expect.toBeOneOf([null, [goneOnAt, goneOnAt + GLOBAL_BATCH]]);
     expect(afterFirst.audit.generations).toMatchObject([
       { run: 1, workers: 2, step: 0, abandoned: null, ended: null },
-      { run: 1, workers: 1, abandoned: null, ended: 'stopped' },
+      { run: 1, workers: 1, abandoned, ended: 'stopped' },
     ]);
 
     // From the oldest checkpoint that is left: the steps after it were trained for nothing.

@@ -106,7 +106,7 @@ describe.skipIf(chromium === null)('the live page of a run', () => {
     await page.locator('#link', { hasText: 'connection lost' }).waitFor();
     await using successor = circlet(['take-over', 'run'], { cwd: place.path });
     await page.locator('#link', { hasText: /^live$/ }).waitFor();
-    await expect.poll(() => shown(page, '.along', STEP), { timeout: 120_000 }).toBeGreaterThan(numSteps);
+    await expect.poll(() => shown(page, '.along', STEP)).toBeGreaterThan(numSteps);
     await healed.waitFor();
     expect(await firstRecall()).toBe(first);
 

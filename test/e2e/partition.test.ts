@@ -40,7 +40,8 @@ describe.skipIf(obstacle !== null)(`a run between hosts${obstacle === null ? '' 
 
     // Nobody else has the weights of the last one: it goes on meanwhile, in the same generation.
     near.child.kill('SIGTERM');
-    await coordinator.printed(/generation committed \(generation 4, workers 1,/);
+    // Past the first steps, in which it compiles: silence after saying so is no hang.
+    await coordinator.printed(/generation committed \(generation 4, workers 1,(?:[^]*?step \d+\/100000){2}/);
     await link('down');
     await coordinator.printed(/rank 0 makes no progress: nothing was heard of it for/);
     await link('up');

@@ -31,7 +31,9 @@ it('circlet prepare is interrupted, goes on, and says what it has made', async (
   await using program = circlet([...args, '--json'], options);
   const { code, stdout, stderr } = await program.ended;
   expect(code).toBe(0);
-  expect(stderr).toMatch(/^going on after [\d,]+ images\n4,002 of 4,002 images .* 1 broken/);
+  expect(stderr).toMatch(
+    /^going on after [\d,]+ images\n(?:[\d,]+ of 4,002 images.*\n)*4,002 of 4,002 images .* 1 broken/,
+  );
   expect(stdout).toMatch(/^prepared 4,001 images of 2 classes \(8×4×1.*\) in set: [\d,]+ bytes in 1 files$/m);
   expect(stdout).toMatch(/^1 broken, left out: broken\.jsonl$/m);
 

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { openedPage } from './support/live-feed.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
 import { circlet, kill, type RunningProgram, untilAllGone } from './support/program.ts';
-import { modelOf, workersOf } from './support/runs.ts';
+import { modelOf, SAVED_FROM_STEP_15, workersOf } from './support/runs.ts';
 
 // Whatever ends or interrupts a run, its weights are those of one that nothing happened to: one such run serves all tests here.
 
@@ -56,7 +56,7 @@ describe('a run whose workers or coordinator are killed', () => {
     using place = temporaryPlace();
     const recipe = `--recipe=${place.recipe({ steps: STEPS })}`;
     await using program = launch(place, [recipe, '--run-dir=killed', '--min-workers=2']);
-    await program.printed(/checkpoint saved \(step 15/);
+    await program.printed(SAVED_FROM_STEP_15);
     workersOf(program).forEach(({ pid }) => kill(pid));
     const { code, stdout, stderr } = await program.ended;
     expect(stderr).toBe('');
@@ -70,7 +70,7 @@ describe('a run whose workers or coordinator are killed', () => {
 
   it.each([
     ['while the first generation forms', /worker joined \(.*joined 2,/, null],
-    ['between and in steps', /checkpoint saved \(step 15/, 15],
+    ['between and in steps', SAVED_FROM_STEP_15, 15],
   ])('has the bits of an undisturbed one when the coordinator is killed %s, and another takes over', async (...at) => {
     const [, moment, savedStep] = at;
     using place = temporaryPlace();

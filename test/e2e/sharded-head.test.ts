@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { listCheckpoints, readCheckpoint, readSafetensors, type TensorMap } from '@circlet/training';
 import { type Place, temporaryPlace } from './support/place.ts';
 import { circlet, kill, type LiveProcess, untilAllGone } from './support/program.ts';
-import { modelOf, workersOf } from './support/runs.ts';
+import { modelOf, SAVED_FROM_STEP_15, workersOf } from './support/runs.ts';
 
 // A head spread over workers, through the program: trained by two, gone on with by three, beside the whole head.
 
@@ -89,7 +89,7 @@ describe('a sharded head', () => {
     const start = ['launch', `--recipe=${recipe}`, ...more];
     await run(place, [...start, '--run-dir=undisturbed']);
     await using program = circlet([...start, '--run-dir=killed'], { cwd: place.path });
-    await program.printed(/checkpoint saved \(step 15/);
+    await program.printed(SAVED_FROM_STEP_15);
     const [first, second] = workersOf(program) as [LiveProcess, LiveProcess];
     kill(first.pid);
     await program.printed(/generation committed \(generation 2, workers 2,/);

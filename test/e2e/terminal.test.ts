@@ -19,7 +19,8 @@ describe('progress in a terminal', () => {
     const screen = screenOf(stdout, columns);
     const whole = screen.join('');
     expect(whole).not.toMatch(/[█░]|\d s left|images\/s {2}|rank [01] {2}/);
-    expect(screen.filter((line) => line.startsWith('checkpoint saved'))).toHaveLength(6);
+    // One is left out, with a warning, while the one before is still being written.
+    expect(screen.filter((line) => /^(checkpoint saved|warning: the checkpoint of)/.test(line))).toHaveLength(6);
     expect(screen.filter((line) => /^after step \d+: Recall@1/.test(line))).toHaveLength(4);
     expect(whole).toContain('On classes never seen in training');
   });

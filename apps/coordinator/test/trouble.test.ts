@@ -1,5 +1,5 @@
 import type { ControlMessage } from '@circlet/protocol';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { listeningTime } from '../src/job/listening-time.ts';
 import type { RunDirectory } from '../src/job/run-directory.ts';
 import { watchForTrouble } from '../src/job/trouble.ts';
@@ -65,7 +65,7 @@ it('a worker that is lost while the others go on leaves a flight record of what 
   // Whoever is lost is not waited for.
   expect(wanted).toEqual(['w0']);
   trouble.message('w0', { kind: 'flightRecord', body: { entries } } as ControlMessage);
-  await vi.waitUntil(() => files.size > 0);
+  await expect.poll(() => files.size).toBeGreaterThan(0);
   expect(JSON.parse(files.get('flight-record-1.json') ?? '')).toMatchObject({
     cause: expect.stringContaining('was killed') as string,
     workers: [

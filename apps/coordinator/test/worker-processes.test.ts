@@ -22,7 +22,7 @@ describe('a worker of a coordinator that was killed', () => {
     await expect.poll(() => ends).toEqual([[2, 'has ended', false, []]]);
     expect(workers.started).toEqual(adopted);
     children[0]?.kill('SIGKILL');
-    await expect.poll(() => ends.length, { timeout: 5_000 }).toBe(2);
+    await expect.poll(() => ends.length).toBe(2);
     workers.kill();
     await workers.ended();
     expect(ends).toContainEqual([0, 'has ended', false, []]);

@@ -47,6 +47,8 @@ async function guarded(admit: Admit, options: { readonly handshakeInterval?: num
 function client(address: string, keys: KeyPair | null = newKeyPair(), curveServerKey = server.publicKey) {
   const curve = keys === null ? {} : { curveServerKey, curvePublicKey: keys.publicKey, curveSecretKey: keys.secretKey };
   const socket = new Push({ linger: 0, immediate: true, reconnectInterval: -1, ...curve });
+  // Its monitor is made when first asked for, and would miss a handshake that is over by then.
+  void socket.events;
   socket.connect(address);
   return { socket, [Symbol.dispose]: () => socket.close() };
 }

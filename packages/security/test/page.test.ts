@@ -125,7 +125,8 @@ describe('limits', () => {
     const idle = [raw(page.port, 'GET'), raw(page.port, 'GET')];
     expect(await raw(page.port, 'GET')).toBe('');
     await Promise.all(idle);
-    expect((await fetch(page.address)).status).toBe(200);
+    // On a busy machine 200 ms can be over for a sound request too.
+    await expect.poll(async () => (await fetch(page.address)).status).toBe(200);
   });
 
   it.each([

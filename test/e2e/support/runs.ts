@@ -14,3 +14,6 @@ export function workersOf(program: RunningProgram): LiveProcess[] {
 export function modelOf(place: Place, run: string): Buffer {
   return readFileSync(join(place.path, run, 'model.safetensors'));
 }
+
+/** No certain one: a checkpoint is left out while the one before is still being written. */
+export const SAVED_FROM_STEP_15: RegExp = /checkpoint saved \(step (?:1[5-9]|[2-9]\d|\d{3,}),/;

@@ -42,7 +42,10 @@ describe.skipIf(process.platform !== 'linux')('faults to processes', () => {
   it('stop one for a time, continue it, and kill it', async () => {
     const child = await startProcess('none');
     const stopped = await performFault(planned({ kind: 'stop', victim: 0, forMs: 500 }), scene(child.pid));
-    await becomes(child.pid, true);
+    // Without a turn of the event loop, in which its time could be over before it has taken the signal.
+    const pause = new Int32Array(new SharedArrayBuffer(4));
+    for (let looks = 0; looks < 6_000 && stateOf(child.pid) !== 'T'; looks++) Atomics.wait(pause, 0, 0, 5);
+    expect(stateOf(child.pid)).toBe('T');
     if (stopped.kind === 'done') await stopped.over;
     await becomes(child.pid, false);
     await performFault(planned({ kind: 'stop', victim: 0, forMs: null }), scene(child.pid));

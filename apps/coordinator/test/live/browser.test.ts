@@ -348,8 +348,10 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     const { page } = open;
     await until(page, 'dialog h2', 'This page is locked');
     // A browser closes a dialog at the second one, whatever the page says.
-    await page.keyboard.press('Escape');
-    await page.keyboard.press('Escape');
+    for (let times = 0; times < 2; times++) {
+      await page.keyboard.press('Escape');
+      await page.locator('dialog[open] #ask-token:focus').waitFor();
+    }
     await page.keyboard.type('not-the-token-0123456789');
     await page.keyboard.press('Enter');
     await until(page, 'dialog .problem', 'That is not the token of this run.');
