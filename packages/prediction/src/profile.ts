@@ -27,7 +27,7 @@ export interface StepProfile {
   readonly dataSeconds: number;
   /** Forward and backward until the last gradient, without waiting for other workers. */
   readonly computeSeconds: number;
-  /** From the last gradient and the last sum to apply: gradients cut up, norms. */
+  /** What no sum goes on beside, but for apply: the replica's hash before the forward pass, norms after the last sum. */
   readonly settleSeconds: number;
   readonly applySeconds: number;
   /** Standard deviation of `computeSeconds` over steps, as a share of it. */
