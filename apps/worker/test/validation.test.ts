@@ -10,7 +10,7 @@ describe('validation', () => {
 
   /** Two ranks that validate these scores one after the other; only rank 0 knows them. */
   function validations(scores: readonly number[], changed: Partial<Settings> = {}) {
-    return memoryGroups(2, { job: 'test', generation: 1 }).map((group) => {
+    return memoryGroups(2, { generation: 1 }).map((group) => {
       const progress = freshProgress();
       let index = 0;
       const validation = periodicValidation({

@@ -9,7 +9,7 @@ const NOTHING: Wishes = { stop: false, regroup: false, save: false };
 /** What each of these ranks hears, with the wire that has the fewest digits. */
 function vote(voters: readonly { step?: number; hash?: number; wishes?: Partial<Wishes> }[]): Promise<Vote[]> {
   return Promise.all(
-    memoryGroups(voters.length, { job: 'test', generation: 1 }).map(async (group) => {
+    memoryGroups(voters.length, { generation: 1 }).map(async (group) => {
       const { step = 5, hash = 0, wishes } = voters[group.rank] ?? {};
       const replica = { numSlices: 4, tensorsOf: () => [], hash: () => Promise.resolve(Int32Array.of(-1, hash)) };
       const ballot = await stepBallot(group.size, { step, replica }, () => ({ ...NOTHING, ...wishes }));
