@@ -1,25 +1,30 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 
-/** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. */
+/** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common`. */
 const mayImport = {
-  protocol: [],
-  recipe: [],
+  common: [],
+  loss: [],
+  ops: [],
   pixels: [],
-  embedder: ['pixels'],
-  data: ['pixels'],
-  evaluation: [],
-  prediction: [],
   dashboard: [],
   report: [],
   security: [],
-  loss: [],
-  ops: [],
+  protocol: [],
+  recipe: [],
+  evaluation: [],
+  prediction: [],
+  checkpoint: [],
+  embedder: ['pixels'],
+  data: ['pixels'],
+  ledger: ['protocol', 'recipe'],
   collective: ['protocol', 'security'],
   backbone: ['ops'],
   tensorflow: ['ops'],
-  training: ['recipe', 'tensorflow', 'ops', 'backbone', 'loss', 'collective', 'data'],
-  weights: ['training', 'backbone', 'data'],
+  training: ['recipe', 'tensorflow', 'ops', 'backbone', 'loss', 'collective', 'data', 'checkpoint'],
+  weights: ['checkpoint', 'backbone', 'data'],
+  inference: ['protocol', 'recipe', 'data', 'evaluation', 'loss', 'tensorflow', 'training', 'weights'],
+  diagnostics: ['protocol', 'recipe', 'security', 'ledger', 'tensorflow'],
   worker: [
     'protocol',
     'recipe',
@@ -31,9 +36,9 @@ const mayImport = {
     'loss',
     'tensorflow',
     'training',
-    'weights',
+    'inference',
   ],
-  // The coordinator starts on machines without TensorFlow: it takes ./network and ./checkpoint of training, and ./hardware of tensorflow.
+  // The coordinator starts on machines without TensorFlow: it takes ./network of training, and ./hardware of tensorflow.
   coordinator: [
     'protocol',
     'recipe',
@@ -46,6 +51,9 @@ const mayImport = {
     'training',
     'weights',
     'embedder',
+    'checkpoint',
+    'ledger',
+    'diagnostics',
   ],
 };
 
@@ -85,7 +93,9 @@ export default tseslint.config(
           allow: [],
           depConstraints: Object.entries(mayImport).map(([name, allowed]) => ({
             sourceTag: `package:${name}`,
-            onlyDependOnLibsWithTags: [`package:${name}`, ...allowed.map((a) => `package:${a}`)],
+            onlyDependOnLibsWithTags: [name, ...allowed, ...(name === 'loss' ? [] : ['common'])].map(
+              (a) => `package:${a}`,
+            ),
           })),
         },
       ],
@@ -104,7 +114,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ['apps/coordinator/src/**/*.ts'],
+    files: ['apps/coordinator/src/**/*.ts', 'packages/diagnostics/src/**/*.ts'],
     rules: {
       'no-restricted-imports': [
         'error',

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { judgeStragglers } from '../../apps/coordinator/src/stragglers/judge.ts';
-import { addPace, noPace } from '../../apps/coordinator/src/stragglers/rank-pace.ts';
+import { judgeStragglers } from '../../apps/coordinator/src/health/stragglers/judge.ts';
+import { addPace, noPace } from '../../apps/coordinator/src/health/stragglers/rank-pace.ts';
 import { startLinkedHosts, whyNoLinkedHosts } from '../../tools/bench/src/links/linked-hosts.ts';
 import { getText, until } from './support/deadline.ts';
 import type { RunEvent } from './support/events.ts';

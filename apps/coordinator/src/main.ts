@@ -1,12 +1,15 @@
 #!/usr/bin/env node
+import { CIRCLET_VERSION, EXIT } from '@circlet/common';
 import { Command, CommanderError } from 'commander';
+import { declareCommand } from './cli/declare.ts';
 import type { AuditFlags } from './commands/audit.ts';
 import type { ChaosFlags } from './commands/chaos.ts';
-import { declareCommand } from './commands/declare.ts';
 import type { DoctorFlags } from './commands/doctor.ts';
 import type { EmbedFlags } from './commands/embed.ts';
 import type { EvaluateFlags } from './commands/evaluate.ts';
 import type { ExplainEnvFlags } from './commands/explain-env.ts';
+import type { ExportFlags } from './commands/export-model.ts';
+import type { FigureFlags } from './commands/figures.ts';
 import {
   AUDIT_FLAGS,
   CHAOS_FLAGS,
@@ -28,18 +31,15 @@ import {
   TOKEN_FILE_FLAG,
   TRAINING_FLAGS,
 } from './commands/flags.ts';
-import type { ExportFlags } from './commands/export-model.ts';
-import type { FigureFlags } from './commands/figures.ts';
 import type { ImportFlags } from './commands/import-weights.ts';
 import type { LaunchFlags } from './commands/launch.ts';
 import type { PredictFlags } from './commands/predict.ts';
-import type { TakeOverFlags } from './commands/take-over.ts';
-import type { ReportFlags } from './commands/report.ts';
 import type { PrepareFlags } from './commands/prepare.ts';
+import type { ReportFlags } from './commands/report.ts';
 import type { SearchFlags } from './commands/search.ts';
 import type { SynthesizeFlags } from './commands/synthesize.ts';
-import { EXIT, exitCodeOf } from './errors.ts';
-import { CIRCLET_VERSION } from './version.ts';
+import type { TakeOverFlags } from './commands/take-over.ts';
+import { exitCodeOf } from './errors.ts';
 
 // Whoever read the output may be gone (npx killed, a closed pipe); the run goes on to its orderly end.
 process.stdout.on('error', () => undefined);

@@ -1,10 +1,10 @@
 // Membership and ledger without their processes, sockets and files, for those who simulate a cluster (tools/campaign).
 export { driveMembership, type MembershipDriver } from './job/membership-driver.ts';
 export { tellLedger } from './job/run-ledger.ts';
-export { auditLedger } from './ledger/audit.ts';
-export { readLedger } from './ledger/format.ts';
-export { keepLedger } from './ledger/keep-ledger.ts';
-export { replay } from './ledger/replay.ts';
+export { auditLedger } from '@circlet/ledger';
+export { readLedger } from '@circlet/ledger';
+export { keepLedger } from '@circlet/ledger';
+export { replay } from '@circlet/ledger';
 export { ALL_CUT_MS } from './membership/away.ts';
 export {
   hasCommitted,

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { auditLedger } from '../src/ledger/audit.ts';
+import { styleFor } from '../../../packages/common/src/terminal-style.ts';
+import { auditLedger } from '../../../packages/ledger/src/audit.ts';
+import { Job, recipeOf, stored } from '../../../packages/ledger/test/support/ledger.ts';
 import { formatAudit } from '../src/output/audit-text.ts';
-import { styleFor } from '../src/output/style.ts';
-import { Job, recipeOf, stored } from './support/ledger.ts';
 
 const recipe = recipeOf(100);
 

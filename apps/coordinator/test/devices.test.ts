@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { numWorkersOf } from '../src/commands/derive.ts';
+import { numWorkersOf } from '../src/cli/derive.ts';
 import { deviceWarnings, workerDevices } from '../src/job/worker-devices.ts';
 import { type Decision, initialState, type MembershipState } from '../src/membership/state.ts';
 import { step } from '../src/membership/step.ts';

@@ -10,8 +10,8 @@ import {
   mustHaveInitialWeights,
   readRecipe,
   shardsFor,
-} from '../src/commands/effective-recipe.ts';
-import { listenAddress, resumePoint, wholeNumber } from '../src/commands/options.ts';
+} from '../src/cli/effective-recipe.ts';
+import { listenAddress, resumePoint, wholeNumber } from '../src/cli/options.ts';
 import { usageError } from './support/usage-error.ts';
 
 const quickstart = readRecipe('emoji-quickstart');

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { styleFor } from '../../../packages/common/src/terminal-style.ts';
 import { naming } from '../../../vitest.matchers.ts';
-import { numWorkersOf, threadsOf } from '../src/commands/derive.ts';
-import { explainEnvironment, type LaunchFacts } from '../src/environment/explain.ts';
-import { firstHost } from '../src/environment/host-list.ts';
+import { numWorkersOf, threadsOf } from '../src/cli/derive.ts';
+import { explainEnvironment, type LaunchFacts } from '../src/launchers/explain.ts';
+import { firstHost } from '../src/launchers/host-list.ts';
 import { formatExplanation } from '../src/output/explanation-text.ts';
-import { styleFor } from '../src/output/style.ts';
 
 const folder = join(import.meta.dirname, 'environments');
 const launchers = readdirSync(folder)

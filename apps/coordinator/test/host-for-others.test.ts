@@ -1,6 +1,6 @@
 import type { NetworkInterfaceInfo } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { hostForOthers, isVirtual } from '../src/host-for-others.ts';
+import { hostForOthers, isVirtual } from '../../../packages/common/src/advertised-host.ts';
 
 describe('interfaces', () => {
   it.each(['docker0', 'br-1f2e', 'virbr0', 'veth12', 'cni0', 'flannel.1', 'podman0'])('%s is of containers', (name) =>

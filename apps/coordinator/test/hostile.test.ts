@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readRecipe } from '../src/commands/effective-recipe.ts';
+import { styleFor } from '../../../packages/common/src/terminal-style.ts';
+import { readTextFile } from '../../../packages/common/src/text-file.ts';
+import { auditLedger } from '../../../packages/ledger/src/audit.ts';
+import { encodeRecord, NO_CHAIN, readLedger } from '../../../packages/ledger/src/format.ts';
+import { readRecipe } from '../src/cli/effective-recipe.ts';
 import { scenariosOf } from '../src/commands/predict.ts';
-import { readTextFile } from '../src/reading/text-file.ts';
-import { auditLedger } from '../src/ledger/audit.ts';
-import { encodeRecord, NO_CHAIN, readLedger } from '../src/ledger/format.ts';
 import { formatAudit } from '../src/output/audit-text.ts';
-import { styleFor } from '../src/output/style.ts';
 import { usageError } from './support/usage-error.ts';
 
 let folder = '';

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { registryPage } from '@circlet/security';
 import { Gauge, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { serveRun } from '../src/metrics-page.ts';
+import { serveRun } from '../src/telemetry/metrics-page.ts';
 
 it('writes what the registry would, and lets others be heard in between', async () => {
   const registry = new Registry();

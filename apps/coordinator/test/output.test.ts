@@ -2,11 +2,12 @@ import { stripVTControlCharacters } from 'node:util';
 import type { WorkerFacts } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
+import { duration } from '../../../packages/common/src/duration.ts';
+import { styleFor } from '../../../packages/common/src/terminal-style.ts';
+import { liveRegion } from '../src/output/live-region.ts';
 import { replicaText } from '../src/output/replica-text.ts';
 import { buildReport, formatReport, type ReportFacts } from '../src/output/report.ts';
-import { duration, rateMeter, type Progress, type RunShape } from '../src/output/reporter.ts';
-import { styleFor } from '../src/output/style.ts';
-import { liveRegion } from '../src/output/live-region.ts';
+import { rateMeter, type Progress, type RunShape } from '../src/output/reporter.ts';
 import { textReporter } from '../src/output/text-reporter.ts';
 import { doingLine, workerLines } from '../src/output/worker-lines.ts';
 

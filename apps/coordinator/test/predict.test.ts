@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { predict as predictStep, type Scenario, type StepProfile } from '@circlet/prediction';
 import { afterAll, describe, expect, it } from 'vitest';
+import { styleFor } from '../../../packages/common/src/terminal-style.ts';
 import { failure } from '../../../vitest.matchers.ts';
+import { link, rate, share } from '../src/cli/quantity.ts';
 import { PREDICT_FLAGS } from '../src/commands/flags.ts';
 import { predict, type PredictFlags, scenariosOf } from '../src/commands/predict.ts';
-import { link, rate, share } from '../src/commands/quantity.ts';
 import { exitCodeOf } from '../src/errors.ts';
 import { formatPredictions } from '../src/output/prediction-table.ts';
-import { styleFor } from '../src/output/style.ts';
 import { usageError } from './support/usage-error.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-predict-'));

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { UsageError } from '../src/errors.ts';
+import { UsageError } from '../../../packages/common/src/errors.ts';
 import { createRunDirectory } from '../src/job/run-directory.ts';
 import { usageError } from './support/usage-error.ts';
 

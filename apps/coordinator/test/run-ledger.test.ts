@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { auditLedger } from '../../../packages/ledger/src/audit.ts';
+import { ledgerOf } from '../../../packages/ledger/src/ledger-file.ts';
+import { planned, recipeOf } from '../../../packages/ledger/test/support/ledger.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import { type RunLedger, runLedger } from '../src/job/run-ledger.ts';
-import { auditLedger } from '../src/ledger/audit.ts';
-import { ledgerOf } from '../src/ledger/ledger-file.ts';
 import { initialState, type MembershipState } from '../src/membership/state.ts';
 import { step } from '../src/membership/step.ts';
-import { planned, recipeOf } from './support/ledger.ts';
 import { emptyProgress, emptyReady, settingsOf, untilTraining } from './support/scenario.ts';
 
 const recipe = recipeOf(6);

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { MemberState } from '../src/membership/state.ts';
-import { runTimeline } from '../src/timeline/run-timeline.ts';
-import { stepWindow } from '../src/timeline/step-window.ts';
+import { runTimeline } from '../src/telemetry/timeline/run-timeline.ts';
+import { stepWindow } from '../src/telemetry/timeline/step-window.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-timeline-'))));

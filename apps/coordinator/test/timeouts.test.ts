@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { parseTimeouts } from '../src/commands/timeout-flags.ts';
-import type { Hang } from '../src/hang/find-hang.ts';
-import { hangWatch } from '../src/hang/hang-watch.ts';
+import { parseTimeouts } from '../src/cli/timeout-flags.ts';
+import type { Hang } from '../src/health/hang/find-hang.ts';
+import { hangWatch } from '../src/health/hang/hang-watch.ts';
 import { peerTimeoutMs, silenceTimeouts } from '../src/membership/timeouts.ts';
 
 describe('parseTimeouts', () => {

@@ -1,13 +1,13 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
+import { watchForTrouble } from '../src/health/trouble.ts';
 import { listeningTime } from '../src/job/listening-time.ts';
 import type { RunDirectory } from '../src/job/run-directory.ts';
-import { watchForTrouble } from '../src/job/trouble.ts';
 import { initialState, type MembershipEvent, type MembershipState } from '../src/membership/state.ts';
 import { step } from '../src/membership/step.ts';
-import { coordinatorMetrics } from '../src/metrics.ts';
 import { jsonReporter } from '../src/output/json-reporter.ts';
+import { coordinatorMetrics } from '../src/telemetry/metrics.ts';
 import { settingsOf, untilTraining } from './support/scenario.ts';
 
 /** Of a run that two workers train. */

@@ -1,9 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type NamedTensor, readSafetensors, writeSafetensors } from '@circlet/checkpoint';
 import { parseRecipe } from '@circlet/recipe';
 import { buildNetwork } from '@circlet/training/network';
-import { type NamedTensor, readSafetensors, writeSafetensors } from '@circlet/training/checkpoint';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { exportModel } from '../src/commands/export-model.ts';

@@ -1,8 +1,8 @@
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import { scrapeTargets } from '../src/scrape-targets.ts';
-import { workerTotals } from '../src/worker-totals.ts';
 import type { MemberState } from '../src/membership/state.ts';
+import { scrapeTargets } from '../src/telemetry/scrape-targets.ts';
+import { workerTotals } from '../src/telemetry/worker-totals.ts';
 
 const of = (metric: string, value: number, ...labels: string[]) => ({ metric, labels, value });
 

@@ -1,4 +1,13 @@
 import { basename } from 'node:path';
+import {
+  defaultDecoders,
+  locateTensorflow,
+  mayUseTf32,
+  openTrainingData,
+  startTensorflow,
+  type TrainingData,
+} from '@circlet/inference';
+import { selectedDevice } from '@circlet/inference/device';
 import type { ControlBodies } from '@circlet/protocol';
 import {
   isHeadLayoutOpen,
@@ -19,15 +28,11 @@ import {
   tensorflowEngine,
 } from '@circlet/tensorflow';
 import { createTrainer, type Trainer } from '@circlet/training';
-import type { ControlLink } from './control-link.ts';
-import { defaultDecoders } from './device/decoders.ts';
-import { selectedDevice } from './device/select-device.ts';
-import { locateTensorflow, startTensorflow, mayUseTf32 } from './device/start-tensorflow.ts';
-import { watchGpus } from './gpu-metrics.ts';
-import { hardwareLimit } from './hardware-limit.ts';
-import { type WorkerMetrics, workerMetrics } from './metrics.ts';
-import { serveMetrics } from './metrics-page.ts';
-import { openTrainingData, type TrainingData } from './training-data.ts';
+import type { ControlLink } from './control/control-link.ts';
+import { watchGpus } from './telemetry/gpu-metrics.ts';
+import { hardwareLimit } from './telemetry/hardware-limit.ts';
+import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
+import { serveMetrics } from './telemetry/metrics-page.ts';
 
 /** What this host says of the run; everything else comes from the coordinator. */
 export interface BuildOptions {

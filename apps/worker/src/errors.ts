@@ -1,28 +1,7 @@
-/** What every failure of this program has; docs/errors.md has what to do for each code. */
-abstract class WorkerError extends Error {
-  abstract readonly code: `CIRCLET_WORKER_${string}`;
-}
-
-/** The process was given a GPU, and TensorFlow does not compute on it. */
-export class GpuUnusableError extends WorkerError {
-  readonly code = 'CIRCLET_WORKER_GPU_UNUSABLE';
-
-  constructor(
-    gpu: { readonly id: string; readonly name: string },
-    reason: string,
-    remedy: string,
-    options?: ErrorOptions,
-  ) {
-    super(
-      `TensorFlow cannot use GPU ${gpu.id} (${gpu.name}): ${reason}. ${remedy}, or pass --device=cpu to compute on the CPU.`,
-      options,
-    );
-    this.name = 'GpuUnusableError';
-  }
-}
+import { CircletError } from '@circlet/common';
 
 /** The coordinator does not answer. */
-export class CoordinatorUnreachableError extends WorkerError {
+export class CoordinatorUnreachableError extends CircletError {
   readonly code = 'CIRCLET_WORKER_COORDINATOR_UNREACHABLE';
 
   constructor(address: string, reason: string, options?: ErrorOptions) {
@@ -32,7 +11,7 @@ export class CoordinatorUnreachableError extends WorkerError {
 }
 
 /** There is a coordinator, or something else, that does not let this worker in. */
-export class TurnedAwayError extends WorkerError {
+export class TurnedAwayError extends CircletError {
   readonly code = 'CIRCLET_WORKER_TURNED_AWAY';
 
   constructor(address: string, reason: string) {
@@ -42,7 +21,7 @@ export class TurnedAwayError extends WorkerError {
 }
 
 /** The coordinator does not take this worker; the message is its own. */
-export class JoinRefusedError extends WorkerError {
+export class JoinRefusedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REFUSED';
 
   constructor(reason: string) {
@@ -52,7 +31,7 @@ export class JoinRefusedError extends WorkerError {
 }
 
 /** The coordinator ended the run, or has itself ended. */
-export class RunAbortedError extends WorkerError {
+export class RunAbortedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_ABORTED';
 
   constructor(reason: string) {
@@ -70,7 +49,7 @@ export class CoordinatorGoneError extends RunAbortedError {
 }
 
 /** The coordinator took this worker for lost and the others went on: it was stopped, or cut off. It joins anew. */
-export class LeftBehindError extends WorkerError {
+export class LeftBehindError extends CircletError {
   readonly code = 'CIRCLET_WORKER_LEFT_BEHIND';
 
   constructor(reason: string) {
@@ -80,7 +59,7 @@ export class LeftBehindError extends WorkerError {
 }
 
 /** The generation was abandoned: what was going on in it is thrown away. */
-export class AbandonedError extends WorkerError {
+export class AbandonedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_ABANDONED';
 
   constructor(generation: number, reason: string) {
@@ -90,7 +69,7 @@ export class AbandonedError extends WorkerError {
 }
 
 /** Loss or gradient stopped being finite. */
-export class NotFiniteError extends WorkerError {
+export class NotFiniteError extends CircletError {
   readonly code = 'CIRCLET_WORKER_NOT_FINITE';
 
   /** @param evidence the file that has the batches */
@@ -104,7 +83,7 @@ export class NotFiniteError extends WorkerError {
 }
 
 /** There was no memory for a tensor or an array. Other hosts may have more. */
-export class OutOfMemoryError extends WorkerError {
+export class OutOfMemoryError extends CircletError {
   readonly code = 'CIRCLET_WORKER_OUT_OF_MEMORY';
 
   constructor(cause: Error, whatToDo: string) {
@@ -115,7 +94,7 @@ export class OutOfMemoryError extends WorkerError {
 }
 
 /** This worker's replica differs from the majority's again. Its host's memory or processor is broken. */
-export class ReplicaUnsoundError extends WorkerError {
+export class ReplicaUnsoundError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICA_UNSOUND';
 
   constructor(rank: number, step: number, withinSteps: number) {
@@ -128,7 +107,7 @@ export class ReplicaUnsoundError extends WorkerError {
 }
 
 /** Replicas differ, and no majority of ranks agrees on one. */
-export class ReplicasUndecidedError extends WorkerError {
+export class ReplicasUndecidedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICAS_UNDECIDED';
 
   constructor(step: number, fingerprints: readonly string[]) {
@@ -142,7 +121,7 @@ export class ReplicasUndecidedError extends WorkerError {
 }
 
 /** A deterministic run would go on from a checkpoint with other bits than where that was written. */
-export class OtherArithmeticError extends WorkerError {
+export class OtherArithmeticError extends CircletError {
   readonly code = 'CIRCLET_WORKER_OTHER_ARITHMETIC';
 
   /** @param differing how, each as `what: here, there` */
@@ -156,7 +135,7 @@ export class OtherArithmeticError extends WorkerError {
 }
 
 /** A run would end before the step at which it begins. */
-export class TrainedFurtherError extends WorkerError {
+export class TrainedFurtherError extends CircletError {
   readonly code = 'CIRCLET_WORKER_TRAINED_FURTHER';
 
   constructor(step: number, totalSteps: number) {
@@ -169,7 +148,7 @@ export class TrainedFurtherError extends WorkerError {
 }
 
 /** Hashes differ at vote after vote, and whole replicas do not: what hashes them cannot be trusted. */
-export class ReplicasUnsteadyError extends WorkerError {
+export class ReplicasUnsteadyError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICAS_UNSTEADY';
 
   constructor(step: number, inRow: number) {
@@ -178,39 +157,6 @@ export class ReplicasUnsteadyError extends WorkerError {
         'test the memory and the processors of the hosts, then go on from the last checkpoint',
     );
     this.name = 'ReplicasUnsteadyError';
-  }
-}
-
-/** The command line of the worker is wrong. */
-export class WorkerUsageError extends WorkerError {
-  readonly code = 'CIRCLET_WORKER_USAGE';
-
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'WorkerUsageError';
-  }
-}
-
-/** Embeddings cannot be written. What was written stays, and is gone on with. */
-export class EmbeddingsWriteError extends WorkerError {
-  readonly code = 'CIRCLET_WORKER_EMBEDDINGS_WRITE';
-
-  constructor(path: string, reason: string, options?: ErrorOptions) {
-    super(
-      `cannot write ${path}: ${reason}; free space or check permissions, then give the same command again: it goes on`,
-      options,
-    );
-    this.name = 'EmbeddingsWriteError';
-  }
-}
-
-/** A file of embeddings, or what stands beside it, is not as it was written. */
-export class EmbeddingsDamagedError extends WorkerError {
-  readonly code = 'CIRCLET_WORKER_EMBEDDINGS_DAMAGED';
-
-  constructor(path: string, problem: string, options?: ErrorOptions) {
-    super(`${path} is not as coordinator:embed wrote it: ${problem}; remove it and embed the images again`, options);
-    this.name = 'EmbeddingsDamagedError';
   }
 }
 

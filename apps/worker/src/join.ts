@@ -1,19 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { selectedDevice } from '@circlet/inference/device';
 import { decodeJoinToken, type JoinToken } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { type BuildOptions, type BuiltWorker, buildWorker } from './build-worker.ts';
-import { type ClockReadings, readClocks } from './clock-readings.ts';
-import { type ControlLink, joinCoordinator } from './control-link.ts';
-import { selectedDevice } from './device/select-device.ts';
+import { type ControlLink, joinCoordinator } from './control/control-link.ts';
+import { failureOf } from './control/failure.ts';
+import { hostForPeers } from './control/host-for-peers.ts';
+import { type Strangers, watchForStrangers } from './control/unauthorized-peers.ts';
+import { takePart, type TakePartOptions } from './elastic/take-part.ts';
 import { endAtOnce } from './end-at-once.ts';
 import { CoordinatorGoneError, CoordinatorUnreachableError, LeftBehindError, RunAbortedError } from './errors.ts';
-import { failureOf } from './failure.ts';
-import { hostForPeers } from './host-for-peers.ts';
-import { type Strangers, watchForStrangers } from './security/strangers.ts';
-import { stepTimeline } from './step-timeline.ts';
-import { tellTotals } from './tell-totals.ts';
-import { takePart, type TakePartOptions } from './take-part.ts';
+import { type ClockReadings, readClocks } from './telemetry/clock-readings.ts';
+import { tellTotals } from './telemetry/send-totals.ts';
+import { stepTimeline } from './telemetry/step-timeline.ts';
 
 export interface JoinOptions extends Omit<TakePartOptions, 'strangers' | 'mode'>, BuildOptions {
   readonly coordinator: string;

@@ -1,14 +1,14 @@
 #!/usr/bin/env node
+import { CIRCLET_VERSION } from '@circlet/common';
+import type { EmbedFlags } from '@circlet/inference/embed';
+import { whole } from '@circlet/inference/integer-flag';
+import type { SearchFlags } from '@circlet/inference/search';
+import { pageAccess, pageWarning, type PageFlags } from '@circlet/security';
 import { Command, CommanderError } from 'commander';
-import type { EmbedFlags } from './embed/embed.ts';
+import { readJoinToken } from './control/join-keys.ts';
 import { endAtOnce } from './end-at-once.ts';
 import { isUserError } from './errors.ts';
-import { pageAccess, pageWarning, type PageFlags } from '@circlet/security';
-import { readJoinToken } from './security/join-keys.ts';
-import type { SearchFlags } from './search/search.ts';
 import { hasLargePool, runWithLargePool } from './thread-pool.ts';
-import { CIRCLET_VERSION } from './version.ts';
-import { whole } from './whole-number.ts';
 
 interface JoinFlags extends PageFlags {
   readonly coordinator: string;
@@ -55,7 +55,7 @@ const DEVICE_OPTION = ['--device <device>', 'auto, cpu or gpu; auto is a GPU whe
 
 /** Selects the device of a command that does not train. */
 async function useDevice(command: Command): Promise<void> {
-  const { selectDevice } = await import('./device/select-device.ts');
+  const { selectDevice } = await import('@circlet/inference/device');
   await selectDevice(command.opts<{ device: string }>().device, { warn: (text) => process.stderr.write(`${text}\n`) });
 }
 
@@ -105,7 +105,7 @@ program
     if (warning !== null) complain(warning);
     const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
     const decoders = flags.decoders === undefined ? undefined : whole('--decoders', flags.decoders, 1);
-    const { selectDevice } = await import('./device/select-device.ts');
+    const { selectDevice } = await import('@circlet/inference/device');
     await selectDevice(flags.device, { training: { threads }, warn: complain });
     const { joinRun } = await import('./join.ts');
     process.exitCode = await joinRun({
@@ -153,7 +153,7 @@ program
   .option(...DEVICE_OPTION)
   .hook('preAction', useDevice)
   .action(async (flags: EvaluateFlags) => {
-    const { evaluateModel } = await import('./evaluate.ts');
+    const { evaluateModel } = await import('@circlet/inference/evaluate');
     await evaluateModel({
       model: flags.model,
       data: flags.data,
@@ -187,7 +187,7 @@ program
   .option(...DEVICE_OPTION)
   .hook('preAction', useDevice)
   .action(async (flags: { readonly model: string; readonly out: string; readonly threads?: string }) => {
-    const { summarise } = await import('./summary/summarise.ts');
+    const { summarise } = await import('@circlet/inference/summary');
     const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
     await summarise({ ...flags, threads, print: (line) => process.stdout.write(`${line}\n`) });
   });
@@ -199,7 +199,7 @@ program
   .option(...DEVICE_OPTION)
   .hook('preAction', useDevice)
   .action(async (flags: { readonly out: string; readonly threads?: string }) => {
-    const { gradientMaps } = await import('./figures/gradient-maps.ts');
+    const { gradientMaps } = await import('@circlet/inference/gradient-maps');
     const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
     await gradientMaps({ ...flags, threads, print: (line) => process.stdout.write(`${line}\n`) });
   });
@@ -219,7 +219,7 @@ program
   .option(...DEVICE_OPTION)
   .hook('preAction', useDevice)
   .action(async (flags: EmbedFlags) => {
-    const { embedImages } = await import('./embed/embed.ts');
+    const { embedImages } = await import('@circlet/inference/embed');
     await embedImages(flags, { print: (line) => process.stdout.write(`${line}\n`), stream: process.stderr });
   });
 program
@@ -237,7 +237,7 @@ program
   .option(...DEVICE_OPTION)
   .hook('preAction', useDevice)
   .action(async (flags: SearchFlags) => {
-    const { search } = await import('./search/search.ts');
+    const { search } = await import('@circlet/inference/search');
     await search(flags, { print: (line) => process.stdout.write(`${line}\n`), stream: process.stderr });
   });
 program

@@ -12,8 +12,8 @@ import {
   checkpointSaves,
   checkpointsOf,
   type SavesDependencies,
-} from '../src/checkpoints.ts';
-import { decodeProgress, freshProgress, type Progress } from '../src/progress.ts';
+} from '../src/checkpoint/checkpoints.ts';
+import { decodeProgress, freshProgress, type Progress } from '../src/loop/progress.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 let folder = '';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { compileForNext } from '../src/compile-for-next.ts';
-import { flightRecord } from '../src/flight-record.ts';
-import { announceCompiling } from '../src/whereabouts.ts';
+import { announceCompiling } from '../src/control/heartbeat-status.ts';
+import { compileForNext } from '../src/elastic/compile-for-next.ts';
+import { flightRecord } from '../src/telemetry/flight-record.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

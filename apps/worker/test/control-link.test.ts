@@ -3,7 +3,7 @@ import { type ControlBodies, type ControlKind, decodeControl, decodeEnvelope, en
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Router } from 'zeromq';
 import { naming } from '../../../vitest.matchers.ts';
-import { joinCoordinator } from '../src/control-link.ts';
+import { joinCoordinator } from '../src/control/control-link.ts';
 
 // The coordinator's side is a bare socket here: the test decides when it answers.
 

@@ -2,11 +2,11 @@ import type { ImageBatch, ImageDataset, Item } from '@circlet/data';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { embedItems } from '../src/embed-items.ts';
-import { scoreUnseen } from '../src/score-unseen.ts';
-import { engineSimilarity } from '../src/similarity.ts';
+import { embedItems } from '../../../packages/inference/src/data/embed-items.ts';
+import { scoreUnseen } from '../../../packages/inference/src/evaluate/score-held-out.ts';
+import { engineSimilarity } from '../../../packages/inference/src/evaluate/similarity.ts';
+import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
-import { testRuntime } from './support/runtime.ts';
 
 describe('embedItems', () => {
   /** Images of two pixels, the first of which is the item's number; items in `broken` are replaced by item 0. */

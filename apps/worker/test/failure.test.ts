@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { WorkerUsageError } from '../../../packages/inference/src/errors.ts';
 import { naming } from '../../../vitest.matchers.ts';
-import { WorkerUsageError } from '../src/errors.ts';
-import { failureOf } from '../src/failure.ts';
+import { failureOf } from '../src/control/failure.ts';
 
 /** What this throws. */
 function thrownBy(act: () => unknown): unknown {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { type Finish, finishTraining } from '../src/finish.ts';
+import { type Finish, finishTraining } from '../src/loop/finish.ts';
 
 /** A run of one worker with 12 steps, whose folder is not there. */
 function finishing(runDirectory: string, tell: Finish['tell'], wantsToStop: () => boolean): Finish {

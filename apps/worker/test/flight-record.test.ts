@@ -1,6 +1,6 @@
 import type { CollectiveActivity } from '@circlet/collective';
 import { describe, expect, it } from 'vitest';
-import { flightRecord } from '../src/flight-record.ts';
+import { flightRecord } from '../src/telemetry/flight-record.ts';
 
 function activity(name: string, changed: Partial<CollectiveActivity> = {}): CollectiveActivity {
   return {

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeJoinToken, newKeyPair } from '@circlet/security';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { usageError } from '../../../packages/inference/test/support/usage-error.ts';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { joinKeys, readJoinToken } from '../src/security/join-keys.ts';
-import { usageError } from './support/usage-error.ts';
+import { joinKeys, readJoinToken } from '../src/control/join-keys.ts';
 
 const token = {
   mode: 'encrypted',

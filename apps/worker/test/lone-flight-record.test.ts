@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { flightRecord } from '../src/flight-record.ts';
-import { writeLoneFlightRecord } from '../src/lone-flight-record.ts';
+import { flightRecord } from '../src/telemetry/flight-record.ts';
+import { writeLoneFlightRecord } from '../src/telemetry/lone-flight-record.ts';
 
 let root: string;
 beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'circlet-flight-'))));

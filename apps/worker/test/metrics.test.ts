@@ -1,9 +1,9 @@
 import { SIMILARITY_QUANTILES } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { readings } from '../src/gpu-metrics.ts';
-import { workerMetrics } from '../src/metrics.ts';
-import { quantilesOf } from '../src/similarity-quantiles.ts';
-import { totalsOf } from '../src/tell-totals.ts';
+import { readings } from '../src/telemetry/gpu-metrics.ts';
+import { workerMetrics } from '../src/telemetry/metrics.ts';
+import { totalsOf } from '../src/telemetry/send-totals.ts';
+import { quantilesOf } from '../src/telemetry/similarity-quantiles.ts';
 
 describe('quantiles of similarities', () => {
   it('are between neighbours linearly, over the pairs of all anchors', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { densityTeller } from '../src/live/density-teller.ts';
-import { pairDensity } from '../src/live/pair-density.ts';
+import { densityTeller } from '../src/telemetry/dashboard/density-teller.ts';
+import { pairDensity } from '../src/telemetry/dashboard/pair-density.ts';
 
 const cell = (negative: number, positive: number): number =>
   Math.floor(((positive + 0.5) / 1.5) * 48) * 48 + Math.floor(((negative + 0.5) / 1.5) * 48);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { initialPart, type PartEffect, type PartEvent, type PartState } from '../src/part/state.ts';
-import { step } from '../src/part/step.ts';
+import { initialPart, type PartEffect, type PartEvent, type PartState } from '../src/elastic/part-state.ts';
+import { step } from '../src/elastic/part-step.ts';
 
 const record = (generation: number): PartEvent => ({
   kind: 'prepare',

@@ -1,7 +1,7 @@
 import { type ControlBodies, type ControlKind, decodeEnvelope, encodeControl } from '@circlet/protocol';
 import { expect, it, onTestFinished } from 'vitest';
 import { Router } from 'zeromq';
-import { joinCoordinator } from '../src/control-link.ts';
+import { joinCoordinator } from '../src/control/control-link.ts';
 
 /** Joins a bare socket that plays the coordinator. The worker would give up at once if it lost its connection. */
 async function join(peerTimeoutMs: number, expectedMs?: number) {

@@ -1,7 +1,7 @@
 import type { JsonValue } from '@circlet/training';
 import { describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { decodeProgress, encodeProgress, freshProgress, mustGoFurther } from '../src/progress.ts';
+import { decodeProgress, encodeProgress, freshProgress, mustGoFurther } from '../src/loop/progress.ts';
 
 describe('decodeProgress', () => {
   it('gives back what was encoded', () => {

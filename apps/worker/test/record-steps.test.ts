@@ -5,7 +5,7 @@ import { parseProfile } from '@circlet/prediction';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import type { PendingStep } from '@circlet/training';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { recordSteps } from '../src/record-steps.ts';
+import { recordSteps } from '../src/telemetry/record-steps.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 const exchanges: PendingStep['exchanges'] = [

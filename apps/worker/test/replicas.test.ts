@@ -9,14 +9,14 @@ import { tensorflowEngine } from '@circlet/tensorflow';
 import { createTrainer, stepBallot, type Trainer, type TrainerOptions } from '@circlet/training';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { stepPhases } from '../src/phases.ts';
-import { freshProgress } from '../src/progress.ts';
-import { replicaCare, type ReplicaEvidence } from '../src/replica-care.ts';
-import { replicaEvidence } from '../src/replica-evidence.ts';
-import { noStanding } from '../src/standing.ts';
-import { type Ending, train } from '../src/train.ts';
-import type { TrainingData } from '../src/training-data.ts';
-import { testRuntime } from './support/runtime.ts';
+import type { TrainingData } from '../../../packages/inference/src/data/training-data.ts';
+import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
+import { noStanding } from '../src/elastic/rank-state.ts';
+import { replicaCare, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
+import { replicaEvidence } from '../src/elastic/replica-evidence.ts';
+import { stepPhases } from '../src/loop/phases.ts';
+import { freshProgress } from '../src/loop/progress.ts';
+import { type Ending, train } from '../src/loop/train.ts';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
 // flipped through the trainer's own snapshot and restore.

@@ -14,7 +14,7 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import { beginCheckpoint, saveCheckpoint } from '@circlet/training';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { mustComputeAlike, placeToGoBackTo, restoreAll } from '../src/restore.ts';
+import { mustComputeAlike, placeToGoBackTo, restoreAll } from '../src/checkpoint/restore.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 const [group] = memoryGroups(1, { generation: 1 }) as [Group];

@@ -1,9 +1,9 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import type { Trainer } from '@circlet/training';
 import { describe, expect, it } from 'vitest';
+import { noStanding, takeStanding } from '../src/elastic/rank-state.ts';
+import { replicaCare, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { ReplicaUnsoundError } from '../src/errors.ts';
-import { replicaCare, type ReplicaEvidence } from '../src/replica-care.ts';
-import { noStanding, takeStanding } from '../src/standing.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 const STEP = 3;

@@ -1,8 +1,8 @@
 import type { ControlBodies } from '@circlet/protocol';
 import type { PendingStep } from '@circlet/training';
 import { describe, expect, it, vi } from 'vitest';
-import { readClocks } from '../src/clock-readings.ts';
-import { stepTimeline } from '../src/step-timeline.ts';
+import { readClocks } from '../src/telemetry/clock-readings.ts';
+import { stepTimeline } from '../src/telemetry/step-timeline.ts';
 
 type Trace = ControlBodies['trace'];
 

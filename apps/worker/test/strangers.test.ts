@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { watchForStrangers } from '../src/security/strangers.ts';
+import { watchForStrangers } from '../src/control/unauthorized-peers.ts';
 
 it('strangers from before there is anybody to tell are counted as well, each once', () => {
   const strangers = watchForStrangers();

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import type { TrainingData } from '../../../packages/inference/src/data/training-data.ts';
 import { failure } from '../../../vitest.matchers.ts';
 import { NotFiniteError } from '../src/errors.ts';
-import { stepPhases } from '../src/phases.ts';
-import { freshProgress } from '../src/progress.ts';
-import { train, type TrainingLoop } from '../src/train.ts';
-import type { TrainingData } from '../src/training-data.ts';
+import { stepPhases } from '../src/loop/phases.ts';
+import { freshProgress } from '../src/loop/progress.ts';
+import { train, type TrainingLoop } from '../src/loop/train.ts';
 import { fakeTrainer, type FakeTrainer } from './support/fake-trainer.ts';
 
 interface Script {

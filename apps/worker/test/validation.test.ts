@@ -1,8 +1,8 @@
 import { memoryGroups } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import { describe, expect, it } from 'vitest';
-import { freshProgress } from '../src/progress.ts';
-import { periodicValidation } from '../src/validation.ts';
+import { freshProgress } from '../src/loop/progress.ts';
+import { periodicValidation } from '../src/loop/validation.ts';
 
 describe('validation', () => {
   type Settings = Parameters<typeof periodicValidation>[0]['settings'];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { flightRecord } from '../src/flight-record.ts';
-import { tellWhereabouts } from '../src/whereabouts.ts';
+import { tellWhereabouts } from '../src/control/heartbeat-status.ts';
+import { flightRecord } from '../src/telemetry/flight-record.ts';
 
 describe('what a worker tells while it takes part', () => {
   function part() {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { initialBuffers, initialParameters, iresnet, type ParameterSpec, resnet50 } from '../src/index.ts';
-import { normalQuantile, randomStream } from '../src/random-stream.ts';
+import { normalQuantile, randomStream } from '../src/layers/random-stream.ts';
 
 describe('initial values', () => {
   const network = iresnet({ depth: 18, inputShape: [32, 32, 3] });

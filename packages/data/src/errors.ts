@@ -1,4 +1,4 @@
-import { readable } from './readable.ts';
+import { readable } from '@circlet/common';
 
 /** Names of files and folders, and what libraries say of them. */
 const MOST_CHARACTERS = 1_500;

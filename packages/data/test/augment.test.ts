@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AugmentOptions, augmentImage, checkAugment, type PositionKey } from '../src/image/augment.ts';
-import { warp } from '../src/image/warp.ts';
+import { type AugmentOptions, augmentImage, checkAugment, type PositionKey } from '../src/transforms/augment.ts';
+import { warp } from '../src/transforms/warp.ts';
 
 /** Every pixel's value tells where it came from. */
 function numbered(height: number, width: number, channels: 1 | 3): Uint8Array {

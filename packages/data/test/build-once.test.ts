@@ -4,7 +4,7 @@ import { readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { beforeDeadline } from '../../../vitest.waits.ts';
-import { buildOnce } from '../src/emoji/build-once.ts';
+import { buildOnce } from '../src/formats/emoji/build-once.ts';
 import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 

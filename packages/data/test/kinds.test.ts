@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import { kindOfFile, kindOfFolder } from '../src/dataset/kinds.ts';
+import { kindOfFile, kindOfFolder } from '../src/formats/kinds.ts';
 import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 

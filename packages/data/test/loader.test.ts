@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { decodeImage } from '../src/image/decode.ts';
-import { augmentImage } from '../src/image/augment.ts';
 import { mayBeKept } from '../src/image/kept-images.ts';
 import {
   type ImageDataset,
@@ -15,6 +14,7 @@ import {
   openFolder,
   openZip,
 } from '../src/index.ts';
+import { augmentImage } from '../src/transforms/augment.ts';
 import { tempFolder, type TempFolder } from './support/files.ts';
 import { flatGrey, png } from './support/images.ts';
 import { isGone, until } from './support/until.ts';

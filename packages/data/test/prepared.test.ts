@@ -3,6 +3,8 @@ import { readFile, readdir, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
+import { walkShard } from '../src/formats/prepared/walk-shard.ts';
+import { imageReader } from '../src/image/read-image.ts';
 import {
   type ImageDataset,
   openDataset,
@@ -12,9 +14,7 @@ import {
   readIjbImages,
   readTemplatePairs,
 } from '../src/index.ts';
-import { FACE_TEMPLATE } from '../src/align/landmarks.ts';
-import { imageReader } from '../src/image/read-image.ts';
-import { walkShard } from '../src/prepared/walk-shard.ts';
+import { FACE_TEMPLATE } from '../src/transforms/align/landmarks.ts';
 import { type TempFolder, tempFolder } from './support/files.ts';
 import { flatGrey, png } from './support/images.ts';
 import { type Sample, SAMPLES } from './support/samples.ts';

@@ -1,8 +1,8 @@
 import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
-import { imageDataset } from '../src/dataset/image-dataset.ts';
-import { withQuarterTurns } from '../src/dataset/quarter-turns.ts';
-import { quarterTurned } from '../src/image/quarter-turn.ts';
+import { imageDataset } from '../src/core/image-dataset.ts';
+import { withQuarterTurns } from '../src/core/quarter-turns.ts';
+import { quarterTurned } from '../src/transforms/quarter-turn.ts';
 
 const items = [
   { id: 'alpha/1.png', classIndex: 0 },

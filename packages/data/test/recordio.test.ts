@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { openDataset } from '../src/index.ts';
+import { imageRecord as headerOf } from '../src/formats/recordio/image-record.ts';
+import { openRecordIO } from '../src/formats/recordio/open-recordio.ts';
+import { readRecord } from '../src/formats/recordio/read-record.ts';
+import { walkRecords } from '../src/formats/recordio/walk.ts';
+import { imageRecord, insightFace, recordIo } from '../src/formats/synthetic/write-record-io.ts';
 import { imageReader } from '../src/image/read-image.ts';
-import { imageRecord as headerOf } from '../src/recordio/image-record.ts';
-import { readRecord } from '../src/recordio/read-record.ts';
-import { openRecordIO } from '../src/recordio/open-recordio.ts';
-import { walkRecords } from '../src/recordio/walk.ts';
+import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { published } from './support/published.ts';
-import { imageRecord, insightFace, recordIo } from '../src/synthetic/write-record-io.ts';
 
 const shape = { height: 4, width: 4, channels: 1 } as const;
 const magic = Buffer.from('0a23d7ce', 'hex');

@@ -3,9 +3,9 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
+import { readMat } from '../src/formats/mat/read-mat.ts';
+import { shortListNotes } from '../src/formats/published-lists.ts';
 import { type ImageDataset, openDataset, splitByParts } from '../src/index.ts';
-import { shortListNotes } from '../src/dataset/published-lists.ts';
-import { readMat } from '../src/mat/read-mat.ts';
 import { type TempFolder, tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { openDataset } from '../src/index.ts';
+import { LAYOUTS, type SyntheticKind } from '../src/formats/synthetic/layouts.ts';
+import { writeSynthetic } from '../src/formats/synthetic/write-synthetic.ts';
 import { imageReader } from '../src/image/read-image.ts';
-import { LAYOUTS, type SyntheticKind } from '../src/synthetic/layouts.ts';
-import { writeSynthetic } from '../src/synthetic/write-synthetic.ts';
+import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 
 it.each(Object.keys(LAYOUTS) as SyntheticKind[])(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import { textLines } from '../src/container/text-lines.ts';
+import { textLines } from '../src/core/text-lines.ts';
 import { tempFolder } from './support/files.ts';
 
 async function linesOf(contents: string | Buffer): Promise<string[]> {

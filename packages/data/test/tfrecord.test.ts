@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import { openDataset } from '../src/index.ts';
+import { crc32c } from '../src/formats/tfrecord/crc32c.ts';
+import { featuresOf } from '../src/formats/tfrecord/example.ts';
 import { imageReader } from '../src/image/read-image.ts';
-import { crc32c } from '../src/tfrecord/crc32c.ts';
-import { featuresOf } from '../src/tfrecord/example.ts';
+import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { exampleOf, feature, field, record } from './support/tf-record.ts';

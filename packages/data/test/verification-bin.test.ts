@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { openDataset } from '../src/index.ts';
+import { memorySource } from '../src/formats/pickle/byte-source.ts';
+import { readPickle } from '../src/formats/pickle/read-pickle.ts';
 import { imageReader } from '../src/image/read-image.ts';
-import { memorySource } from '../src/pickle/byte-source.ts';
-import { readPickle } from '../src/pickle/read-pickle.ts';
+import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 
 const { pickles } = JSON.parse(readFileSync(new URL('golden/pickles.json', import.meta.url), 'utf8')) as {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { imageRecord, recordIo } from '../src/formats/synthetic/write-record-io.ts';
 import { openDataset } from '../src/index.ts';
-import { imageRecord, recordIo } from '../src/synthetic/write-record-io.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { tar } from './support/tar.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import { openWindow } from '../src/container/window.ts';
-import { openDataset } from '../src/index.ts';
+import { openWindow } from '../src/core/window.ts';
+import { tarMembers } from '../src/formats/webdataset/tar.ts';
 import { imageReader } from '../src/image/read-image.ts';
-import { tarMembers } from '../src/webdataset/tar.ts';
+import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { published } from './support/published.ts';

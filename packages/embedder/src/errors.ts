@@ -1,4 +1,4 @@
-import { readable } from './readable.ts';
+import { readable } from '@circlet/common/readable';
 
 /** What others say: tfjs, a server, the file system. */
 const MOST_CHARACTERS = 500;

@@ -1,4 +1,4 @@
-import { readable } from './readable.ts';
+import { readable } from '@circlet/common';
 
 /** Lines of the list may be as long as it is. */
 const MOST_CHARACTERS = 600;

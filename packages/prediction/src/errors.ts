@@ -1,4 +1,4 @@
-import { readable } from './readable.ts';
+import { readable } from '@circlet/common';
 
 /** A profile may have as many problems as it has values. */
 const MOST_CHARACTERS = 1_500;

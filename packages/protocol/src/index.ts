@@ -23,4 +23,4 @@ export { decodeFrame, encodeFrame, FRAME, FRAME_VERSION, type FrameHeader } from
 export { MAX_CONTROL_BYTES } from './limits.ts';
 export { SCORE_NAMES, STEP_PHASES, type StepPhase } from './names.ts';
 export { SIMILARITY_QUANTILES } from './quantiles.ts';
-export { readable } from './readable.ts';
+export { readable } from '@circlet/common';

@@ -1,5 +1,5 @@
+import { readable } from '@circlet/common';
 import { MAX_RECIPE_PROBLEMS } from './limits.ts';
-import { readable } from './readable.ts';
 
 /** Of one problem, which may quote what was written. */
 const MOST_CHARACTERS = 400;

@@ -1,4 +1,4 @@
-import { readable } from './readable.ts';
+import { readable } from '@circlet/common';
 
 /** What every failure of this package has: a stable code to match on (docs/errors.md has what to do for each). */
 export abstract class TensorFlowError extends Error {

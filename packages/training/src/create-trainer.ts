@@ -1,19 +1,19 @@
-import { applyStep } from './apply-step.ts';
 import { embedder } from './embedder.ts';
 import { TrainingPlanError } from './errors.ts';
-import { type GradientStep, gradientStep, type StepGradients } from './gradient-step.ts';
-import { disposeAll } from './host-arrays.ts';
-import { FIRST_SCALING, LOSS_SCALING, lossScaling } from './loss-scaling.ts';
-import { numValues } from './model.ts';
-import { programStore } from './program-store.ts';
-import { mustNameLayers } from './rate-factors.ts';
-import { replicaHashes } from './replica-hashes.ts';
-import { scheduleFactor } from './schedule.ts';
-import { compileNext, stepPrograms, type StepPrograms } from './step-programs.ts';
-import { holdVariables, isOfHead, readHeld, stateHash, writeVariables } from './trainer-state.ts';
+import { applyStep } from './optimizer/apply-step.ts';
+import { mustNameLayers } from './optimizer/rate-factors.ts';
+import { scheduleFactor } from './optimizer/schedule.ts';
+import { numValues } from './plan/model.ts';
+import { planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
+import { replicaHashes } from './replica/replica-hashes.ts';
+import { holdVariables, isOfHead, readHeld, stateHash, writeVariables } from './state/trainer-state.ts';
+import { createVariables } from './state/variables.ts';
+import { type GradientStep, gradientStep, type StepGradients } from './step/gradient-step.ts';
+import { disposeAll } from './step/host-arrays.ts';
+import { FIRST_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
+import { programStore } from './step/program-store.ts';
+import { compileNext, stepPrograms, type StepPrograms } from './step/step-programs.ts';
 import type { HeldState, PendingStep, Trainer } from './trainer.ts';
-import { planTraining, type TrainerOptions, type TrainingPlan } from './training-plan.ts';
-import { createVariables } from './variables.ts';
 
 /** A step between gradients and apply or discard. */
 interface Pending extends PendingStep {

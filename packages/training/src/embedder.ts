@@ -1,10 +1,10 @@
 import type { Recipe } from '@circlet/recipe';
 import type { DeviceTensor, Engine, Program, TensorSpec, Variable } from '@circlet/tensorflow';
 import type * as tf from '@tensorflow/tfjs-core';
-import { forwardFolded, normalise } from './forward.ts';
-import { disposeAll, readAndDispose } from './host-arrays.ts';
-import { HEAD, type Model } from './model.ts';
-import { averageName, type TrainingVariables } from './variables.ts';
+import { HEAD, type Model } from './plan/model.ts';
+import { averageName, type TrainingVariables } from './state/variables.ts';
+import { forwardFolded, normalise } from './step/forward.ts';
+import { disposeAll, readAndDispose } from './step/host-arrays.ts';
 
 /** Images embedded at once; the last batch is padded, so that there is one shape and one program. */
 const EMBED_BATCH = 32;

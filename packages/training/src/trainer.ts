@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
-import type { Pass } from './passes.ts';
-import type { ReplicaHashes } from './replica-hashes.ts';
+import type { Pass } from './plan/passes.ts';
+import type { ReplicaHashes } from './replica/replica-hashes.ts';
 
 /**
  * The training contract: what the worker's loop calls. One trainer per process, for all of its generations.

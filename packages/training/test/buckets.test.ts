@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { planBuckets } from '../src/buckets.ts';
+import { planBuckets } from '../src/plan/buckets.ts';
 
 const parameter = (name: string, length: number) => ({ name, shape: [length] });
 

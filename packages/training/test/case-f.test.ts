@@ -3,11 +3,11 @@ import { memoryGroups } from '@circlet/collective';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { gradientStep } from '../src/gradient-step.ts';
-import { programStore } from '../src/program-store.ts';
-import { stepPrograms } from '../src/step-programs.ts';
-import { gradientName } from '../src/gradient-programs.ts';
-import { planTraining, type TrainingPlan } from '../src/training-plan.ts';
+import { planTraining, type TrainingPlan } from '../src/plan/training-plan.ts';
+import { gradientName } from '../src/step/gradient-programs.ts';
+import { gradientStep } from '../src/step/gradient-step.ts';
+import { programStore } from '../src/step/program-store.ts';
+import { stepPrograms } from '../src/step/step-programs.ts';
 import { testRuntime } from './support/cluster.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
 

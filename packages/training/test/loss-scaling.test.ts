@@ -3,7 +3,7 @@ import type { Variable } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
 import { copyState, latestCheckpoint, restoreCheckpoint, saveCheckpoint, type TrainerState } from '../src/index.ts';
-import { LOSS_SCALING, lossScaling } from '../src/loss-scaling.ts';
+import { LOSS_SCALING, lossScaling } from '../src/step/loss-scaling.ts';
 import { type Cluster, cluster, largestDifference } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { temporaryFolder } from './support/temporary-folder.ts';

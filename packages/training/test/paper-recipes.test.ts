@@ -1,9 +1,9 @@
 import { paperNames, parseRecipe, presetText } from '@circlet/recipe';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { buildLosses } from '../src/losses.ts';
-import { buildNetwork } from '../src/build-network.ts';
-import { numValues } from '../src/model.ts';
+import { buildLosses } from '../src/objective/losses.ts';
+import { buildNetwork } from '../src/plan/build-network.ts';
+import { numValues } from '../src/plan/model.ts';
 import './support/eager-engine.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { passesOf } from '../src/passes.ts';
+import { passesOf } from '../src/plan/passes.ts';
 
 it('passes alternate run by run, and sums over ranks behind the last gradient are no part of them', () => {
   const runs = [

@@ -1,11 +1,11 @@
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { bench, describe } from 'vitest';
-import { planHead } from '../src/head-plan.ts';
-import { buildNetwork } from '../src/build-network.ts';
-import { buildModel, numValues } from '../src/model.ts';
-import { replicaHashes } from '../src/replica-hashes.ts';
-import { createVariables } from '../src/variables.ts';
+import { buildNetwork } from '../src/plan/build-network.ts';
+import { planHead } from '../src/plan/head-plan.ts';
+import { buildModel, numValues } from '../src/plan/model.ts';
+import { replicaHashes } from '../src/replica/replica-hashes.ts';
+import { createVariables } from '../src/state/variables.ts';
 
 // What the hash of one slice costs in a step: of the whole replica of two recipes that come with Circlet, with what the optimiser
 // keeps. Slice after slice, as steps ask for them; each was compiled before, which the title times.

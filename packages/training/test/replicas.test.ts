@@ -3,7 +3,7 @@ import { bitHashOf } from '@circlet/ops';
 import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
 import { compareReplicas, copyState, createTrainer, mustHaveEqualReplicas, type Trainer } from '../src/index.ts';
-import { numReplicaSlices, sliceReplica } from '../src/replica-slices.ts';
+import { numReplicaSlices, sliceReplica } from '../src/replica/replica-slices.ts';
 import { cluster, testRuntime } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import type { PendingStep, TrainerState } from '../src/index.ts';
-import { shardsAnchors } from '../src/sharded-anchors.ts';
+import { shardsAnchors } from '../src/objective/sharded-anchors.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { firstInTest } from '../../../vitest.cases.ts';
-import { planHead } from '../src/head-plan.ts';
-import { sampleHead } from '../src/head-sample.ts';
+import { failure } from '../../../vitest.matchers.ts';
 import type { StateTensor, TrainerState } from '../src/index.ts';
+import { sampleHead } from '../src/objective/head-sample.ts';
+import { planHead } from '../src/plan/head-plan.ts';
 import { type Cluster, cluster } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';

@@ -2,8 +2,8 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { memoryGroups } from '@circlet/collective';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { firstInTest } from '../../../vitest.cases.ts';
+import { naming } from '../../../vitest.matchers.ts';
 import {
   beginCheckpoint,
   lastGoodCheckpoint,
@@ -15,7 +15,7 @@ import {
   saveModel,
   type Trainer,
 } from '../src/index.ts';
-import { rowsOfAllRanks, takeOwn, wholeShape } from '../src/spread-rows.ts';
+import { rowsOfAllRanks, takeOwn, wholeShape } from '../src/state/sharded-rows.ts';
 import { type Cluster, cluster, type ClusterOptions } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { temporaryFolder } from './support/temporary-folder.ts';

@@ -3,9 +3,9 @@ import { runInNewContext } from 'node:vm';
 import { iresnet } from '@circlet/backbone';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { expect, it } from 'vitest';
-import { planHead } from '../src/head-plan.ts';
-import { buildModel, numValues } from '../src/model.ts';
-import { createVariables } from '../src/variables.ts';
+import { planHead } from '../src/plan/head-plan.ts';
+import { buildModel, numValues } from '../src/plan/model.ts';
+import { createVariables } from '../src/state/variables.ts';
 import { testRuntime } from './support/cluster.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
 

@@ -1,6 +1,6 @@
 import { memoryGroups } from '@circlet/collective';
 import { describe, expect, it } from 'vitest';
-import { stepBallot, type Vote, type Wishes } from '../src/vote.ts';
+import { stepBallot, type Vote, type Wishes } from '../src/step/step-commit.ts';
 
 const signal = new AbortController().signal;
 

@@ -1,4 +1,4 @@
-import { readable } from './readable.ts';
+import { readable } from '@circlet/common';
 
 /** Names of tensors, and what the file system says. */
 const MOST_CHARACTERS = 3_000;

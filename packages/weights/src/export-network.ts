@@ -1,5 +1,5 @@
 import type { Network } from '@circlet/backbone';
-import type { TensorMap } from '@circlet/training/checkpoint';
+import type { TensorMap } from '@circlet/checkpoint';
 import { foldBatchNorms } from './graph/fold-batch-norms.ts';
 import { recordNetwork } from './graph/record-network.ts';
 import { type OnnxOptions, writeOnnx } from './onnx/write-onnx.ts';

@@ -1,5 +1,5 @@
 import type { Network } from '@circlet/backbone';
-import type { NamedTensor } from '@circlet/training/checkpoint';
+import type { NamedTensor } from '@circlet/checkpoint';
 
 // Shapes: O, I = channels out and in, H, W = height and width of a filter, D = outputs, F = inputs of a linear layer.
 // PyTorch has convolutions OIHW, linear layers [D, F] over features flattened in CHW order; Circlet HWIO, [F, D], HWC.

@@ -1,5 +1,5 @@
 import { initialBuffers, initialParameters, type Network } from '@circlet/backbone';
-import type { NamedTensor, TensorMap } from '@circlet/training/checkpoint';
+import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import { WeightsMismatchError, WeightsStructureError } from './errors.ts';
 import { flattenedChannels, fromTorch, torchShape, withInputsReversed } from './layout.ts';
 import { guessNames, NAME_MAPS, type WeightNames } from './name-maps.ts';

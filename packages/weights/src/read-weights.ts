@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { type NamedTensor, scanSafetensors, type TensorMap } from '@circlet/training/checkpoint';
+import { type NamedTensor, scanSafetensors, type TensorMap } from '@circlet/checkpoint';
 import { WeightsFormatError, WeightsUnreadableError, WeightsUnsupportedError } from './errors.ts';
 import { MAX_WEIGHTS_BYTES } from './limits.ts';
 import type { OnnxGraph } from './onnx/onnx-graph.ts';

@@ -1,6 +1,6 @@
 import { rename, rm } from 'node:fs/promises';
 import type { Network } from '@circlet/backbone';
-import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/training/checkpoint';
+import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
 import { WeightsWriteError } from './errors.ts';
 import { flattenedChannels, toTorch, withInputsReversed } from './layout.ts';
 import { NAME_MAPS, type WeightNames } from './name-maps.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { abe, bnInception, iresnet, mgn, type Network, resnet50 } from '@circlet/backbone';
-import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/training/checkpoint';
+import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
 import { afterAll, describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import { matchWeights, readWeights, WeightsMismatchError, writeWeights, type WeightNames } from '../src/index.ts';

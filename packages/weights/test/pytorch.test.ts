@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import '@tensorflow/tfjs'; // the cpu backend
 import { iresnet, resnet50 } from '@circlet/backbone';
-import { readSafetensors, writeSafetensors } from '@circlet/training/checkpoint';
+import { readSafetensors, writeSafetensors } from '@circlet/checkpoint';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pattern } from '../../backbone/test/support/pattern.ts';

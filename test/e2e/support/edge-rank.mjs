@@ -2,7 +2,7 @@
 // usage: node edge-rank.mjs ADDRESS SECONDS
 // Talks in lines of JSON: → { endpoints }, ← { rank, endpoints }, → { edges, seconds, exchangedBytes, steps }.
 import { createInterface } from 'node:readline';
-import { watchSendQueues } from '../../../apps/worker/dist/pace/send-queues.js';
+import { watchSendQueues } from '../../../apps/worker/dist/telemetry/step-timing/send-queues.js';
 import { bindLanes, connectGroup } from '../../../packages/collective/dist/index.js';
 
 const [host, forSeconds] = process.argv.slice(2);

@@ -1,12 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
+import { auditLedger, LEDGER_FILE, ledgerOf } from '@circlet/ledger';
 import { MAX_RECIPE_BYTES, parseRecipe } from '@circlet/recipe';
-import { EXIT, UsageError } from '../errors.ts';
-import { auditLedger } from '../ledger/audit.ts';
-import { LEDGER_FILE, ledgerOf } from '../ledger/ledger-file.ts';
 import { formatAudit } from '../output/audit-text.ts';
-import { styleFor } from '../output/style.ts';
-import { readTextFile } from '../reading/text-file.ts';
 
 /** Flags of `audit`, as text. */
 export interface AuditFlags {

@@ -1,22 +1,28 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { OWN_DISK } from '../chaos/fill-disk.ts';
-import { MAX_SCHEDULE_BYTES } from '../chaos/limits.ts';
-import { againWithOwnDisk, canMount } from '../chaos/own-disk.ts';
-import { parseSchedule } from '../chaos/parse-schedule.ts';
-import { type PlannedFault, planFaults } from '../chaos/plan-faults.ts';
-import { brokenPromises } from '../chaos/promises.ts';
-import { writeTinyRecipe } from '../chaos/tiny-recipe.ts';
-import { DISTURBED, holdTrial, type TrialProgress, UNDISTURBED } from '../chaos/trial.ts';
-import { EXIT, UsageError } from '../errors.ts';
+import { EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
+import {
+  againWithOwnDisk,
+  brokenPromises,
+  canMount,
+  DISTURBED,
+  formatFault,
+  formatTrial,
+  holdTrial,
+  MAX_SCHEDULE_BYTES,
+  OWN_DISK,
+  parseSchedule,
+  planFaults,
+  type PlannedFault,
+  type TrialProgress,
+  UNDISTURBED,
+  writeTinyRecipe,
+} from '@circlet/diagnostics';
+import { overriddenRecipe, readRecipe } from '../cli/effective-recipe.ts';
+import { deviceChoice, wholeNumber } from '../cli/options.ts';
+import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import { silenceTimeouts, type Timeouts } from '../membership/timeouts.ts';
-import { formatFault, formatTrial } from '../output/chaos-text.ts';
-import { styleFor } from '../output/style.ts';
-import { overriddenRecipe, readRecipe } from './effective-recipe.ts';
-import { deviceChoice, wholeNumber } from './options.ts';
-import { parseTimeouts, type TimeoutFlags } from './timeout-flags.ts';
-import { readTextFile } from '../reading/text-file.ts';
 
 /** Flags of `chaos`, as text. */
 export interface ChaosFlags extends TimeoutFlags {

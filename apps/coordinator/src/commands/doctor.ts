@@ -1,19 +1,24 @@
-import { hostname } from 'node:os';
 import { isIP } from 'node:net';
+import { hostname } from 'node:os';
 import { resolve } from 'node:path';
+import { EXIT, styleFor, UsageError } from '@circlet/common';
+import {
+  beGuest,
+  check,
+  type Examination,
+  examineMachine,
+  type Finding,
+  formatFindings,
+  formatGpuTrial,
+  gpuFacts,
+  type GpuTrial,
+  hasError,
+  leadExamination,
+  MAX_HOSTS,
+  runGpuTrial,
+} from '@circlet/diagnostics';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
-import { type Examination, examineMachine } from '../doctor/machine/examine.ts';
-import { gpuFacts } from '../doctor/machine/gpu-facts.ts';
-import { type GpuTrial, runGpuTrial } from '../doctor/machine/gpu-trial.ts';
-import { check, type Finding, hasError } from '../doctor/finding.ts';
-import { MAX_HOSTS } from '../doctor/limits.ts';
-import { beGuest } from '../doctor/network/guest.ts';
-import { leadExamination } from '../doctor/network/lead.ts';
-import { EXIT, UsageError } from '../errors.ts';
-import { formatFindings } from '../output/findings-text.ts';
-import { formatGpuTrial } from '../output/gpu-trial-text.ts';
-import { styleFor } from '../output/style.ts';
-import { listenAddress, wholeNumber } from './options.ts';
+import { listenAddress, wholeNumber } from '../cli/options.ts';
 
 /** Flags of `doctor`, as text. */
 export interface DoctorFlags {

@@ -1,5 +1,5 @@
-import { EXIT } from '../errors.ts';
-import { runInWorker } from './worker-program.ts';
+import { EXIT } from '@circlet/common';
+import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `embed`, as text. */
 export interface EmbedFlags {

@@ -1,11 +1,11 @@
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { EXIT, UsageError } from '../errors.ts';
-import { countParts } from './count-parts.ts';
-import { threadsOf } from './derive.ts';
-import { MOST_WORKERS, wholeNumber } from './options.ts';
-import { runInWorker } from './worker-program.ts';
+import { EXIT, UsageError } from '@circlet/common';
+import { countParts } from '../cli/count-parts.ts';
+import { threadsOf } from '../cli/derive.ts';
+import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `evaluate`, as text. */
 export interface EvaluateFlags {

@@ -1,11 +1,11 @@
+import { styleFor } from '@circlet/common';
 import { chooseGpus, type DeviceChoice, type GpuSelection } from '@circlet/tensorflow/hardware';
-import { explainEnvironment } from '../environment/explain.ts';
+import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
+import { overriddenRecipe, type RecipeFlags, readRecipe } from '../cli/effective-recipe.ts';
+import { deviceChoice, resumePoint } from '../cli/options.ts';
+import { explainEnvironment } from '../launchers/explain.ts';
 import { formatExplanation } from '../output/explanation-text.ts';
-import { styleFor } from '../output/style.ts';
-import { autoPrecision, numWorkersOf, threadsOf } from './derive.ts';
-import { overriddenRecipe, type RecipeFlags, readRecipe } from './effective-recipe.ts';
 import { DEFAULT_RECIPE } from './launch.ts';
-import { deviceChoice, resumePoint } from './options.ts';
 
 /** Flags of `explain-env`, as text: those of `launch` that change what is explained. */
 export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'threads' | 'set'> {

@@ -1,11 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
 import { formatRecipe } from '@circlet/recipe';
-import { EXIT, UsageError } from '../errors.ts';
-import { CIRCLET_VERSION } from '../version.ts';
-import { storedModel } from './stored-model.ts';
-import { namesOf } from './weight-names.ts';
+import { storedModel } from '../cli/stored-model.ts';
+import { namesOf } from '../cli/weight-names.ts';
 
 /** Flags of `export`, as text. */
 export interface ExportFlags {

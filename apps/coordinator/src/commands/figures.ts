@@ -1,9 +1,13 @@
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { EXIT, UsageError } from '@circlet/common';
 import { applyOverrides } from '@circlet/recipe';
 import { composeFigures, type FigureFacts, type RunFacts, claims } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
-import { EXIT, UsageError } from '../errors.ts';
+import { autoPrecision, numWorkersOf } from '../cli/derive.ts';
+import { effectiveRecipe, readRecipe, type RecipeFlags, shardsFor } from '../cli/effective-recipe.ts';
+import { deviceChoice } from '../cli/options.ts';
+import { runInWorker } from '../cli/worker-program.ts';
 import { figureFacts } from '../figures/figure-facts.ts';
 import { GRADIENTS_FILE, readGradients } from '../figures/gradients-file.ts';
 import { type FigurePlan, type Level, planFigures } from '../figures/plan.ts';
@@ -12,11 +16,7 @@ import { trainRun } from '../figures/train-run.ts';
 import { figureProgress, type FigureProgress } from '../output/figure-progress.ts';
 import { readRun } from '../report/read-run.ts';
 import { mustBeReplaceable, pageStyle, writePage } from '../report/write-report.ts';
-import { autoPrecision, numWorkersOf } from './derive.ts';
-import { effectiveRecipe, readRecipe, type RecipeFlags, shardsFor } from './effective-recipe.ts';
 import { DEFAULT_RECIPE } from './launch.ts';
-import { deviceChoice } from './options.ts';
-import { runInWorker } from './worker-program.ts';
 
 /** Flags of `figures`, as text. */
 export interface FigureFlags extends Pick<RecipeFlags, 'data' | 'epochs' | 'threads' | 'set'> {

@@ -1,7 +1,7 @@
 import { styleText } from 'node:util';
+import { UsageError } from '@circlet/common';
 import { type Command, type HelpConfiguration, Option } from 'commander';
-import { UsageError } from '../errors.ts';
-import { declareCommand } from './declare.ts';
+import { declareCommand } from '../cli/declare.ts';
 import { JOIN_FLAGS, TRAINING_FLAGS } from './flags.ts';
 import { MANUAL, OVERVIEW } from './manual.ts';
 

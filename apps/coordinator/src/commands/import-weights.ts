@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { EXIT, UsageError } from '@circlet/common';
 import { formatRecipe, type ModelRecipe } from '@circlet/recipe';
-import { EXIT, UsageError } from '../errors.ts';
-import { overriddenRecipe, readRecipe } from './effective-recipe.ts';
-import { namesOf } from './weight-names.ts';
+import { overriddenRecipe, readRecipe } from '../cli/effective-recipe.ts';
+import { namesOf } from '../cli/weight-names.ts';
 
 /** Flags of `import`, as text. */
 export interface ImportFlags {

@@ -1,19 +1,10 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { CIRCLET_VERSION, styleFor, UsageError } from '@circlet/common';
 import { isHeadLayoutOpen, missingWeights, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
-import { UsageError } from '../errors.ts';
-import { formatJobRecipe, type JobOptions, type LocalWorkers } from '../job/job-options.ts';
-import { runJob } from '../job/run-job.ts';
-import { jsonReporter } from '../output/json-reporter.ts';
-import type { Reporter } from '../output/reporter.ts';
-import { styleFor } from '../output/style.ts';
-import { textReporter } from '../output/text-reporter.ts';
-import { type AccessFlags, accessOptions, accessWarning } from '../security/access-flags.ts';
-import type { TraceOptions } from '../timeline/run-timeline.ts';
-import { CIRCLET_VERSION } from '../version.ts';
-import { autoPrecision, numWorkersOf, threadsOf } from './derive.ts';
+import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
 import {
   changesOfOrder,
   effectiveRecipe,
@@ -22,9 +13,16 @@ import {
   type RecipeFlags,
   shardsFor,
   writtenRecipe,
-} from './effective-recipe.ts';
-import { deviceChoice, listenAddress, resumePoint, wholeNumber } from './options.ts';
-import { parseTimeouts, type TimeoutFlags } from './timeout-flags.ts';
+} from '../cli/effective-recipe.ts';
+import { deviceChoice, listenAddress, resumePoint, wholeNumber } from '../cli/options.ts';
+import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
+import { formatJobRecipe, type JobOptions, type LocalWorkers } from '../job/job-options.ts';
+import { runJob } from '../job/run-job.ts';
+import { jsonReporter } from '../output/json-reporter.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { textReporter } from '../output/text-reporter.ts';
+import { type AccessFlags, accessOptions, accessWarning } from '../security/access-flags.ts';
+import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 
 /** Flags of `launch` and `serve`, as text. */
 export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags {

@@ -1,5 +1,6 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { readTextFile, styleFor, UsageError } from '@circlet/common';
 import {
   type Algorithm,
   ALGORITHMS,
@@ -10,12 +11,9 @@ import {
   type Scenario,
   type StepProfile,
 } from '@circlet/prediction';
-import { UsageError } from '../errors.ts';
+import { wholeNumber } from '../cli/options.ts';
+import { link, rate, share } from '../cli/quantity.ts';
 import { formatPredictions } from '../output/prediction-table.ts';
-import { styleFor } from '../output/style.ts';
-import { wholeNumber } from './options.ts';
-import { link, rate, share } from './quantity.ts';
-import { readTextFile } from '../reading/text-file.ts';
 
 /** Flags of `predict`, as text. */
 export interface PredictFlags {

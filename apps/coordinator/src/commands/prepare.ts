@@ -1,6 +1,6 @@
+import { EXIT, UsageError } from '@circlet/common';
 import type { ImageDataset, ImageShape, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { DATA_KINDS, type DataKind, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
-import { EXIT, UsageError } from '../errors.ts';
 import { prepareReporter } from '../output/prepare-progress.ts';
 import { preparedLines } from '../output/prepare-text.ts';
 

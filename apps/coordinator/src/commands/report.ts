@@ -1,11 +1,11 @@
 import { join, resolve } from 'node:path';
+import { EXIT, UsageError } from '@circlet/common';
 import { MAX_COMPARED_RUNS } from '@circlet/report';
-import { EXIT, UsageError } from '../errors.ts';
+import { deviceChoice, wholeNumber } from '../cli/options.ts';
+import { runInWorker } from '../cli/worker-program.ts';
 import { readRun } from '../report/read-run.ts';
 import { lacksSummary, SUMMARY_FILE } from '../report/summary-file.ts';
 import { writeReport } from '../report/write-report.ts';
-import { deviceChoice, wholeNumber } from './options.ts';
-import { runInWorker } from './worker-program.ts';
 
 /** Flags of `report`, as text. */
 export interface ReportFlags {

@@ -1,4 +1,4 @@
-import { runInWorker } from './worker-program.ts';
+import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `search`, as text. */
 export interface SearchFlags {

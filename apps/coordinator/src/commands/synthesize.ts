@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
+import { EXIT, UsageError } from '@circlet/common';
 import type { SyntheticKind, SyntheticSize } from '@circlet/data';
 import { paperNames, type Recipe } from '@circlet/recipe';
-import { EXIT, UsageError } from '../errors.ts';
-import { readRecipe } from './effective-recipe.ts';
+import { readRecipe } from '../cli/effective-recipe.ts';
 
 /** Flags of `synthesize`, as text. */
 export interface SynthesizeFlags {

@@ -1,15 +1,14 @@
 import { resolve } from 'node:path';
+import { CIRCLET_VERSION, PortInUseError, UsageError } from '@circlet/common';
 import { parseRecipe } from '@circlet/recipe';
 import { pageAccess, type PageFlags, pageWarning } from '@circlet/security';
-import { PortInUseError, UsageError } from '../errors.ts';
-import { type Predecessor, readPredecessor } from '../durable/predecessor.ts';
+import { deviceChoice, wholeNumber } from '../cli/options.ts';
+import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
+import { type Predecessor, readPredecessor } from '../failover/predecessor.ts';
 import type { JobOptions } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
 import { MOST_FAILURES } from '../membership/health.ts';
-import { CIRCLET_VERSION } from '../version.ts';
 import { reporterOf } from './launch.ts';
-import { deviceChoice, wholeNumber } from './options.ts';
-import { parseTimeouts, type TimeoutFlags } from './timeout-flags.ts';
 
 /** Flags of `take-over`, as text. What was asked for when the run began is in its state. */
 export interface TakeOverFlags extends PageFlags, TimeoutFlags {

@@ -1,13 +1,11 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
 import { MAX_RECIPE_BYTES, parseRecipe, type Recipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
-import { readTextFile } from '../reading/text-file.ts';
-import { isStateFile, readState } from '../durable/state-file.ts';
-import { UsageError } from '../errors.ts';
+import { isStateFile, readState } from '../failover/state-file.ts';
 import { hostProcessTree } from '../job/process-tree.ts';
 import { readStoredReport } from '../report/run-files-format.ts';
-import { CIRCLET_VERSION } from '../version.ts';
 
 /** `kept`: it has been trained to its end. `begun`: it was not. `training`: it still is, by a command that was killed say. */
 export type Standing = 'absent' | 'begun' | 'training' | 'kept';

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { EXIT, programPath, UsageError } from '@circlet/common';
 import { formatRecipe } from '@circlet/recipe';
-import { EXIT, UsageError } from '../errors.ts';
 import { hostProcessTree } from '../job/process-tree.ts';
 import { onStopRequests } from '../job/stop-requests.ts';
 import type { PlannedRun } from './plan.ts';
@@ -22,7 +22,6 @@ export interface TrainRunOptions {
 export type TrainingEnd =
   { readonly kind: 'trained' } | { readonly kind: 'stopped' } | { readonly kind: 'failed'; readonly reason: string };
 
-const PROGRAM = join(import.meta.dirname, '../main.js');
 const WATCH_MS = 1_000;
 
 /**
@@ -51,7 +50,7 @@ export function trainRun(
     `--device=${device}`,
     '--skip-embeddings',
   ];
-  const child = spawn(process.execPath, [PROGRAM, 'launch', ...flags], {
+  const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...flags], {
     // By its channel it notices that this process has ended, however it did.
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     // The user's Ctrl-C is for this program, which passes it on once.

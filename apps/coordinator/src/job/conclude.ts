@@ -1,10 +1,11 @@
+import { EXIT, UsageError } from '@circlet/common';
 import { parseRecipe } from '@circlet/recipe';
-import { EXIT, RunFailedError, UsageError } from '../errors.ts';
-import type { CoordinatorMetrics } from '../metrics.ts';
+import { RunFailedError } from '../errors.ts';
+import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
+import type { MembershipState, Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
 import { finalPage, type FinalPageOptions } from '../report/final-page.ts';
-import type { MembershipState, Outcome } from '../membership/state.ts';
-import type { StragglerObserver } from '../stragglers/observe-stragglers.ts';
+import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import type { JobOptions } from './job-options.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { RunDirectory } from './run-directory.ts';

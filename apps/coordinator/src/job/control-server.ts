@@ -1,3 +1,4 @@
+import { PortInUseError } from '@circlet/common';
 import {
   type ControlBodies,
   type ControlKind,
@@ -11,7 +12,6 @@ import {
 } from '@circlet/protocol';
 import { heartbeat, type OnStranger, watchConnections } from '@circlet/security';
 import { Router } from 'zeromq';
-import { PortInUseError } from '../errors.ts';
 import { DEFAULT_TIMEOUTS } from '../membership/timeouts.ts';
 
 /** The coordinator's end of the control connections. */

@@ -1,17 +1,17 @@
 import type { OnStranger } from '@circlet/security';
+import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../errors.ts';
-import type { HistoryKeeper } from '../history/keep-history.ts';
-import type { LiveRun } from '../live/live-run.ts';
+import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
+import type { Trouble } from '../health/trouble.ts';
 import { isHeard, type WorkerMessage } from '../membership/state.ts';
-import type { CoordinatorMetrics } from '../metrics.ts';
-import type { ScrapeTargets } from '../scrape-targets.ts';
-import type { StragglerObserver } from '../stragglers/observe-stragglers.ts';
-import type { RunTimeline } from '../timeline/run-timeline.ts';
+import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
+import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
+import type { ScrapeTargets } from '../telemetry/scrape-targets.ts';
+import type { RunTimeline } from '../telemetry/timeline/run-timeline.ts';
 import type { ControlHandlers, ControlServer } from './control-server.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { RunLedger } from './run-ledger.ts';
-import type { Trouble } from './trouble.ts';
 
 export interface Hearers {
   readonly incarnation: number;

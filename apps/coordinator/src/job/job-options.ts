@@ -3,7 +3,7 @@ import type { PageAccess } from '@circlet/security';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { AccessOptions } from '../security/access-options.ts';
-import type { TraceOptions } from '../timeline/run-timeline.ts';
+import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 
 export interface JobOptions {
   readonly recipe: Recipe;

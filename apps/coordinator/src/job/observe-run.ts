@@ -1,11 +1,11 @@
+import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
-import { notFiniteOf } from '../ledger/record.ts';
-import type { CoordinatorMetrics } from '../metrics.ts';
+import { agreedBy, goneBetween, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';
 import type { Progress, Reporter, RunShape } from '../output/reporter.ts';
-import { agreedBy, goneBetween, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
+import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { refusedBatches } from './refused-batches.ts';
 import type { RunDirectory } from './run-directory.ts';
 import { recordDevices } from './run-files.ts';

@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
-import { notFiniteOf } from '../ledger/record.ts';
 
 type Refusal = ControlBodies['batchRefused'];
 

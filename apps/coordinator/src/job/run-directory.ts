@@ -11,12 +11,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { KEYS_FILE } from '../durable/keys-file.ts';
-import { isStateFile } from '../durable/state-file.ts';
-import { UsageError } from '../errors.ts';
-import { HISTORY_FILE } from '../history/history-format.ts';
-import { LEDGER_FILE } from '../ledger/ledger-file.ts';
-import { PICTURES_FILE } from '../live/pictures-format.ts';
+import { UsageError } from '@circlet/common';
+import { LEDGER_FILE } from '@circlet/ledger';
+import { PICTURES_FILE } from '../dashboard/pictures-format.ts';
+import { KEYS_FILE } from '../failover/keys-file.ts';
+import { isStateFile } from '../failover/state-file.ts';
+import { HISTORY_FILE } from '../telemetry/history/history-format.ts';
 
 /** A run's folder. */
 export interface RunDirectory {

@@ -1,9 +1,8 @@
 import { join } from 'node:path';
-import { removeKeys } from '../durable/keys-file.ts';
-import type { Predecessor } from '../durable/predecessor.ts';
-import { claimIncarnation, type StateFile } from '../durable/state-file.ts';
-import { removePartials } from '../durable/write-durably.ts';
-import { readTextFile } from '../reading/text-file.ts';
+import { readTextFile, removePartials } from '@circlet/common';
+import { removeKeys } from '../failover/keys-file.ts';
+import type { Predecessor } from '../failover/predecessor.ts';
+import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
 import { MAX_REPORT_BYTES } from '../report/limits.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { createRunDirectory, type RunDirectory, runDirectoryAt } from './run-directory.ts';

@@ -1,10 +1,7 @@
 import { basename } from 'node:path';
+import { type FoundLedger, keepLedger, ledgerFile, type LedgerKeeper, ledgerOf, planOf, replay } from '@circlet/ledger';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
-import { keepLedger, type LedgerKeeper } from '../ledger/keep-ledger.ts';
-import { type FoundLedger, ledgerFile, ledgerOf } from '../ledger/ledger-file.ts';
-import { planOf } from '../ledger/plan.ts';
-import { replay } from '../ledger/replay.ts';
 import {
   agreedBy,
   hasCommitted,

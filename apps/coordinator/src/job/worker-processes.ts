@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { POOL_THREADS, programPath, WORKER_PIPES } from '@circlet/common';
 import { LESS_MEMORY } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { ProcessTree } from './process-tree.ts';
@@ -45,16 +45,8 @@ export interface WorkerProcessesHandlers {
   line(slot: number, text: string): void;
 }
 
-/** TensorFlow's calls wait on libuv's pool threads; its default of four would stop file and DNS access. */
-export const POOL_THREADS = 16;
-
-export const WORKER_ENTRY: string = join(import.meta.dirname, '../../../worker/dist/main.js');
-
 /** How soon the end of a process that this one has not started is seen; its connection's is seen at once. */
 const LOOK_MS = 250;
-
-/** The coordinator's ends of a worker's standard output, standard error and IPC channel. Node makes a socket pair for each. */
-export const WORKER_PIPES = ['pipe', 'pipe', 'ipc'] as const;
 
 /** By which V8, C++ and libraries in C end their own process. */
 const CRASHES: readonly NodeJS.Signals[] = ['SIGABRT', 'SIGTRAP', 'SIGILL'];
@@ -80,7 +72,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     const place = ['--slot', String(slot), '--threads', String(threads), '--device', gpu === undefined ? 'cpu' : 'gpu'];
     const timeout = options.peerTimeoutMs === undefined ? [] : ['--peer-timeout-ms', String(options.peerTimeoutMs)];
     const args = ['join', '--coordinator', coordinatorAddress, ...place, ...patience, ...timeout];
-    const child = spawn(process.execPath, [WORKER_ENTRY, ...args], {
+    const child = spawn(process.execPath, [programPath('worker'), ...args], {
       detached: true,
       stdio: ['ignore', ...WORKER_PIPES],
       env: {

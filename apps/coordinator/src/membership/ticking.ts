@@ -1,4 +1,4 @@
-import { isScoring } from '../hang/find-hang.ts';
+import { isScoring } from '../health/hang/find-hang.ts';
 import { lossOfAway } from './away.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';

@@ -1,9 +1,12 @@
+import type { Style } from '@circlet/common';
+import {
+  type Audit,
+  describePositions,
+  type GenerationHistory,
+  type PositionPlan,
+  type RecordOf,
+} from '@circlet/ledger';
 import { readable } from '@circlet/protocol';
-import type { Audit } from '../ledger/audit.ts';
-import { describePositions } from '../ledger/finding.ts';
-import type { PositionPlan, RecordOf } from '../ledger/record.ts';
-import type { GenerationHistory } from '../ledger/replay.ts';
-import type { Style } from './style.ts';
 
 /** Of findings and of images each; the JSON form has all. */
 const MOST_LINES = 20;

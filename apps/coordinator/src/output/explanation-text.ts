@@ -1,6 +1,6 @@
-import type { Derivation, Explanation } from '../environment/explain.ts';
-import type { LauncherHint } from '../environment/launchers.ts';
-import type { Style } from './style.ts';
+import type { Style } from '@circlet/common';
+import type { Derivation, Explanation } from '../launchers/explain.ts';
+import type { LauncherHint } from '../launchers/launchers.ts';
 
 /** What is used first, then what was seen and is not. */
 export function formatExplanation({ derived, hints, used, warnings }: Explanation, style: Style): string {

@@ -1,5 +1,5 @@
+import type { Style } from '@circlet/common';
 import type { Help, Prediction, Scenario } from '@circlet/prediction';
-import type { Style } from './style.ts';
 
 /** How many changes are shown for each number of workers. */
 const MOST_HELPS = 3;

@@ -1,8 +1,8 @@
+import { duration } from '@circlet/common';
 import type { PrepareProgress } from '@circlet/data';
 import { bar } from './bar.ts';
 import { liveRegion } from './live-region.ts';
 import { count } from './prepare-text.ts';
-import { duration } from './reporter.ts';
 
 type ProgressStream = Pick<NodeJS.WriteStream, 'write'> & {
   readonly isTTY?: boolean;

@@ -1,5 +1,6 @@
+import { duration } from '@circlet/common';
 import { bar } from './bar.ts';
-import { duration, type Progress, type Rate, type RunShape } from './reporter.ts';
+import type { Progress, Rate, RunShape } from './reporter.ts';
 
 const BAR_CELLS = 20;
 

@@ -1,8 +1,7 @@
+import { duration, type Style } from '@circlet/common';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
+import type { ReportedStraggler } from '../health/stragglers/observe-stragglers.ts';
 import { describeDevices, type WorkerDevice } from '../job/worker-devices.ts';
-import type { ReportedStraggler } from '../stragglers/observe-stragglers.ts';
-import { duration } from './reporter.ts';
-import type { Style } from './style.ts';
 
 /** What report.json holds. Scores are shares from 0 to 1. */
 export interface Report {

@@ -1,10 +1,10 @@
-import type { ControlBodies } from '@circlet/protocol';
+import type { Style } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
+import type { ControlBodies } from '@circlet/protocol';
 import { liveRegion } from './live-region.ts';
 import { liveProgress, plainProgress } from './progress-line.ts';
 import { formatReport } from './report.ts';
 import { type Progress, type Rate, rateMeter, type Reporter, type RunShape } from './reporter.ts';
-import type { Style } from './style.ts';
 import { doingLine, workerLines } from './worker-lines.ts';
 
 export interface TextReporterOptions {

@@ -1,6 +1,6 @@
+import { formatBytes } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { bar } from './bar.ts';
-import { formatBytes } from './bytes.ts';
 
 /** Of a terminal with fewer rows the moving lines would be most. */
 const LEAST_ROWS = 12;

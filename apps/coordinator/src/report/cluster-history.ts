@@ -1,5 +1,5 @@
 import type { ClusterHistory, Fact, HistoryEvent } from '@circlet/report';
-import { eventWords } from '../live/event-words.ts';
+import { eventWords } from '../dashboard/event-words.ts';
 import type { LoggedEvent } from './run-events.ts';
 
 /** Events in a report, the last ones: how a run ended is what is looked for. More nobody reads. */

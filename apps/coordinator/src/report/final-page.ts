@@ -1,7 +1,8 @@
 import { join } from 'node:path';
+import { duration } from '@circlet/common';
 import type { JobOptions } from '../job/job-options.ts';
 import type { Report } from '../output/report.ts';
-import { duration, type Reporter } from '../output/reporter.ts';
+import type { Reporter } from '../output/reporter.ts';
 import { lacksSummary } from './summary-file.ts';
 import { summariseRun } from './summary-process.ts';
 

@@ -1,17 +1,16 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { readTextFile, UsageError } from '@circlet/common';
 import { MAX_PROFILE_BYTES, parseProfile } from '@circlet/prediction';
 import { MAX_RECIPE_BYTES, missingWeights, parseRecipe } from '@circlet/recipe';
 import type { Curves, RunFacts, WorkFacts } from '@circlet/report';
-import { readTextFile } from '../reading/text-file.ts';
-import { UsageError } from '../errors.ts';
-import { HISTORY_FILE, parseHistory, type RunHistory } from '../history/history-format.ts';
-import { MAX_HISTORY_BYTES } from '../history/limits.ts';
+import { HISTORY_FILE, parseHistory, type RunHistory } from '../telemetry/history/history-format.ts';
+import { MAX_HISTORY_BYTES } from '../telemetry/history/limits.ts';
 import { clusterHistory } from './cluster-history.ts';
 import { type LoggedEvent, readEvents } from './run-events.ts';
 import { factsOf } from './run-facts.ts';
-import { readSummary } from './summary-file.ts';
 import { readStoredReport, readStoredStart, type StoredReport } from './run-files-format.ts';
+import { readSummary } from './summary-file.ts';
 
 /**
  * What a run has left in its folder, as its report tells it.

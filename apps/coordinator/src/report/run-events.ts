@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
-import { readTextFile } from '../reading/text-file.ts';
-import { UsageError } from '../errors.ts';
+import { readTextFile, UsageError } from '@circlet/common';
 import { MAX_EVENTS_BYTES } from './limits.ts';
 
 /** A line of events.jsonl. */

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import * as z from 'zod';
 import type { WorkerDevice } from '../job/worker-devices.ts';
 import type { Report } from '../output/report.ts';
-import { readJsonFile } from '../reading/json-file.ts';
+import { readJsonFile } from './json-file.ts';
 import { MAX_REPORT_BYTES } from './limits.ts';
 
 /** What a report needs of report.json; earlier releases wrote less of it. */

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GalleryRow, ModelSummary, PairScores } from '@circlet/report';
 import * as z from 'zod';
-import { readJsonFile } from '../reading/json-file.ts';
+import { readJsonFile } from './json-file.ts';
 import { MAX_SUMMARY_BYTES } from './limits.ts';
 
 /** In a run's folder, beside its model. A worker process writes it. */

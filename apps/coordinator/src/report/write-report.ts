@@ -1,9 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';
-import { UsageError } from '../errors.ts';
-import { CIRCLET_VERSION } from '../version.ts';
 import { minuteOf } from './run-facts.ts';
 
 /** Within the folder of a report. */

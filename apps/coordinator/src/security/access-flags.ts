@@ -1,6 +1,6 @@
+import { UsageError } from '@circlet/common';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
-import { wholeNumber } from '../commands/options.ts';
-import { UsageError } from '../errors.ts';
+import { wholeNumber } from '../cli/options.ts';
 import type { AccessOptions } from './access-options.ts';
 
 /** Flags of `launch` and `serve` that say who may talk to the job, as text. */

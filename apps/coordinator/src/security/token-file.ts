@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { UsageError } from '@circlet/common';
 import { writePrivateFile } from '@circlet/security';
-import { UsageError } from '../errors.ts';
 
 /** The file from which workers that come on their own learn the join token, for as long as the run lasts. */
 export interface TokenFile extends Disposable {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { styleFor } from '../../../../packages/common/src/terminal-style.ts';
+import { formatTrial } from '../../../../packages/diagnostics/src/chaos/chaos-text.ts';
+import { growthOf } from '../../../../packages/diagnostics/src/chaos/growth.ts';
+import { brokenPromises } from '../../../../packages/diagnostics/src/chaos/promises.ts';
+import type { TrialResult } from '../../../../packages/diagnostics/src/chaos/trial.ts';
+import type { Vitals } from '../../../../packages/diagnostics/src/chaos/vitals.ts';
 import { naming } from '../../../../vitest.matchers.ts';
-import { growthOf } from '../../src/chaos/growth.ts';
-import { brokenPromises } from '../../src/chaos/promises.ts';
 import { keepsBits } from '../../src/commands/chaos.ts';
-import type { TrialResult } from '../../src/chaos/trial.ts';
-import type { Vitals } from '../../src/chaos/vitals.ts';
-import { formatTrial } from '../../src/output/chaos-text.ts';
-import { styleFor } from '../../src/output/style.ts';
 
 const planned = { step: 40, fault: { kind: 'kill', victim: 2 }, waitsForAll: false, draw: 0 } as const;
 const times = { noticedMs: 50, resumedMs: 90, wholeMs: 4_000 };

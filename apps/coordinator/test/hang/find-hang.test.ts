@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { findHang, type Hang, type RankView, type Waiting } from '../../src/hang/find-hang.ts';
-import { hangText } from '../../src/hang/hang-text.ts';
+import { findHang, type Hang, type RankView, type Waiting } from '../../src/health/hang/find-hang.ts';
+import { hangText } from '../../src/health/hang/hang-text.ts';
 import { summaryOf } from '../support/hang.ts';
 
 /** `bucket3 from 7 41`: in bucket3 it has waited for a frame from rank 7 for 41 s. `#2`: its number on the lane, else 0. */

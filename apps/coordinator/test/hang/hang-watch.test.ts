@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { phaseDeadlines } from '../../src/hang/deadline.ts';
-import { hangWatch } from '../../src/hang/hang-watch.ts';
+import { phaseDeadlines } from '../../src/health/hang/deadline.ts';
+import { hangWatch } from '../../src/health/hang/hang-watch.ts';
 import { summaryOf } from '../support/hang.ts';
 import { emptyProgress } from '../support/scenario.ts';
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { naming } from '../../../../vitest.matchers.ts';
-import { HISTORY_FILE, parseHistory } from '../../src/history/history-format.ts';
-import { keepHistory } from '../../src/history/keep-history.ts';
-import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from '../../src/history/limits.ts';
+import { HISTORY_FILE, parseHistory } from '../../src/telemetry/history/history-format.ts';
+import { keepHistory } from '../../src/telemetry/history/keep-history.ts';
+import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from '../../src/telemetry/history/limits.ts';
 import { initialState } from '../../src/membership/state.ts';
 import { step as decide } from '../../src/membership/step.ts';
 import { usageError } from '../support/usage-error.ts';

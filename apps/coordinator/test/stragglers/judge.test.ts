@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { judgeStragglers, STAY_RATIO } from '../../src/stragglers/judge.ts';
-import type { HostLoad, RankPace } from '../../src/stragglers/rank-pace.ts';
+import { judgeStragglers, STAY_RATIO } from '../../src/health/stragglers/judge.ts';
+import type { HostLoad, RankPace } from '../../src/health/stragglers/rank-pace.ts';
 
 interface Own {
   readonly data?: number;

@@ -1,10 +1,10 @@
 import type { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { coordinatorMetrics } from '../../src/metrics.ts';
-import { observeStragglers } from '../../src/stragglers/observe-stragglers.ts';
-import type { Pace } from '../../src/stragglers/rank-pace.ts';
-import { hearPace, type Member, QUIET, type Watched, type WatchState } from '../../src/stragglers/watch.ts';
+import { observeStragglers } from '../../src/health/stragglers/observe-stragglers.ts';
+import type { Pace } from '../../src/health/stragglers/rank-pace.ts';
+import { hearPace, type Member, QUIET, type Watched, type WatchState } from '../../src/health/stragglers/watch.ts';
+import { coordinatorMetrics } from '../../src/telemetry/metrics.ts';
 
 const members: readonly Member[] = [0, 1, 2].map((rank) => ({ id: `id${rank}`, rank, host: `h${rank}` }));
 

@@ -1,8 +1,9 @@
 import type { ControlBodies } from '@circlet/protocol';
-import type { DurableState } from '../../src/durable/durable-state.ts';
-import { decodeState, encodeState } from '../../src/durable/state-format.ts';
+import { keepLedger, type LedgerKeeper } from '../../../../packages/ledger/src/keep-ledger.ts';
+import { memoryStore, planned, recipeOf, stored } from '../../../../packages/ledger/test/support/ledger.ts';
+import type { DurableState } from '../../src/failover/durable-state.ts';
+import { decodeState, encodeState } from '../../src/failover/state-format.ts';
 import { driveMembership, type MembershipDriver } from '../../src/job/membership-driver.ts';
-import { keepLedger, type LedgerKeeper } from '../../src/ledger/keep-ledger.ts';
 import {
   agreedBy,
   hasCommitted,
@@ -12,7 +13,6 @@ import {
   type Outcome,
   type WorkerMessage,
 } from '../../src/membership/state.ts';
-import { memoryStore, planned, recipeOf, stored } from './ledger.ts';
 import { ModelWorker } from './model-worker.ts';
 import { settingsOf } from './scenario.ts';
 

@@ -1,14 +1,14 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { registryPage } from '@circlet/security';
-import { actionRoutes } from '../../src/live/actions.ts';
-import type { EarlierRun } from '../../src/live/earlier-run.ts';
-import { type LiveRun, liveRun } from '../../src/live/live-run.ts';
-import { livePageRoutes } from '../../src/live/page-routes.ts';
+import { actionRoutes } from '../../src/dashboard/actions.ts';
+import type { EarlierRun } from '../../src/dashboard/earlier-run.ts';
+import { type LiveRun, liveRun } from '../../src/dashboard/live-run.ts';
+import { livePageRoutes } from '../../src/dashboard/page-routes.ts';
 import { driveMembership, type MembershipDriver } from '../../src/job/membership-driver.ts';
 import { initialState } from '../../src/membership/state.ts';
-import { coordinatorMetrics, type CoordinatorMetrics } from '../../src/metrics.ts';
-import { serveRun } from '../../src/metrics-page.ts';
+import { coordinatorMetrics, type CoordinatorMetrics } from '../../src/telemetry/metrics.ts';
+import { serveRun } from '../../src/telemetry/metrics-page.ts';
 import { emptyProgress, emptyReady, settingsOf, untilTraining } from './scenario.ts';
 
 export const PAGE_TOKEN = 'a-token-of-this-test-0123456789';

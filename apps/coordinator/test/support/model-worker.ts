@@ -1,7 +1,7 @@
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
+import { planned, recipeOf } from '../../../../packages/ledger/test/support/ledger.ts';
 import type { WorkerMessage } from '../../src/membership/state.ts';
 import { emptyProgress, emptyReady } from './scenario.ts';
-import { planned, recipeOf } from './ledger.ts';
 
 type Stage = 'joining' | 'waiting' | 'forming' | 'ready' | 'training' | 'finished' | 'gone';
 

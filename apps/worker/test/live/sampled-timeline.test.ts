@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { expect, it } from 'vitest';
-import { sampledTimeline } from '../../src/live/sampled-timeline.ts';
+import { sampledTimeline } from '../../src/telemetry/dashboard/sampled-timeline.ts';
 
 it('knows the clock of the coordinator that it has, not of one that was replaced', () => {
   const traces: ControlBodies['trace'][] = [];

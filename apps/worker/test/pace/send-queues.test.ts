@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { connectionKey, watchSendQueues } from '../../src/pace/send-queues.ts';
+import { connectionKey, watchSendQueues } from '../../src/telemetry/step-timing/send-queues.ts';
 
 describe('send queues', () => {
   it('are found by address as the kernel writes it', () => {

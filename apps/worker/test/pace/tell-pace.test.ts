@@ -1,8 +1,8 @@
 import { availableParallelism, loadavg } from 'node:os';
 import type { ControlBodies } from '@circlet/protocol';
 import { expect, it } from 'vitest';
-import { hostLoad } from '../../src/pace/host-load.ts';
-import { tellPace } from '../../src/pace/tell-pace.ts';
+import { hostLoad } from '../../src/telemetry/step-timing/host-load.ts';
+import { tellPace } from '../../src/telemetry/step-timing/tell-pace.ts';
 
 const load = { load: 3, cores: 4, cpuPressure: 0.1, cpuSteal: -1 };
 const exchange = { name: 'b', kind: 'allReduce', readySeconds: 0.2, endSeconds: 0.3, bytes: 100 } as const;

@@ -1,9 +1,9 @@
 import { writeSync } from 'node:fs';
-import { augmentImage } from '../image/augment.ts';
 import { keptImages } from '../image/kept-images.ts';
 import { imageReader, type ImageReader } from '../image/read-image.ts';
 import { setSharpLoader } from '../image/sharp.ts';
-import { type BrokenJob, type DecodeJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
+import { augmentImage } from '../transforms/augment.ts';
+import type { BrokenJob, DecodeJob, DecoderSettings, FromDecoder, ToDecoder } from './messages.ts';
 import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
 
 /**

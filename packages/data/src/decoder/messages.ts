@@ -1,7 +1,7 @@
-import { type ImageShape } from '../contract.ts';
-import { type ImageLocation } from '../dataset/image-dataset.ts';
-import { type AugmentOptions } from '../image/augment.ts';
-import { type ResizeOptions } from '../image/decode.ts';
+import type { ImageShape } from '../contract.ts';
+import type { ImageLocation } from '../core/image-dataset.ts';
+import type { ResizeOptions } from '../image/decode.ts';
+import type { AugmentOptions } from '../transforms/augment.ts';
 
 /** What is the same for all images of a loader. */
 export interface DecoderSettings {

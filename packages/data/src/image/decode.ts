@@ -1,13 +1,13 @@
+import { readable } from '@circlet/common';
 import { fitPixels as fitPlainly, type Pixels, type ResizeKernel, toChannels } from '@circlet/pixels';
 import type { Sharp } from 'sharp';
-import { alignFace } from '../align/align-face.ts';
-import { type ImageShape } from '../contract.ts';
+import type { ImageShape } from '../contract.ts';
 import { MAX_IMAGE_PIXELS } from '../limits.ts';
-import { readable } from '../readable.ts';
+import { alignFace } from '../transforms/align/align-face.ts';
 import { maybeDecodeNetpbm } from './netpbm.ts';
+import { loadSharp } from './sharp.ts';
 import { maybeDecodeSmallJpeg } from './small-jpeg.ts';
 import { maybeDecodeSmallPng } from './small-png.ts';
-import { loadSharp } from './sharp.ts';
 
 /** How an image of another size becomes the wanted one. */
 export interface ResizeOptions {

@@ -1,5 +1,5 @@
-import type { ImageDataset, ImageLocation } from '../dataset/image-dataset.ts';
 import type { ImageShape } from '../contract.ts';
+import type { ImageDataset, ImageLocation } from '../core/image-dataset.ts';
 
 /** Of a data set's images in the size of the training: what each decoding process may keep. */
 const MOST_BYTES = 128 * 2 ** 20;

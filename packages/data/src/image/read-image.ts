@@ -1,16 +1,16 @@
 import { closeSync, openSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { crc32, inflateRaw } from 'node:zlib';
-import { type ImageShape } from '../contract.ts';
-import { type ImageLocation } from '../dataset/image-dataset.ts';
-import { preparedImage } from '../prepared/record.ts';
-import { imageOf } from '../recordio/image-record.ts';
-import { readRecord } from '../recordio/read-record.ts';
+import type { Pixels } from '@circlet/pixels';
+import type { ImageShape } from '../contract.ts';
+import type { ImageLocation } from '../core/image-dataset.ts';
+import { preparedImage } from '../formats/prepared/record.ts';
+import { imageOf } from '../formats/recordio/image-record.ts';
+import { readRecord } from '../formats/recordio/read-record.ts';
+import { quarterTurned } from '../transforms/quarter-turn.ts';
 import { decodeImage, fitPixels, type ResizeOptions } from './decode.ts';
 import type { KeptImages } from './kept-images.ts';
-import { quarterTurned } from './quarter-turn.ts';
 import { imageFiles, mustBeSmall, readExactly } from './read-file.ts';
-import type { Pixels } from '@circlet/pixels';
 
 const localHeaderBytes = 30;
 const inflate = promisify(inflateRaw);

@@ -1,12 +1,12 @@
-import { type ImageBatch, type ImageShape, type Item, type Loader, type LoadRequest } from '../contract.ts';
-import { type ClassIndex, indexByClass } from '../dataset/class-index.ts';
-import { type ImageDataset } from '../dataset/image-dataset.ts';
+import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contract.ts';
+import { type ClassIndex, indexByClass } from '../core/class-index.ts';
+import type { ImageDataset } from '../core/image-dataset.ts';
 import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, TooManyBrokenImagesError } from '../errors.ts';
-import { type AugmentOptions, checkAugment } from '../image/augment.ts';
-import { type ResizeOptions } from '../image/decode.ts';
+import type { ResizeOptions } from '../image/decode.ts';
 import { mayBeKept } from '../image/kept-images.ts';
 import { checkOptions } from '../options.ts';
+import { type AugmentOptions, checkAugment } from '../transforms/augment.ts';
 import { announcedBatches } from './announced.ts';
 import { maxDraws, replacementDraw } from './replacement.ts';
 

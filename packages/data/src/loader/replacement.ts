@@ -1,4 +1,4 @@
-import { type ClassIndex, itemsOfClass } from '../dataset/class-index.ts';
+import { type ClassIndex, itemsOfClass } from '../core/class-index.ts';
 import { keyedRandom, randomUse } from '../random.ts';
 
 /** Draws from the broken image's own class come first: a P×K batch keeps its positives. */

@@ -1,5 +1,5 @@
 import { crc32, deflateSync } from 'node:zlib';
-import { type ImageLocation, type ImageDataset, imageDataset } from '../../src/dataset/image-dataset.ts';
+import { type ImageLocation, type ImageDataset, imageDataset } from '../../src/core/image-dataset.ts';
 
 /** A PNG written by hand, so that depth and colour type are what the test says and nothing else. */
 export function png(

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { FACE_TEMPLATE } from '../../src/align/landmarks.ts';
-import { type DatasetKind } from '../../src/index.ts';
-import { insightFace } from '../../src/synthetic/write-record-io.ts';
+import { insightFace } from '../../src/formats/synthetic/write-record-io.ts';
+import type { DatasetKind } from '../../src/index.ts';
+import { FACE_TEMPLATE } from '../../src/transforms/align/landmarks.ts';
 import { flatGrey } from './images.ts';
 import { tar } from './tar.ts';
 import { exampleOf, feature, record } from './tf-record.ts';

@@ -1,4 +1,4 @@
-import { maskedCrc32c } from '../../src/tfrecord/crc32c.ts';
+import { maskedCrc32c } from '../../src/formats/tfrecord/crc32c.ts';
 
 /** A record of TFRecord, with its checksums. */
 export function record(data: Buffer): Buffer {

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
+import { readable } from '@circlet/common';
 import { DeviceError } from '../errors.ts';
-import { readable } from '../readable.ts';
 
 /** A device that one worker can compute on: a whole GPU or a MIG slice. */
 export interface Gpu {

@@ -1,6 +1,6 @@
 import type { Network } from '@circlet/backbone';
-import type { TensorMap } from '@circlet/training/checkpoint';
-import { type Tensor, type Tensor4D } from '@tensorflow/tfjs-core';
+import type { TensorMap } from '@circlet/checkpoint';
+import type { Tensor, Tensor4D } from '@tensorflow/tfjs-core';
 import type { Computed } from './graph.ts';
 import { recording } from './recorder-backend.ts';
 

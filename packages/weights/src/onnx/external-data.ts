@@ -1,7 +1,7 @@
 import { open, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
-import { readable } from '../readable.ts';
 import { shapeOf } from './tensor-proto.ts';
 
 /** Of float64 and int64. */

@@ -1,5 +1,5 @@
 import type { Network } from '@circlet/backbone';
-import type { NamedTensor, TensorMap } from '@circlet/training/checkpoint';
+import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import { WeightsStructureError } from '../errors.ts';
 import { channelsBehind, type Constant, type GraphOp, type GraphValue } from '../graph/graph.ts';
 import { recordNetwork } from '../graph/record-network.ts';

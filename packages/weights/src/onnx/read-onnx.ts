@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { type NamedTensor, type TensorMap } from '@circlet/training/checkpoint';
+import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import protobuf from 'protobufjs/minimal.js';
 import { onnx } from '../../generated/onnx.js';
 import { WeightsFormatError, WeightsUnsupportedError } from '../errors.ts';

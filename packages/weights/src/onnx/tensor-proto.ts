@@ -1,7 +1,7 @@
-import { decodeValues, type NamedTensor } from '@circlet/training/checkpoint';
+import { decodeValues, type NamedTensor } from '@circlet/checkpoint';
+import { readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
 import { MAX_TENSOR_RANK } from '../limits.ts';
-import { readable } from '../readable.ts';
 
 /** TensorProto.DataType: as safetensors calls it, and bytes of a value in raw_data. */
 const KINDS: Readonly<Record<number, readonly [dtype: string, bytes: number]>> = {

@@ -1,4 +1,4 @@
-import { decodeValues, type NamedTensor, type TensorMap } from '@circlet/training/checkpoint';
+import { decodeValues, type NamedTensor, type TensorMap } from '@circlet/checkpoint';
 import { WeightsFormatError } from '../errors.ts';
 import { mustBeWithinLimits } from '../weight-limits.ts';
 import { stateDictIn } from './state-dict.ts';

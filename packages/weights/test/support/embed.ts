@@ -1,5 +1,5 @@
 import type { ForwardContext, Network } from '@circlet/backbone';
-import type { TensorMap } from '@circlet/training/checkpoint';
+import type { TensorMap } from '@circlet/checkpoint';
 import * as tf from '@tensorflow/tfjs-core';
 
 /** The network's own forward pass, on whichever backend is set. BHWC in, [B, D] out. */

@@ -1,4 +1,4 @@
-import type { NamedTensor } from '@circlet/training/checkpoint';
+import type { NamedTensor } from '@circlet/checkpoint';
 import type { onnx } from '../../generated/onnx.js';
 import { decodeTensor } from '../../src/onnx/tensor-proto.ts';
 

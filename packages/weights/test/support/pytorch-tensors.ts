@@ -1,5 +1,5 @@
 import type { Network } from '@circlet/backbone';
-import type { NamedTensor, TensorMap } from '@circlet/training/checkpoint';
+import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import { goldenValue } from '../../../backbone/test/support/golden.ts';
 import { NAME_MAPS, type WeightNames } from '../../src/name-maps.ts';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Network } from '@circlet/backbone';
-import type { NamedTensor, TensorMap } from '@circlet/training/checkpoint';
+import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 
 /** Values in (−1, 1) that depend on the key: xorshift32. */
 export function pattern(key: number, length: number): Float32Array {

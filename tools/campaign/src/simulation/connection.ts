@@ -26,7 +26,7 @@ export interface ConnectionEnds {
   disconnected(): void;
 }
 
-/** As the sockets of apps/coordinator/src/job/control-server.ts and apps/worker/src/control-link.ts have them. */
+/** As the sockets of apps/coordinator/src/job/control-server.ts and apps/worker/src/control/control-link.ts have them. */
 const LEASE_MS = 2_000;
 const LEASE_LOOK_MS = 250;
 const WORKER_PATIENCE_MS = 5_000;

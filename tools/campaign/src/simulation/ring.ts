@@ -30,7 +30,7 @@ export interface RingDependencies {
   readonly onMismatch: (problem: string) => void;
 }
 
-/** As the default connect timeout of apps/worker/src/generation.ts, and the heartbeats of the lanes. */
+/** As the default connect timeout of apps/worker/src/elastic/generation.ts, and the heartbeats of the lanes. */
 const CONNECT_MS = 10_000;
 const SILENCE_MS = 5_000;
 const SILENCE_LOOK_MS = 1_000;

@@ -1,3 +1,5 @@
+import type { Group } from '@circlet/collective';
+import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, type JsonValue } from '@circlet/training';
 import {
   drivePart,
@@ -8,8 +10,6 @@ import {
   takeStanding,
   whereItStands,
 } from '@circlet/worker/simulation';
-import type { Group } from '@circlet/collective';
-import type { ControlBodies } from '@circlet/protocol';
 import type { Connection, ConnectionEnds } from './connection.ts';
 import type { Disk, SavedCheckpoint } from './disk.ts';
 import { simulatedGroup } from './group.ts';
@@ -227,7 +227,7 @@ export function startWorker(
   ): GenerationWork {
     const { rank, members, generation } = record;
     const folder = `${welcome.runDirectory}/checkpoints`;
-    /** As apps/worker/src/restore.ts has it. */
+    /** As apps/worker/src/checkpoint/restore.ts has it. */
     const newestOf = (resumePath: string): SavedCheckpoint | null => {
       world.disk.becomeWriter(folder);
       return world.disk.newest(folder) ?? (resumePath === '' ? null : world.disk.newest(resumePath));

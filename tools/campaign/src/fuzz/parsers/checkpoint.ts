@@ -7,12 +7,12 @@ import {
   listCheckpoints,
   readCheckpoint,
   writeCheckpoint,
-} from '@circlet/training/checkpoint';
+} from '@circlet/checkpoint';
 import { decodeProgress } from '@circlet/worker/parsers';
+import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
-import type { Random } from '../../random.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 import { mutateSafetensors, sampleFiles } from './safetensors.ts';
 
@@ -35,7 +35,7 @@ export const checkpointParser: FuzzedParser = {
     ...['checkpoint-folder', 'checkpoint-state', 'read-checkpoint', 'state-fields'].map(
       (file) => `/packages/training/dist/checkpoint/${file}.js`,
     ),
-    '/apps/worker/dist/progress.js',
+    '/apps/worker/dist/loop/progress.js',
   ],
   inputs: 15_000,
   limits: { ...SMALL, arrayPerByte: 8 },

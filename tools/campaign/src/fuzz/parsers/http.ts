@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { actionRoutes, livePageRoutes } from '@circlet/coordinator/parsers';
 import { servePage, textPage } from '@circlet/security';
+import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
-import type { Random } from '../../random.ts';
 import { SAMPLE_MEMBERSHIP } from '../sample-membership.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
@@ -24,7 +24,7 @@ export const httpParser: FuzzedParser = {
   reads: 'HTTP requests to a run’s pages, and their buttons',
   sources: [
     ...['page', 'page-action', 'bearer-token'].map((file) => `/packages/security/dist/${file}.js`),
-    '/apps/coordinator/dist/live/actions.js',
+    '/apps/coordinator/dist/dashboard/actions.js',
   ],
   inputs: 5_000,
   // The page's own program is read and packed when it is first asked for.

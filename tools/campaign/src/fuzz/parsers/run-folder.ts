@@ -2,10 +2,10 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readRun, resumePoint, writeReport } from '@circlet/coordinator/parsers';
 import { presetText } from '@circlet/recipe';
+import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
-import type { Random } from '../../random.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
 /** Would be an element of the page if nobody escaped it. */
@@ -19,9 +19,9 @@ export const runFolderParser: FuzzedParser = {
     ...['read-run', 'run-facts', 'run-files-format', 'run-events', 'cluster-history', 'summary-file'].map(
       (file) => `/apps/coordinator/dist/report/${file}.js`,
     ),
-    '/apps/coordinator/dist/reading/json-file.js',
-    '/apps/coordinator/dist/history/history-format.js',
-    '/apps/coordinator/dist/live/event-words.js',
+    '/apps/coordinator/dist/report/json-file.js',
+    '/apps/coordinator/dist/telemetry/history/history-format.js',
+    '/apps/coordinator/dist/dashboard/event-words.js',
   ],
   inputs: 5_000,
   limits: { ...SMALL, processBytes: 192 * 2 ** 20 },

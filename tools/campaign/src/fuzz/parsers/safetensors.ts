@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CheckpointError, readSafetensors, writeSafetensors } from '@circlet/training/checkpoint';
+import { CheckpointError, readSafetensors, writeSafetensors } from '@circlet/checkpoint';
+import type { Random } from '../../random.ts';
 import { edge, mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
-import type { Random } from '../../random.ts';
 import { mutateTree, printTree, type Tree, treeOf } from '../value-tree.ts';
 
 export const safetensorsParser: FuzzedParser = {

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CheckpointError } from '@circlet/training/checkpoint';
+import { CheckpointError } from '@circlet/checkpoint';
 import { readWeights, WeightsError, type WeightsFile } from '@circlet/weights';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
+import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
 
 export interface FuzzedWeights {
   readonly name: string;

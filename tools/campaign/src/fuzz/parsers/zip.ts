@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DataError, openZip } from '@circlet/data';
 import { imageReader } from '@circlet/data/parsers';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
-import { zip, type ZipEntry } from '../zip-writer.ts';
+import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
 import { mutateZip } from '../zip-mutations.ts';
+import { zip, type ZipEntry } from '../zip-writer.ts';
 import { imageProblem, sampleImages } from './image.ts';
 
 const SHAPE = { height: 4, width: 4, channels: 3 } as const;
@@ -14,9 +14,9 @@ export const zipParser: FuzzedParser = {
   name: 'zip',
   reads: 'zip file of images, and the images in it',
   sources: [
-    '/packages/data/dist/dataset/zip.js',
-    '/packages/data/dist/dataset/block-reader.js',
-    '/packages/data/dist/dataset/build-index.js',
+    '/packages/data/dist/core/zip.js',
+    '/packages/data/dist/core/block-reader.js',
+    '/packages/data/dist/core/build-index.js',
     '/packages/data/dist/image/read-image.js',
   ],
   inputs: 10_000,

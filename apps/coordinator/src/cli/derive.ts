@@ -1,0 +1,44 @@
+import type { Recipe } from '@circlet/recipe';
+import { type CgroupLimits, cgroupLimits, type Gpu, hasNativeBf16, usableCores } from '@circlet/tensorflow/hardware';
+import type { Reasoned } from '../launchers/explain.ts';
+import { readRecipe } from './effective-recipe.ts';
+import { MOST_WORKERS, type ResumePoint, wholeNumber } from './options.ts';
+
+const DEFAULT_WORKERS = 2;
+/** A worker of the quick start needs this much memory (docs/benchmarks/memory.md); larger networks need more. */
+const MIN_WORKER_BYTES = 1e9;
+
+/** How many workers a launch starts. @throws UsageError */
+export function numWorkersOf(
+  flag: string | undefined,
+  resume: ResumePoint | null,
+  gpus: readonly Gpu[],
+  limits: CgroupLimits = cgroupLimits(),
+): Reasoned<number> {
+  if (flag !== undefined)
+    return { value: wholeNumber('--workers', flag, 1, MOST_WORKERS), because: '--workers says so' };
+  if (resume?.workers != null) return { value: resume.workers, because: `the resumed run ${resume.run} had so many` };
+  if (gpus.length > 0) return { value: gpus.length, because: 'one for each GPU' };
+  const capacity = Math.min(limits.cores ?? Infinity, (limits.memoryBytes ?? Infinity) / MIN_WORKER_BYTES);
+  return capacity < DEFAULT_WORKERS
+    ? { value: 1, because: "the cgroup's CPU or memory limit leaves no room for a second worker" }
+    : { value: DEFAULT_WORKERS, because: 'without --workers and without a GPU, two share the cores' };
+}
+
+/** The cores are shared out; a worker computes with as many threads as it has cores. */
+export function threadsOf(recipe: number | null, flag: string | undefined, numWorkers: number): Reasoned<number> {
+  if (recipe !== null) {
+    return { value: recipe, because: flag === undefined ? 'threads of the recipe' : '--threads says so' };
+  }
+  const cores = usableCores();
+  return { value: Math.max(1, Math.floor(cores / numWorkers)), because: `${cores} cores, shared out to ${numWorkers}` };
+}
+
+/** Returns what `precision: auto` means for workers on these GPUs, or on this CPU. A resumed run keeps its precision. */
+export function autoPrecision(resume: ResumePoint | null, gpus: readonly Gpu[]): Reasoned<Recipe['precision']> {
+  if (resume !== null) return { value: readRecipe(resume.recipe).precision, because: 'the resumed run used it' };
+  const where = gpus.length === 0 ? 'the processor' : 'the GPU';
+  return hasNativeBf16(gpus)
+    ? { value: 'bf16', because: `${where} has bf16` }
+    : { value: 'fp32', because: `${where} has no bf16` };
+}

@@ -1,0 +1,142 @@
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { readTextFile, UsageError } from '@circlet/common';
+import {
+  applyOverrides,
+  MAX_RECIPE_BYTES,
+  type OverrideValue,
+  overrideWritten,
+  parseRecipe,
+  parseWrittenRecipe,
+  presetText,
+  type Recipe,
+  shardCount,
+  type WrittenRecipe,
+} from '@circlet/recipe';
+import { recipeDifference } from '@circlet/report';
+
+/** The flags that change a recipe, as text. */
+export interface RecipeFlags {
+  readonly data?: string;
+  readonly precision?: string;
+  readonly epochs?: string;
+  readonly steps?: string;
+  readonly seed?: string;
+  readonly validateEvery?: string;
+  readonly threads?: string;
+  readonly decoders?: string;
+  readonly set?: readonly string[];
+  /** The recipe is only looked at: it need not name data yet. */
+  readonly check?: boolean;
+}
+
+/** A recipe by the name of a preset or the path of a file; `auto` as in {@link effectiveRecipe}. @throws RecipeInvalidError, RecipeNotFoundError */
+export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
+  return parseRecipe(recipeText(name), auto);
+}
+
+/** Reads a preset or a recipe file and applies the flags, leaving every `auto` open. @throws UsageError, RecipeInvalidError, RecipeNotFoundError */
+export function writtenRecipe(name: string, flags: RecipeFlags): WrittenRecipe {
+  return overrideWritten(parseWrittenRecipe(recipeText(name)), overridesOf(flags));
+}
+
+function recipeText(name: string): string {
+  const isFile = existsSync(name) && statSync(name).isFile();
+  return isFile ? readTextFile('a recipe', name, MAX_RECIPE_BYTES) : presetText(name);
+}
+
+/**
+ * The recipe as it is trained: with the flags and the path of the data in it.
+ *
+ * @param auto what `precision: auto` means on this host
+ * @throws UsageError, RecipeInvalidError
+ */
+export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision'] = 'fp32'): Recipe {
+  const overridden = overriddenRecipe(recipe, flags, auto);
+  if (flags.check !== true || overridden.data.source !== null) mustHaveData(overridden, flags.data);
+  return withAbsoluteWeights(overridden);
+}
+
+/** The recipe with the flags in it. @throws UsageError, RecipeInvalidError */
+export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision']): Recipe {
+  return applyOverrides(recipe, overridesOf(flags), auto);
+}
+
+/**
+ * Into how many shards the global batch is cut for so many workers.
+ *
+ * @param resumed shards of the run that is gone on with; they stay where every worker gets one, because batch statistics are theirs
+ * @throws UsageError when some workers would have nothing to do; RecipeBatchError
+ */
+export function shardsFor(recipe: Recipe, numWorkers: number, resumed: number | null = null): number {
+  const { global, shardSize } = recipe.batch;
+  if (shardSize === null && resumed !== null && resumed >= numWorkers && global % resumed === 0) return resumed;
+  const numShards = shardCount(recipe, numWorkers);
+  if (numShards < numWorkers) {
+    throw new UsageError(
+      `--workers: expected at most ${numShards}, one for each shard of batch.shardSize ${shardSize}, got ${numWorkers}; a smaller batch.shardSize makes more shards`,
+    );
+  }
+  return numShards;
+}
+
+/** Settings that fix which images are trained when, with the data. */
+const OF_ORDER = /^(seed|batch\.global|data\.(sampler|unseenEvery|unseenBy))\b/;
+
+/** What gives a run another order of images than the one that it goes on with, each as `key before → now`. */
+export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
+  return recipeDifference([resumed, recipe])
+    .filter(({ key }) => OF_ORDER.test(key))
+    .map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
+}
+
+function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
+  const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
+  const overrides: Record<string, OverrideValue> = {
+    ...(data === undefined ? {} : { 'data.source': data === 'emoji' ? data : resolve(data) }),
+    ...(precision === undefined ? {} : { precision }),
+    ...(epochs === undefined ? {} : { epochs }),
+    ...(steps === undefined ? {} : { maxSteps: steps }),
+    ...(seed === undefined ? {} : { seed }),
+    ...(threads === undefined ? {} : { threads }),
+    ...(decoders === undefined ? {} : { 'data.decoders': decoders }),
+    ...(validateEvery === undefined ? {} : { 'validation.everySteps': validateEvery, 'validation.everyEpochs': 0 }),
+  };
+  const malformed = (flags.set ?? []).filter((setting) => setting.indexOf('=') < 1);
+  if (malformed.length > 0) {
+    throw new UsageError(
+      `--set: expected key=value, for example --set=optimizer.learningRate=0.05, got ${malformed.map((text) => `'${text}'`).join(', ')}`,
+    );
+  }
+  for (const setting of flags.set ?? []) {
+    const at = setting.indexOf('=');
+    overrides[setting.slice(0, at)] = setting.slice(at + 1);
+  }
+  return overrides;
+}
+
+/** Workers are started elsewhere, and `runs/latest` is another run when this one has ended. */
+function withAbsoluteWeights(recipe: Recipe): Recipe {
+  const { initialWeights } = recipe.model;
+  if (initialWeights === null) return recipe;
+  const path = resolve(initialWeights);
+  return { ...recipe, model: { ...recipe.model, initialWeights: existsSync(path) ? realpathSync(path) : path } };
+}
+
+/** Of a run on this host that begins with them. @throws UsageError */
+export function mustHaveInitialWeights({ model: { initialWeights } }: Recipe): void {
+  if (initialWeights === null || (existsSync(initialWeights) && statSync(initialWeights).isFile())) return;
+  throw new UsageError(`model.initialWeights: expected a file of weights, found none at ${initialWeights}`);
+}
+
+function mustHaveData({ name, data }: Recipe, flag: string | undefined): void {
+  if (data.source === null) {
+    throw new UsageError(`recipe ${name} names no data; give a folder or file of images with --data=PATH`);
+  }
+  // A range of shards is a pattern; the worker looks for each.
+  const isPath = data.source !== 'emoji' && !/\{\d+\.\.\d+\}/.test(data.source);
+  if (isPath && !existsSync(data.source)) {
+    const where = flag === undefined ? 'data.source' : '--data';
+    throw new UsageError(`${where}: expected a folder or file of images, found nothing at ${flag ?? data.source}`);
+  }
+}

@@ -1,0 +1,91 @@
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { readTextFile, UsageError } from '@circlet/common';
+import { type DeviceChoice, isDeviceChoice } from '@circlet/tensorflow/hardware';
+import { MAX_REPORT_BYTES } from '../report/limits.ts';
+
+/** Of one run: more are a mistake. */
+export const MOST_WORKERS = 1_024;
+
+/** @throws UsageError unless the text is a whole number of at least `min` */
+export function wholeNumber(flag: string, text: string, min: number, max: number = Number.MAX_SAFE_INTEGER): number {
+  const value = Number(text);
+  if (text.trim() === '' || !Number.isInteger(value) || value < min || value > max) {
+    const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
+    throw new UsageError(`${flag}: expected a whole number ${range}, got '${text}'`);
+  }
+  return value;
+}
+
+/** Parses `--device`. @throws UsageError */
+export function deviceChoice(text = 'auto'): DeviceChoice {
+  if (isDeviceChoice(text)) return text;
+  throw new UsageError(`--device: expected auto, cpu or gpu, got '${text}'`);
+}
+
+/** An address to listen on: ZeroMQ itself takes port 99999 for 34463. @throws UsageError */
+export function listenAddress(flag: string, text: string): string {
+  const [, port] = /^tcp:\/\/.+:(\*|\d+)$/.exec(text) ?? [];
+  const isPort = port === '*' || (Number(port) >= 1 && Number(port) <= 65_535);
+  if (!isPort) {
+    throw new UsageError(
+      `${flag}: expected tcp://HOST:PORT with a port from 1 to 65535, or * for a free one, got '${text}'`,
+    );
+  }
+  return text;
+}
+
+/** What a resumed run takes over from the one before it. */
+export interface ResumePoint {
+  /** A checkpoint's folder, or one of checkpoints of which the latest is meant. */
+  readonly checkpoint: string;
+  /** The run's folder. */
+  readonly run: string;
+  /** The effective recipe's file. */
+  readonly recipe: string;
+  /** How many workers it had; null when that is not known. */
+  readonly workers: number | null;
+  /** Into how many shards its global batch was cut; null when that is not known. */
+  readonly shards: number | null;
+}
+
+/**
+ * What --resume names: a run's folder, the name of a run below `runs`, or one checkpoint's folder. Told without links, because
+ * `runs/latest` is the new run itself from its first checkpoint on.
+ *
+ * @throws UsageError when there is no checkpoint
+ */
+export function resumePoint(text: string, runs: string): ResumePoint {
+  for (const path of [resolve(text), resolve(runs, text)]) {
+    const isCheckpoint = existsSync(join(path, 'state.json'));
+    const folder = isCheckpoint ? dirname(dirname(path)) : path;
+    if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {
+      const run = realpathSync(folder);
+      const checkpoint = isCheckpoint ? realpathSync(path) : join(run, 'checkpoints');
+      return { checkpoint, run, recipe: join(run, 'recipe.yaml'), ...startOf(run) };
+    }
+  }
+  const latest = join(runs, 'latest');
+  const others = existsSync(latest)
+    ? `the newest run with one is ${latest}`
+    : `nor is there one below ${runs} (--runs)`;
+  throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${text}; ${others}`);
+}
+
+function holdsCheckpoints(folder: string): boolean {
+  return existsSync(folder) && readdirSync(folder).some((name) => /^\.?step-\d+/.test(name));
+}
+
+/** Only defaults are taken from it. */
+function startOf(run: string): Pick<ResumePoint, 'workers' | 'shards'> {
+  const count = (value: unknown): number | null =>
+    Number.isInteger(value) && Number(value) > 0 ? Number(value) : null;
+  try {
+    const text = readTextFile('the beginning of a run', join(run, 'run.json'), MAX_REPORT_BYTES);
+    const start = JSON.parse(text) as Record<string, unknown>;
+    const workers = count(start['workers']);
+    return { workers: (workers ?? 0) <= MOST_WORKERS ? workers : null, shards: count(start['shards']) };
+  } catch {
+    return { workers: null, shards: null };
+  }
+}

@@ -1,0 +1,49 @@
+import type { PairDensity } from '@circlet/dashboard';
+import type { ControlBodies } from '@circlet/protocol';
+import * as z from 'zod';
+import { readJsonFile } from '../report/json-file.ts';
+import { MAX_PICTURES_BYTES } from './limits.ts';
+
+/** In a run's folder. */
+export const PICTURES_FILE = 'live-page.json';
+
+/** What the live page shows that no other file of the run has. */
+export interface PagePictures {
+  /** Of the circle. */
+  readonly densities: readonly PairDensity[];
+  /** Of the last evaluation, for the gallery; null: there was none. */
+  readonly retrievals: ControlBodies['retrievals'] | null;
+}
+
+export const NO_PICTURES: PagePictures = { densities: [], retrievals: null };
+
+export function formatPictures({ densities, retrievals }: PagePictures): string {
+  return `${JSON.stringify({ format: 1, densities, retrievals })}\n`;
+}
+
+/** @throws UsageError where that is not what a coordinator has written */
+export function readPictures(path: string): PagePictures {
+  return readJsonFile(path, { what: 'the pictures of the live page', schema, maxBytes: MAX_PICTURES_BYTES });
+}
+
+const count = z.int().nonnegative();
+
+const density = z
+  .object({
+    step: count,
+    pairs: count,
+    between: z.string(),
+    cells: z.base64(),
+    bins: z.int().positive(),
+    least: z.number().lt(1),
+  })
+  .refine(({ cells, bins }) => Buffer.from(cells, 'base64').length === bins ** 2, { message: 'not bins × bins cells' });
+
+const neighbour = z.object({ name: z.string(), isRight: z.boolean(), cosine: z.number() });
+const query = z.object({ name: z.string(), neighbours: z.array(neighbour) });
+
+const schema = z.object({
+  format: z.literal(1),
+  densities: z.array(density),
+  retrievals: z.object({ step: count, sheet: z.base64(), tile: count, queries: z.array(query) }).nullable(),
+});

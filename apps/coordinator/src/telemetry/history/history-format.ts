@@ -1,0 +1,86 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type Columns, SCORE_COLUMNS, type SeriesData, shortColumns } from '@circlet/dashboard';
+import * as z from 'zod';
+import { parseJson } from '../../report/json-file.ts';
+import { HISTORY_COLUMNS } from './columns.ts';
+import { MAX_HISTORY_ROWS } from './limits.ts';
+
+/** In a run's folder. */
+export const HISTORY_FILE = 'history.json';
+
+/** What a run leaves of its steps: curves, thinned, and what they took. */
+export interface RunHistory {
+  readonly steps: SeriesData<typeof HISTORY_COLUMNS>;
+  readonly validations: SeriesData<typeof SCORE_COLUMNS>;
+  readonly work: HistoryWork;
+}
+
+export interface HistoryWork {
+  /** Of all steps, those that were done again included. */
+  readonly images: number;
+  readonly workerSeconds: number;
+  /** The last that workers told; null: nothing. */
+  readonly processorSeconds: number | null;
+  readonly flops: number | null;
+  readonly limitPerWorker: number | null;
+  /** Of rank 0, by phase. */
+  readonly phaseSeconds: Readonly<Record<string, number>>;
+}
+
+export const NO_WORK: HistoryWork = {
+  ...{ images: 0, workerSeconds: 0, processorSeconds: null, flops: null, limitPerWorker: null },
+  phaseSeconds: {},
+};
+
+/**
+ * As JSON; values that are not finite, of steps at which nothing was known, become null. A column in each turn of the event loop: all
+ * at once would keep workers waiting for tens of milliseconds.
+ */
+export async function formatHistory({ steps, validations, work }: RunHistory): Promise<string> {
+  const series = [await formatSeries(steps), await formatSeries(validations)];
+  return `{"format":1,"steps":${series[0]},"validations":${series[1]},"work":${JSON.stringify(work)}}\n`;
+}
+
+async function formatSeries<C extends Columns>(series: SeriesData<C>): Promise<string> {
+  const { stride, lastCount } = series;
+  const texts: string[] = [];
+  for (const [name, values] of shortColumns(series)) {
+    texts.push(`${JSON.stringify(name)}:${JSON.stringify(values)}`);
+    await nextTurn();
+  }
+  return `{"stride":${stride},"lastCount":${lastCount},"columns":{${texts.join(',')}}}`;
+}
+
+/** @throws UsageError where that is not what a coordinator has written */
+export function parseHistory(text: string, path: string): RunHistory {
+  const remedy = 'move the file away to have the report without curves';
+  return parseJson(text, path, { what: 'the history of a run', schema, remedy });
+}
+
+const amount = z.number().nonnegative();
+const maybe = z.union([z.number(), z.null().transform(() => NaN)]);
+
+/** Columns of equal length. */
+function seriesOf<C extends Columns>(columns: C) {
+  const named = Object.fromEntries(Object.keys(columns).map((name) => [name, z.array(maybe).max(MAX_HISTORY_ROWS)]));
+  return z
+    .object({ stride: z.int().positive(), lastCount: z.int().positive(), columns: z.object(named) })
+    .refine((series) => new Set(Object.values(series.columns).map(({ length }) => length)).size <= 1, {
+      message: 'columns of different lengths',
+    })
+    .transform((series) => series as unknown as SeriesData<C>);
+}
+
+const schema = z.object({
+  format: z.literal(1),
+  steps: seriesOf(HISTORY_COLUMNS),
+  validations: seriesOf(SCORE_COLUMNS),
+  work: z.object({
+    images: amount,
+    workerSeconds: amount,
+    processorSeconds: amount.nullable(),
+    flops: amount.nullable(),
+    limitPerWorker: amount.nullable(),
+    phaseSeconds: z.record(z.string(), amount),
+  }),
+});

@@ -1,0 +1,41 @@
+import { describe, expect, it } from 'vitest';
+import { ringWatch } from '../../src/dashboard/edges.ts';
+import { pace, waitsFor } from '../support/worker-messages.ts';
+
+const hosts = [0, 1, 2].map((rank) => ({ id: `w${rank}`, rank, host: `host${rank}` }));
+
+describe('the edges of the ring on the page', () => {
+  /** Seconds in which all wait alike, as they do for one slow link. */
+  const seconds = (ring: ReturnType<typeof ringWatch>, count: number, busy: readonly number[]): void => {
+    for (let second = 0; second < count; second++) {
+      for (const { rank } of hosts) {
+        const [before, next] = [(rank + 2) % 3, (rank + 1) % 3];
+        ring.pace(hosts, rank, pace(4e6, [{ to: next, share: busy[rank] ?? 0 }]));
+        ring.whereabouts(3, rank, waitsFor(before));
+      }
+    }
+  };
+  const slow = (ring: ReturnType<typeof ringWatch>): string[] =>
+    ring
+      .edges(3)
+      .filter(({ isSlow }) => isSlow)
+      .map(({ from, to }) => `${from}→${to}`);
+
+  it('the slow one is the one whose sender is busy all the time, as the log has it, until another generation', () => {
+    const ring = ringWatch();
+    seconds(ring, 9, [0.1, 0.95, 0.12]);
+    expect(slow(ring)).toEqual(['1→2']);
+    expect(new Set(ring.edges(3).map(({ waiting }) => waiting)).size).toBe(1);
+    // One look at which another one is slower.
+    seconds(ring, 3, [0.98, 0.1, 0.1]);
+    expect(slow(ring)).toEqual(['1→2']);
+    ring.reset();
+    expect(slow(ring)).toEqual([]);
+  });
+
+  it('none is, where all are as busy', () => {
+    const ring = ringWatch();
+    seconds(ring, 30, [0.8, 0.9, 0.85]);
+    expect(slow(ring)).toEqual([]);
+  });
+});

@@ -1,0 +1,108 @@
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type FeedMessage, MAX_DENSITIES } from '@circlet/dashboard';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { keepPictures, keptPictures } from '../../src/dashboard/keep-pictures.ts';
+import { MAX_PICTURES_BYTES } from '../../src/dashboard/limits.ts';
+import { NO_PICTURES, PICTURES_FILE } from '../../src/dashboard/pictures-format.ts';
+import { serveLiveRun, type ServedRun } from '../support/live-page.ts';
+import { density, retrievals } from '../support/worker-messages.ts';
+
+const complain = (text: string): never => expect.fail(text);
+
+/** What a visitor is told first. */
+function hello({ live }: ServedRun): FeedMessage & { type: 'hello' } {
+  const told: string[] = [];
+  live.feed.subscribe((json) => told.push(json))[Symbol.dispose]();
+  return JSON.parse(told[0] as string) as FeedMessage & { type: 'hello' };
+}
+
+describe('the circle and the gallery of the live page', () => {
+  let folder: string;
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'circlet-pictures-'));
+  });
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  const kept = async (run: ServedRun): Promise<ReturnType<typeof keptPictures>> => {
+    const options = { folder, pictures: () => run.live.pictures, nowMs: () => 0, warn: complain };
+    await keepPictures(options).save();
+    return keptPictures(folder, complain);
+  };
+
+  it('are there for a late visitor of the run that goes on with them', async () => {
+    await using first = await serveLiveRun();
+    for (let step = 0; step < 190; step++) first.trains(step);
+    for (const step of [50, 150]) first.says('w0', 'density', density(step));
+    first.says('w0', 'retrievals', await retrievals(186));
+    const earlier = { observed: null, curves: null, events: [], pictures: await kept(first) };
+
+    await using second = await serveLiveRun({ earlier, firstStep: 186 });
+    const { state, densities } = hello(second);
+    expect(densities).toEqual(hello(first).densities);
+    expect(densities.map(({ step }) => step)).toEqual([51, 151]);
+    expect(state.gallery).toEqual(hello(first).state.gallery);
+    const sheets = [first, second].map(async ({ origin }) => (await fetch(`${origin}/gallery.jpg`)).arrayBuffer());
+    const [before, after] = await Promise.all(sheets);
+    expect(after).toEqual(before);
+
+    // Its checkpoint is older than the evaluation: other weights had found those neighbours.
+    await using third = await serveLiveRun({ earlier, firstStep: 155 });
+    expect(hello(third).state.gallery).toBeNull();
+  });
+
+  it('are written at once after an evaluation, else every ten seconds, and fit into what is read', async () => {
+    let nowMs = 0;
+    let pictures = NO_PICTURES;
+    const keeper = keepPictures({ folder, pictures: () => pictures, nowMs: () => nowMs, warn: complain });
+    const written = async (): Promise<number> => {
+      await keeper.tick();
+      return keptPictures(folder, complain).densities.length;
+    };
+    const { step, pairs, bins, least, cells } = density(1);
+    const frame = { step, pairs, bins, least, between: 'images', cells: Buffer.from(cells).toString('base64') };
+    pictures = { ...pictures, densities: [frame] };
+    expect(await written()).toBe(0);
+    nowMs = 10_000;
+    expect(await written()).toBe(1);
+    const sheet = Buffer.alloc(512 * 1024).toString('base64');
+    pictures = {
+      densities: Array.from({ length: MAX_DENSITIES }, () => frame),
+      retrievals: { ...(await retrievals(2)), sheet },
+    };
+    expect(await written()).toBe(MAX_DENSITIES);
+    expect(statSync(join(folder, PICTURES_FILE)).size).toBeLessThan(MAX_PICTURES_BYTES / 2);
+  });
+
+  it.each([
+    ['cut off', (text: string) => text.slice(0, 100), /no JSON/],
+    ['of another format', (text: string) => text.replace('"format":1', '"format":2'), /format/],
+    [
+      'with cells that are no square',
+      (text: string) => text.replace('"bins":48', '"bins":49'),
+      /not bins × bins cells/,
+    ],
+  ])('begin anew, with a warning, where their file is damaged: %s', async (_what, damage, why) => {
+    await using run = await serveLiveRun();
+    run.says('w0', 'density', density(1));
+    await kept(run);
+    const path = join(folder, PICTURES_FILE);
+    writeFileSync(path, damage(readFileSync(path, 'utf8')));
+    const warnings: string[] = [];
+    expect(keptPictures(folder, (text) => warnings.push(text))).toEqual(NO_PICTURES);
+    expect(warnings).toEqual([expect.stringMatching(why)]);
+  });
+
+  it('cost a warning, once, where they cannot be written', async () => {
+    const warnings: string[] = [];
+    let pictures = NO_PICTURES;
+    const warn = (text: string): void => void warnings.push(text);
+    const keeper = keepPictures({ folder: join(folder, 'gone'), pictures: () => pictures, nowMs: () => 0, warn });
+    for (const step of [1, 2]) {
+      pictures = { ...pictures, retrievals: await retrievals(step) };
+      await keeper.save();
+    }
+    expect(warnings).toEqual([expect.stringMatching(/^cannot write .*gone\/live-page\.json: ENOENT/)]);
+  });
+});

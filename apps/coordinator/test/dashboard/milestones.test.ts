@@ -1,0 +1,36 @@
+import { describe, expect, it } from 'vitest';
+import { naming } from '../../../../vitest.matchers.ts';
+import { withSteps } from '../../src/dashboard/earlier-run.ts';
+import { milestones } from '../../src/dashboard/milestones.ts';
+
+describe('the milestones of a run', () => {
+  it('say that it has healed where a generation was abandoned before, and not after a worker joined', () => {
+    const past = milestones();
+    const committed = (generation: number) =>
+      past.happened('generation committed', { generation, workers: generation }, 7)?.text;
+    past.happened('generation abandoned', { generation: 1, reason: 'rank 1 was killed' }, 5);
+    expect(committed(2)).toEqual(naming(/^Healed/, 'generation 2', '2 workers'));
+    past.happened('generation drained', { generation: 2, reason: '1 worker more' }, 6);
+    expect(committed(3)).toEqual(naming(/^(?!Healed)/, 'generation 3', '3 workers'));
+  });
+
+  it('of an events.jsonl are marked at the step of the next that says one; who joined before the first is not', () => {
+    const past = milestones();
+    const logged = [
+      ['worker joined', {}],
+      ['training started', { workers: 1 }],
+      ['checkpoint saved', { step: 10 }],
+      ['worker lost', { rank: 1 }],
+      ['generation committed', { generation: 2, workers: 1, step: 12 }],
+      ['worker joined', {}],
+    ] as const;
+    const events = logged.map(([event, fields]) => ({ event, fields, timeMs: 0 }));
+    withSteps(events, 20).forEach(({ event, fields, step }) => past.happened(event, fields, step));
+    expect(past.markers.map(({ kind, step }) => [kind, step])).toEqual([
+      ['lost', 12],
+      ['changed', 12],
+      ['joined', 20],
+    ]);
+    expect(past.lastCheckpointStep).toBe(10);
+  });
+});

@@ -1,0 +1,242 @@
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { bindLanes, type BoundLanes, type Group } from '@circlet/collective';
+import type { ControlBodies } from '@circlet/protocol';
+import type { SecurityMode } from '@circlet/security';
+import { allReduceCheck, type Trainer } from '@circlet/training';
+import type { BuiltWorker } from '../build-worker.ts';
+import { checkpointNews } from '../checkpoint/checkpoint-events.ts';
+import { checkpointFolder, checkpointSaves } from '../checkpoint/checkpoints.ts';
+import {
+  mustComputeAlike,
+  placeToGoBackTo,
+  restoreAll,
+  type RestoredState,
+  type TellOfRestoring,
+} from '../checkpoint/restore.ts';
+import type { ControlLink } from '../control/control-link.ts';
+import { tellWhereabouts } from '../control/heartbeat-status.ts';
+import type { Strangers } from '../control/unauthorized-peers.ts';
+import { CoordinatorGoneError } from '../errors.ts';
+import { takeInitialWeights } from '../loop/pretrained-weights.ts';
+import { mustGoFurther } from '../loop/progress.ts';
+import { trainGeneration } from '../loop/train-generation.ts';
+import { unlessEnded } from '../loop/unless-ended.ts';
+import { connectionNotes } from '../telemetry/connection-notes.ts';
+import { sampledTimeline } from '../telemetry/dashboard/sampled-timeline.ts';
+import { flightRecord } from '../telemetry/flight-record.ts';
+import { writeLoneFlightRecord } from '../telemetry/lone-flight-record.ts';
+import type { StepTimeline } from '../telemetry/step-timeline.ts';
+import { hostLoad } from '../telemetry/step-timing/host-load.ts';
+import { watchSendQueues } from '../telemetry/step-timing/send-queues.ts';
+import { tellPace } from '../telemetry/step-timing/tell-pace.ts';
+import { drivePart, type GenerationWork } from './drive-part.ts';
+import { formGroup } from './generation.ts';
+import { noStanding, takeStanding, whereItStands } from './rank-state.ts';
+import { type ReplicaCare, replicaCare } from './replica-check.ts';
+import { replicaEvidence } from './replica-evidence.ts';
+
+export interface TakePartOptions {
+  /** Address of this host for its peers; absent: all peers are on this host. */
+  readonly host: string | undefined;
+  /** How the members of a group know each other. */
+  readonly mode: SecurityMode;
+  readonly strangers: Pick<Strangers, 'onStranger'>;
+  /** Aborted, with the reason, by a signal to this process. */
+  readonly leave: AbortSignal;
+  /** For whoever started this worker by hand. */
+  readonly complain: (text: string) => void;
+}
+
+/** Often enough to tell busy from idle in some seconds; a look costs 0.1 ms. */
+const QUEUE_LOOK_MS = 100;
+/** As often as a heartbeat. */
+const PACE_MS = 1_000;
+
+/**
+ * Takes part in generations one after the other, as the coordinator says, until the training has ended or this worker is let go.
+ * What follows from what is decided in `part/step.ts`; here is what it is done with.
+ *
+ * @throws what ends the connection (`link.ended`), and any failure but those of a group, which end a generation only
+ */
+export async function takePart(
+  worker: BuiltWorker,
+  link: ControlLink,
+  welcome: ControlBodies['welcome'],
+  timeline: StepTimeline | null,
+  { host, mode, strangers, leave, complain }: TakePartOptions,
+): Promise<void> {
+  const { metrics, data, recipe } = worker;
+  const security = { mode, onStranger: strangers.onStranger };
+  const standing = noStanding();
+  const nowMs = (): number => performance.now();
+  const flight = flightRecord(nowMs);
+  const saves = checkpointSaves({
+    recipe,
+    stepsPerEpoch: data.sampler.stepsPerEpoch,
+    progress: standing.progress,
+    runDirectory: welcome.runDirectory,
+    nowMs,
+    tell: checkpointNews(link, metrics),
+  });
+  const tell: TellOfRestoring = (level, text) => link.send('note', { level, text });
+  const sampled = timeline === null ? sampledTimeline(link) : null;
+  let lanes: BoundLanes | null = null;
+  let trainer: Trainer | null = null;
+  let isOver = false;
+  using selfCheck = allReduceCheck(worker.engine);
+
+  async function stand(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
+    // Once it has gone, another writes into the same folder.
+    if (leave.aborted) await saves.settled();
+    const bound = await bindLanes({
+      ...(host === undefined ? {} : { host }),
+      security,
+      peerTimeoutMs: link.peerTimeoutMs,
+    });
+    if (isOver) {
+      // The connection has ended meanwhile: nobody else would close them.
+      bound[Symbol.dispose]();
+      return null;
+    }
+    lanes = bound;
+    link.setPhase(here().step, 'waiting for the next generation');
+    const { endpoints } = bound;
+    return {
+      ...whereItStands(standing, here()),
+      endpoints: [...endpoints],
+      arithmetic: [...worker.arithmetic],
+      shardedHead: recipe.head.sharded,
+      metricsAddress: `${worker.page.origin}/metrics`,
+    };
+  }
+
+  function begin(record: ControlBodies['prepare'], signal: AbortSignal): GenerationWork {
+    const { rank, members, generation } = record;
+    flight.begin(generation);
+    const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
+    const queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_LOOK_MS });
+    const send: Parameters<typeof tellPace>[0]['send'] = (said) => link.send('pace', said);
+    const pace = tellPace({ send, load: hostLoad(), queues, nowMs, intervalMs: PACE_MS });
+    const bound = lanes as BoundLanes;
+    lanes = null;
+    let group: Group | null = null;
+    let replicas: ReplicaCare | null = null;
+    return {
+      async form() {
+        link.setPhase(here().step, 'forming the group');
+        metrics.takePlace(rank, generation);
+        const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
+        group = formed;
+        await selfCheck.run(formed, signal);
+        const own = await worker.trainerAt({ rank, size: members.length });
+        trainer = own;
+        own.regroup(formed);
+        const goBack = async (resumePath: string): Promise<RestoredState | null> => {
+          // What this rank still writes is the newest.
+          await unlessEnded(saves.settled(), signal);
+          const path = await placeToGoBackTo(formed, checkpointFolder(welcome.runDirectory), resumePath, tell);
+          if (path === '') return null;
+          link.setPhase(own.step, 'restoring');
+          const restored = await restoreAll(own, formed, path, tell, link.setShareDone);
+          data.mustBeThatOf(restored.sampler);
+          mustComputeAlike(restored, worker.arithmetic, recipe.precision === 'bf16');
+          mustGoFurther(own.step, data.totalSteps, (text) => rank === 0 && tell('note', text));
+          return restored;
+        };
+        if (record.receivers.length > 0) {
+          const isReceiver = record.receivers.includes(rank);
+          link.setPhase(here().step, isReceiver ? 'receiving the state' : 'passing the state on');
+        }
+        const care = replicaCare({
+          trainer: own,
+          group: formed,
+          standing,
+          ended: signal,
+          onDifference: (difference) => link.send('replicasDiffered', difference),
+          keepEvidence: replicaEvidence(welcome.runDirectory),
+        });
+        replicas = care;
+        await takeStanding(standing, own, formed, record, {
+          settle: care.settle,
+          goBack,
+          begin: () => takeInitialWeights(own, formed, recipe, tell),
+          onShare: link.setShareDone,
+        });
+        return {
+          generation,
+          planHash: own.planHash,
+          dataFingerprint: data.fingerprint,
+          engine: worker.engine.description,
+          compute: worker.compute,
+          metricsAddress: `${worker.page.origin}/metrics`,
+          stepsPerEpoch: data.sampler.stepsPerEpoch,
+          totalSteps: data.totalSteps,
+          firstStep: own.step,
+          numClasses: data.split.train.classes.length,
+          numImages: data.split.train.items.length,
+          numParameters: own.numParameters,
+          notes: [
+            ...worker.notes,
+            ...connectionNotes(formed, members),
+            ...data.split.train.notes,
+            ...data.split.train.caveats,
+            ...data.sampler.notes,
+          ],
+          firstBatch: standing.progress.position,
+        };
+      },
+      train: (wishes) =>
+        trainGeneration({
+          worker,
+          trainer: here(),
+          welcome,
+          link,
+          observers: { metrics, timeline: timeline ?? sampled, flight, pace },
+          standing,
+          saves,
+          group: group as Group,
+          replicas: replicas as ReplicaCare,
+          wishes,
+          signal,
+        }),
+      abort: (reason) => group?.abort(reason),
+      async end(keepsGroup) {
+        if (!keepsGroup) await group?.[Symbol.asyncDispose]();
+        queues[Symbol.dispose]();
+      },
+    };
+  }
+
+  const onEnded = (): void => {
+    const { reason } = link.ended as { readonly reason: unknown };
+    // Nobody else is there to ask all workers and to write.
+    if (!(reason instanceof CoordinatorGoneError)) return;
+    const { runDirectory } = welcome;
+    const place = { runDirectory, ownFolder: join(homedir(), '.circlet'), cause: reason.message, rank: metrics.rank };
+    const file = writeLoneFlightRecord(place, flight);
+    if (file !== null) complain(`what this worker did last is in ${file}`);
+  };
+  link.ended.addEventListener('abort', onEnded, { once: true });
+
+  /** Built before anything is said. */
+  const here = (): Trainer => trainer as Trainer;
+  link.setPhase(0, 'building');
+  trainer = await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize });
+  while (trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
+  using _telling = tellWhereabouts(link, flight);
+  try {
+    await drivePart({
+      link,
+      stand,
+      whereInBatches: () => ({ batches: standing.progress.position, refused: standing.refused }),
+      begin,
+      leave,
+      onFailure: () => link.send('flightRecord', flight.entries()),
+    });
+  } finally {
+    isOver = true;
+    (lanes as BoundLanes | null)?.[Symbol.dispose]();
+    await saves.settled();
+  }
+}

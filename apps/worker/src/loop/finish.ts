@@ -1,0 +1,109 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Group } from '@circlet/collective';
+import type { RetrievalScores } from '@circlet/evaluation';
+import type { TrainingData } from '@circlet/inference';
+import { CheckpointWriteError, saveModel, type Trainer, verifyCheckpoint } from '@circlet/training';
+import { restoreAll, type TellOfRestoring } from '../checkpoint/restore.ts';
+import type { ControlLink } from '../control/control-link.ts';
+import { evaluateRawPixels, scoresMessage } from './evaluation.ts';
+import { ofRankZero } from './from-rank-zero.ts';
+import type { Progress } from './progress.ts';
+
+export interface Finish {
+  readonly trainer: Trainer;
+  readonly data: TrainingData;
+  readonly group: Group;
+  readonly link: ControlLink;
+  readonly progress: Progress;
+  /** Scores the weights as they are: on rank 0, null elsewhere and where nothing is unseen. */
+  readonly evaluate: () => Promise<RetrievalScores | null>;
+  readonly runDirectory: string;
+  /** False when training was stopped: then only the weights are kept. */
+  readonly complete: boolean;
+  /** Whether the best validated weights are preferred to the last ones. */
+  readonly keepsBest: boolean;
+  readonly tell: TellOfRestoring;
+  /** Told before the weights of the best validation are taken instead: training cannot go on with those. */
+  readonly onGoingBack: () => void;
+  /** Aborted when the generation is abandoned. */
+  readonly signal: AbortSignal;
+}
+
+/** Until a model that could not be written is tried again; doubled each time. */
+const FIRST_RETRY_MS = 1_000;
+const LONGEST_RETRY_MS = 60_000;
+/** How soon a wish to stop is seen meanwhile. */
+const LOOK_MS = 200;
+
+/**
+ * Scores the trained weights on unseen classes, beside raw pixels, and publishes them: the last ones, or those of the best
+ * validation where they score higher. As long as the disk is full, say, they stay in memory and are tried again.
+ *
+ * @returns the model's path, which rank 0 has written
+ * @throws CheckpointWriteError on rank 0, when somebody stops the run before it could
+ */
+export async function finishTraining(finish: Finish): Promise<string> {
+  const { trainer, data, group, link, progress, evaluate, runDirectory } = finish;
+  const { unseen } = data.split;
+  if (finish.complete && unseen !== null) {
+    link.setPhase(trainer.step, 'evaluation');
+    let scores = await evaluate();
+    const { best } = progress;
+    const isBetter = scores !== null && best !== null && best.score > Math.fround(scores.recallAt1);
+    const isThere = finish.keepsBest && isBetter && (await isWhole(best, finish.tell));
+    const goesBack = await ofRankZero(group, 'best', isThere ? 1 : 0);
+    if (goesBack === 1 && best !== null) {
+      finish.onGoingBack();
+      await restoreAll(trainer, group, best.path, finish.tell);
+      scores = await evaluate();
+    }
+    if (scores !== null) {
+      link.send('evaluation', scoresMessage('unseen', trainer.step, scores, unseen));
+      const raw = await evaluateRawPixels(data, unseen);
+      if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', trainer.step, raw, unseen));
+    }
+  }
+  const model = join(runDirectory, 'model.safetensors');
+  for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
+    const failure = await saveModel(trainer, group, model).then(() => null, unlessOfDisk);
+    if (failure !== null) await untilRetried(finish, failure, retryMs);
+    if ((await ofRankZero(group, 'model', failure === null ? 1 : 0)) === 1) return model;
+  }
+}
+
+/** @throws what no waiting helps against */
+function unlessOfDisk(error: unknown): CheckpointWriteError {
+  if (error instanceof CheckpointWriteError) return error;
+  throw error;
+}
+
+/** @throws the failure, when somebody wants the run to stop */
+async function untilRetried(
+  { link, trainer, tell, signal }: Finish,
+  failure: CheckpointWriteError,
+  retryMs: number,
+): Promise<void> {
+  const { step } = trainer;
+  link.setPhase(step, 'waiting until the model can be written');
+  const hasTime = `the weights stay in memory, and it is tried again in ${retryMs / 1000} s`;
+  if (!link.stopRequested) tell('warn', `${failure.message}; ${hasTime}: a run that is stopped before loses them`);
+  for (let waitedMs = 0; waitedMs < retryMs; waitedMs += LOOK_MS) {
+    if (link.stopRequested) {
+      tell('warn', `stopped without a model of step ${step}: what was trained after the last checkpoint is lost`);
+      throw failure;
+    }
+    await sleep(LOOK_MS, undefined, { signal });
+  }
+}
+
+/** Its checkpoint may lie in the folder of the run before a resume, and be gone; it may have failed to be written; or be damaged. */
+async function isWhole({ path, step }: NonNullable<Progress['best']>, tell: TellOfRestoring): Promise<boolean> {
+  try {
+    await verifyCheckpoint(path, step);
+    return true;
+  } catch (error) {
+    tell('warn', `the model is that of the last step, not of the best validation: ${(error as Error).message}`);
+    return false;
+  }
+}

@@ -1,0 +1,185 @@
+import { join } from 'node:path';
+import type { Group } from '@circlet/collective';
+import { type Embedded, engineSimilarity } from '@circlet/inference';
+import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
+import { isPairLevel } from '@circlet/recipe';
+import { planShards, stepBallot, type Trainer, type Wishes } from '@circlet/training';
+import type { BuiltWorker } from '../build-worker.ts';
+import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
+import { checkpointsOf } from '../checkpoint/checkpoints.ts';
+import type { ControlLink } from '../control/control-link.ts';
+import { announceCompiling } from '../control/heartbeat-status.ts';
+import { untilRecorded } from '../control/until-recorded.ts';
+import { compileForNext } from '../elastic/compile-for-next.ts';
+import { noteRefused, type Standing } from '../elastic/rank-state.ts';
+import type { ReplicaCare } from '../elastic/replica-check.ts';
+import { densityTeller } from '../telemetry/dashboard/density-teller.ts';
+import { retrievals } from '../telemetry/dashboard/retrievals.ts';
+import { recordSteps } from '../telemetry/record-steps.ts';
+import { type StepObservers, stepReporting } from '../telemetry/step-reports.ts';
+import { evaluateUnseen } from './evaluation.ts';
+import { finishTraining } from './finish.ts';
+import { stepPhases } from './phases.ts';
+import { train } from './train.ts';
+import { periodicValidation } from './validation.ts';
+
+export interface GenerationOptions {
+  readonly worker: BuiltWorker;
+  readonly trainer: Trainer;
+  readonly welcome: ControlBodies['welcome'];
+  readonly link: ControlLink;
+  readonly observers: StepObservers;
+  readonly standing: Standing;
+  readonly saves: BackgroundSaves;
+  readonly group: Group;
+  readonly replicas: ReplicaCare;
+  readonly wishes: () => Wishes;
+  /** Aborted when the generation is abandoned. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Trains with one group until the training ends or another generation forms.
+ *
+ * @returns what the worker says at the end of training; null when the generation was left for the next one
+ */
+export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
+  const { worker, trainer, welcome, link, observers, standing, saves, group, replicas, wishes, signal } = options;
+  const { data, recipe, threads, engine } = worker;
+  const { progress } = standing;
+  const { rank, size, generation } = group;
+  const dimension = recipe.model.embeddingDimension;
+  const own = planShards(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
+  data.deal(own);
+  const begin = performance.now();
+  const images = own.count * (recipe.batch.global / welcome.numShards);
+  const { onLoaded, onStep, onRefused, onValidated } = stepReporting(link, observers, data, recipe, {
+    images,
+    rank,
+    flops: trainer.flopsPerStep ?? 0,
+  });
+  const density = densityTeller({
+    send: (told) => link.send('density', told),
+    nowMs: () => performance.now(),
+    isSpeaker: rank === 0,
+    betweenImages: recipe.losses.some(isPairLevel),
+  });
+  const record = recordSteps({
+    recipe,
+    welcome: { worldSize: size, runDirectory: welcome.runDirectory },
+    images,
+    threads,
+    engine: engine.description,
+    now: () => new Date(),
+  });
+  const evaluate = () =>
+    evaluateUnseen(
+      trainer,
+      data,
+      group,
+      dimension,
+      {
+        inBlocks: recipe.deterministic,
+        signal,
+        onShare(share) {
+          link.setShareDone(share);
+          observers.flight.moved();
+        },
+      },
+      showRetrievals,
+    );
+  // Pictures for the live page: that they cannot be made ends nothing.
+  const showRetrievals = async (all: Embedded): Promise<void> => {
+    const { unseen } = data.split;
+    if (unseen === null) return;
+    using similarityBlock = engineSimilarity();
+    const shown = await retrievals(trainer.step, all, unseen, data, similarityBlock).catch((error: Error) => {
+      link.send('note', { level: 'warn', text: `the live page goes without pictures: ${error.message}` });
+      return null;
+    });
+    if (shown !== null) link.send('retrievals', shown);
+  };
+  const recorded = (batches: number): Promise<void> => untilRecorded(link, generation, batches, signal);
+  const checkpoints = checkpointsOf({
+    trainer,
+    recipe,
+    train: data.split.train,
+    sampler: data.sampler,
+    arithmetic: worker.arithmetic,
+    progress,
+    group,
+    ended: signal,
+    runDirectory: welcome.runDirectory,
+    saves,
+    recorded,
+  });
+  const ending = await train({
+    trainer,
+    data,
+    progress,
+    onLoaded,
+    onStep(facts) {
+      onStep(facts);
+      record.add(facts);
+      density.step(facts.step, facts.pending);
+    },
+    onRefused(refused) {
+      noteRefused(standing, refused);
+      onRefused(refused);
+    },
+    maxRefused: recipe.optimizer.maxRefused,
+    async evidence() {
+      await recorded(progress.position);
+      return join(welcome.runDirectory, REFUSED_FILE);
+    },
+    meanwhile: compileForNext(
+      trainer,
+      { size, numShards: welcome.numShards, isFixed: recipe.head.sharded },
+      signal,
+      () => announceCompiling(link, observers.flight),
+    ),
+    ended: signal,
+    onSaveVoted: () => link.checkpointGranted(),
+    phases: stepPhases((step, phase) => {
+      link.setPhase(step, phase);
+      observers.flight.phase(step, phase);
+    }, observers.timeline?.phase),
+    meet: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
+    nextBallot: () => stepBallot(group.size, trainer, wishes),
+    replicas,
+    validation: periodicValidation({
+      settings: recipe.validation,
+      stepsPerEpoch: data.sampler.stepsPerEpoch,
+      group,
+      progress,
+      step: () => trainer.step,
+      evaluate: async () => onValidated(trainer.step, await evaluate()),
+    }),
+    checkpoints,
+  });
+  if (ending === 'drained') return null;
+  const trainSeconds = (performance.now() - begin) / 1000;
+  const { step } = trainer;
+  observers.flight.phase(step, 'evaluation');
+  if (rank === 0) await record.write((text) => link.send('note', { level: 'warn', text }));
+  const complete = ending === 'complete';
+  const modelPath = await finishTraining({
+    trainer,
+    data,
+    group,
+    link,
+    progress,
+    evaluate,
+    complete,
+    runDirectory: welcome.runDirectory,
+    keepsBest: recipe.validation.bestCheckpoint,
+    onGoingBack: () => (standing.hasState = false),
+    tell: (level, text) => link.send('note', { level, text }),
+    signal,
+  });
+  // Nobody leaves while another may still need it.
+  await group.barrier({ name: 'end', signal });
+  const skippedImages = data.skipped.map(({ id, reason }) => `${id}: ${reason}`);
+  observers.timeline?.flush();
+  return { step, modelPath, trainSeconds, complete, skippedImages };
+}

@@ -1,0 +1,63 @@
+import { writeFile } from 'node:fs/promises';
+import { availableParallelism, cpus } from 'node:os';
+import { join } from 'node:path';
+import { type StepProfile, stepRecorder } from '@circlet/prediction';
+import type { ControlBodies } from '@circlet/protocol';
+import type { Recipe } from '@circlet/recipe';
+import type { StepFacts } from '../loop/train.ts';
+
+/** What `circlet predict` starts from: written beside the report, by the rank that writes. */
+export interface StepRecord {
+  add(facts: StepFacts): void;
+  /**
+   * Writes profile.json, unless the run was too short or of one worker, which has no sums to speak of.
+   * @param warn told where it cannot: no reason to lose a worker that has the trained weights
+   */
+  write(warn: (text: string) => void): Promise<void>;
+}
+
+export interface StepRecordOptions {
+  readonly recipe: Recipe;
+  readonly welcome: Pick<ControlBodies['welcome'], 'worldSize' | 'runDirectory'>;
+  /** Of this worker in a step. */
+  readonly images: number;
+  readonly threads: number | undefined;
+  readonly engine: string;
+  readonly now: () => Date;
+}
+
+export function recordSteps({ recipe, welcome, images, threads, engine, now }: StepRecordOptions): StepRecord {
+  const recorder = stepRecorder();
+  return {
+    add({ pending, seconds }) {
+      recorder.add({
+        dataSeconds: seconds['waiting for data'] ?? 0,
+        gradientSeconds: seconds['gradients'] ?? 0,
+        applySeconds: seconds['apply'] ?? 0,
+        exchanges: pending.exchanges,
+      });
+    },
+    async write(warn) {
+      const { backbone, depth, inputShape } = recipe.model;
+      const [processor] = cpus();
+      const profile: StepProfile | null = recorder.profile({
+        name: `${recipe.name}: ${backbone} ${depth}, ${inputShape.slice(0, 2).join('×')}, ${images} images, ${recipe.precision}`,
+        images,
+        wire: recipe.collective.wire,
+        measured: {
+          when: now().toISOString(),
+          command: 'coordinator:launch',
+          engine,
+          machine: `${availableParallelism()} × ${processor?.model ?? process.arch}`,
+          workers: welcome.worldSize,
+          threads: threads ?? null,
+        },
+      });
+      if (profile === null) return;
+      const path = join(welcome.runDirectory, 'profile.json');
+      await writeFile(path, `${JSON.stringify(profile, null, 1)}\n`).catch((error: unknown) =>
+        warn(`cannot write ${path}: ${(error as Error).message}; coordinator:predict can say nothing from this run`),
+      );
+    },
+  };
+}

@@ -1,0 +1,37 @@
+/** The base of Circlet's errors. docs/errors.md says what to do about each code. */
+export abstract class CircletError extends Error {
+  abstract readonly code: `CIRCLET_${string}`;
+}
+
+/** The user's mistake: one clear sentence, exit code 2, nothing left behind. */
+export class UsageError extends CircletError {
+  readonly code = 'CIRCLET_COORDINATOR_USAGE';
+
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = 'UsageError';
+  }
+}
+
+/** An address that was asked for cannot be listened on. */
+export class PortInUseError extends CircletError {
+  readonly code = 'CIRCLET_COORDINATOR_PORT_IN_USE';
+
+  constructor(what: string, address: string, options: ErrorOptions) {
+    const { code = '', message = '' } = (options.cause ?? {}) as { code?: string; message?: string };
+    const reason =
+      code === 'EADDRINUSE'
+        ? 'another program does; choose another port or stop that program'
+        : `${message || code}; choose an address of this host, for example 127.0.0.1`;
+    super(`${what} cannot listen on ${address}: ${reason}`, options);
+    this.name = 'PortInUseError';
+  }
+}
+
+/** Exit codes of `circlet`. */
+export const EXIT: { readonly OK: 0; readonly FAILURE: 1; readonly USAGE: 2; readonly INTERRUPTED: 130 } = {
+  OK: 0,
+  FAILURE: 1,
+  USAGE: 2,
+  INTERRUPTED: 130,
+};

@@ -1,0 +1,13 @@
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+
+/** TensorFlow's calls wait on libuv's pool threads; its default of four would stop file and DNS access. */
+export const POOL_THREADS = 16;
+
+/** Returns the path of one of Circlet's two programs. They are found by name, so that this works in a clone and in an installation. */
+export function programPath(name: 'coordinator' | 'worker'): string {
+  return join(createRequire(import.meta.url).resolve(`@circlet/${name}`), '../../dist/main.js');
+}
+
+/** The coordinator's ends of a worker's standard output, standard error and IPC channel. Node makes a socket pair for each. */
+export const WORKER_PIPES = ['pipe', 'pipe', 'ipc'] as const;

@@ -1,0 +1,42 @@
+import { readdirSync } from 'node:fs';
+import { type DataFolder, dataFolder, type LinkOptions } from '../../core/data-folder.ts';
+import type { DatasetList, ImageDataset } from '../../core/image-dataset.ts';
+import { asDataError } from '../folder.ts';
+import { listedDataset } from '../listed.ts';
+import { IJB_LIST, ijbPrefix, readIjbImages } from './ijb-lists.ts';
+
+/**
+ * The images of IJB-B or IJB-C, `loose_crop` and `meta`, each aligned by its landmarks. A class is a template, which is one person's,
+ * though several may be. Templates, media, scores and pairs are in `readIjbImages` and `readTemplatePairs`, in the same order.
+ *
+ * @throws FormatError, DataMissingError, NoImagesError, OutsideLinkError
+ */
+export async function openIjb(path: string, options: LinkOptions): Promise<ImageDataset> {
+  const folder = dataFolder(path, options);
+  const prefix = ijbPrefix(folder.path);
+  const lists = listsOf(folder);
+  const { names, landmarks, templates } = await readIjbImages(folder.path);
+  return listedDataset({
+    path,
+    name: prefix === 'ijbb' ? 'IJB-B' : 'IJB-C',
+    folder,
+    lists,
+    images: names.map((name, index) => ({
+      // A photograph with several faces stands in the lists once for each.
+      id: `${name}#${index}`,
+      file: `loose_crop/${name}`,
+      className: String(templates[index]),
+      landmarks: Array.from(landmarks.subarray(10 * index, 10 * index + 10)),
+    })),
+  });
+}
+
+/** Those too that only a score asks for. @throws OutsideLinkError, DataUnreadableError */
+function listsOf(folder: DataFolder): DatasetList[] {
+  try {
+    const names = readdirSync(folder.at('meta')).map((file) => `meta/${file}`);
+    return names.map((name) => ({ name, path: folder.at(name) })).filter(({ name }) => IJB_LIST.test(name));
+  } catch (error) {
+    throw asDataError(folder.path, error);
+  }
+}

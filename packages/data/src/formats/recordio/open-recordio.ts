@@ -1,0 +1,120 @@
+import { existsSync } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
+import { basename, dirname, resolve } from 'node:path';
+import { column } from '../../core/columns.ts';
+import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
+import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
+import { itemTable, lazyItem } from '../../core/item-table.ts';
+import { classOfFloat, numberClasses } from '../../core/number-classes.ts';
+import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
+import { FormatError, NoImagesError } from '../../errors.ts';
+import { asDataError } from '../folder.ts';
+import { type ClassRange, countWrongRanges } from './class-ranges.ts';
+import { keysInFileOrder } from './keys.ts';
+import { readProperty } from './property.ts';
+import { type WalkedRecord, walkRecords } from './walk.ts';
+
+/**
+ * Images in MXNet's RecordIO: one .rec file, or a folder with some (InsightFace's `train.rec`, `train.idx`, `property`). What counts
+ * are the labels of the image records. Records without an image (InsightFace's classes, and the record 0 that tells where they are)
+ * are passed over; the ranges of keys in them are floats, wrong beyond 2^24, and are only compared.
+ *
+ * Kept in memory: 26 bytes an image.
+ *
+ * @throws DataMissingError, DataUnreadableError, FormatError, NoImagesError, OutsideLinkError
+ */
+export async function openRecordIO(path: string, options: LinkOptions & ProgressOptions = {}): Promise<ImageDataset> {
+  const files = await recordFiles(path, options);
+  const offsets = column((length) => new Float64Array(length));
+  const sizes = column((length) => new Uint32Array(length));
+  const labels = column((length) => new Int32Array(length));
+  const fileOf = column((length) => new Uint16Array(length));
+  const keys = column((length) => new Float64Array(length));
+  const caveats: string[] = [];
+  const ranges: ClassRange[] = [];
+  const walked = walkProgress(files, options);
+  let numWithout = 0;
+  let numUnnamed = 0;
+  for (const [file, rec] of files.entries()) {
+    const idx = indexOf(rec);
+    const keyAt = existsSync(idx) ? await keysInFileOrder(idx) : null;
+    const take = (record: WalkedRecord): void => {
+      const key = keyAt === null ? record.offset : keyAt.of(record.offset);
+      if (key === null) {
+        numUnnamed++;
+        return;
+      }
+      if (record.imageBytes === 0) {
+        numWithout++;
+        const [first, end] = record.labels;
+        if (key > 0 && files.length === 1 && first !== undefined && end !== undefined) ranges.push({ first, end });
+        return;
+      }
+      const label = classOfFloat(record.label);
+      if (label === null) {
+        const found = `the record at byte ${record.offset} has label ${record.label}, expected a whole number from 0`;
+        throw new FormatError(rec, 'a RecordIO file of images', found);
+      }
+      offsets.push(record.offset);
+      sizes.push(record.imageBytes);
+      labels.push(label);
+      fileOf.push(file);
+      keys.push(key);
+    };
+    for await (const records of walkRecords(rec)) {
+      records.forEach(take);
+      const last = records.at(-1);
+      if (last !== undefined) walked(file, last.offset + last.imageBytes);
+    }
+    keyAt?.mustBeDone();
+  }
+  const name = basename(path);
+  if (offsets.values().length === 0) throw new NoImagesError(path, `${numWithout} records without an image`);
+  const { classes, classIndex } = numberClasses(labels.values());
+  const table = { offsets: offsets.values(), sizes: sizes.values(), fileOf: fileOf.values(), keys: keys.values() };
+  const numItems = classIndex.length;
+  const hasKeys = files.map((rec) => existsSync(indexOf(rec)));
+  const items = itemTable(numItems, (index) => {
+    const file = table.fileOf[index] as number;
+    const idOf = (): string =>
+      `${basename(files[file] as string)}${hasKeys[file] === true ? '#' : '@'}${table.keys[index]}`;
+    return lazyItem(idOf, { classIndex: classIndex[index] as number });
+  });
+  if (numWithout > 0) caveats.push(`${name}: ${numWithout} records without an image are passed over`);
+  if (numUnnamed > 0) caveats.push(`${name}: ${numUnnamed} records are not in the index and are passed over`);
+  const numWrong = countWrongRanges(ranges, table.keys, labels.values());
+  if (numWrong > 0) caveats.push(`${name}: ${numWrong} class ranges do not agree with the images' labels, which count`);
+  caveats.push(...(await readProperty(path, classes.length)));
+  return imageDataset({
+    name,
+    classes,
+    items,
+    notes: [`${name}: ${classes.length} classes, ${numItems} images in RecordIO`],
+    caveats,
+    fingerprint: fingerprintOf(classes, items, (index) => table.sizes[index] as number),
+    ignored: { hidden: 0, notAnImage: numWithout + numUnnamed, outsideClasses: 0, duplicate: 0 },
+    locate: (index) => ({
+      kind: 'recordio',
+      path: files[table.fileOf[index] as number] as string,
+      offset: table.offsets[index] as number,
+    }),
+  });
+}
+
+function indexOf(rec: string): string {
+  return rec.replace(/\.rec$/i, '.idx');
+}
+
+async function recordFiles(path: string, options: LinkOptions): Promise<string[]> {
+  try {
+    const isFile = (await stat(path)).isFile();
+    const folder = dataFolder(isFile ? dirname(path) : path, options);
+    const names = isFile ? [basename(path)] : (await readdir(path)).filter((file) => /\.rec$/i.test(file)).sort();
+    if (names.length === 0) throw new FormatError(path, 'a folder with RecordIO files', 'no file in it ends with .rec');
+    // Read with them, where they are there.
+    [...names.map(indexOf), 'property'].forEach(folder.at);
+    return isFile ? [resolve(path)] : names.map(folder.at);
+  } catch (error) {
+    throw asDataError(path, error);
+  }
+}

@@ -1,0 +1,48 @@
+import { readdirSync, statSync } from 'node:fs';
+import { dirname, relative, resolve } from 'node:path';
+import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
+import { FormatError, FormatUnsupportedError } from '../../errors.ts';
+import { MAX_WEBDATASET_SHARDS } from '../../limits.ts';
+import { asDataError } from '../folder.ts';
+
+/**
+ * The shards that a path stands for: a .tar file, a folder of them, or WebDataset's own notation `data-{000000..000146}.tar`.
+ * @throws FormatError, FormatUnsupportedError, DataMissingError, OutsideLinkError
+ */
+export function shardsOf(path: string, options: LinkOptions): string[] {
+  const shards = expanded(path, options);
+  const packed = shards.find((shard) => /\.(tgz|tar\.(gz|bz2|xz|zst))$/i.test(shard));
+  if (packed !== undefined) {
+    throw new FormatUnsupportedError(
+      packed,
+      'a compressed tar archive',
+      'unpack it to a .tar: images in it are found by their place',
+    );
+  }
+  return shards;
+}
+
+function expanded(path: string, options: LinkOptions): string[] {
+  const range = /^(.*)\{(\d{1,9})\.\.(\d{1,9})\}(.*)$/.exec(path);
+  if (range !== null) {
+    const [, front = '', first = '', last = '', back = ''] = range;
+    const count = Number(last) - Number(first) + 1;
+    if (count < 1 || count > MAX_WEBDATASET_SHARDS) {
+      throw new FormatError(path, 'a range of shards', `expected 1 to ${MAX_WEBDATASET_SHARDS} shards, got ${count}`);
+    }
+    const folder = dataFolder(dirname(front + first), options);
+    return Array.from({ length: count }, (_, i) => {
+      const shard = resolve(`${front}${String(Number(first) + i).padStart(first.length, '0')}${back}`);
+      return folder.at(relative(folder.path, shard));
+    });
+  }
+  try {
+    if (!statSync(path).isDirectory()) return [resolve(path)];
+    const names = readdirSync(path).filter((name) => /\.(tar|tgz|tar\.\w+)$/i.test(name));
+    if (names.length === 0)
+      throw new FormatError(path, 'a folder of WebDataset shards', 'no file in it ends with .tar');
+    return names.sort().map(dataFolder(path, options).at);
+  } catch (error) {
+    throw asDataError(path, error);
+  }
+}

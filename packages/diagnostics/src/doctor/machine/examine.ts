@@ -1,0 +1,90 @@
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { CIRCLET_VERSION } from '@circlet/common';
+import { tcpAddress } from '@circlet/protocol';
+import { listGpus } from '@circlet/tensorflow/hardware';
+import { check, type Finding } from '../finding.ts';
+import { startEcho } from '../network/echo.ts';
+import type { HostCard } from '../network/messages.ts';
+import { type Attempt, tryEdge } from '../network/try-edge.ts';
+import { watchClock } from './clock-watch.ts';
+import { machineFacts } from './facts.ts';
+import { sizeOf } from './folder.ts';
+import { gpuFacts } from './gpu-facts.ts';
+import { gpuFindings } from './gpu-findings.ts';
+import { levelOf, machineFindings } from './machine-findings.ts';
+import { memoryFinding, tensorflowFindings } from './probe-findings.ts';
+import { probeMemory, probeTensorflow } from './worker-probe.ts';
+
+export interface Examination {
+  readonly findings: readonly Finding[];
+  /** What other hosts compare with their own. */
+  readonly card: Pick<HostCard, 'circlet' | 'node' | 'tensorflow' | 'cudnn' | 'processor' | 'gpus'>;
+}
+
+/** Looks at this machine and tries what a training needs of it: TensorFlow, memory between two workers, sockets. */
+export async function examineMachine(environment: NodeJS.ProcessEnv, runs: string): Promise<Examination> {
+  const readClock = watchClock();
+  const { gpus, failure } = gpuFacts();
+  // A failure of nvidia-smi is one of the GPU findings.
+  const selection = await listGpus(environment).catch((error: Error) => ({
+    gpus: [],
+    problem: failure === null ? error.message : null,
+  }));
+  const devices = selection.gpus.map(({ id }) => id);
+  const tensorflow = await Promise.all(
+    (devices.length === 0 ? [null] : devices).map(async (gpu) => ({ gpu, probed: await probeTensorflow(gpu) })),
+  );
+  // One after the other: what one takes of the machine must not slow the other.
+  const memory = await probeMemory();
+  const loopback = await loopbackFinding();
+  const facts = machineFacts({ cache: cacheFolder(environment), runs, clock: readClock() });
+  const [found] = tensorflow.flatMap(({ probed }) => ('found' in probed ? probed.found : []));
+  const version = found?.version ?? null;
+  const findings = [
+    ...tensorflowFindings(tensorflow),
+    ...gpuFindings(gpus, failure, selection),
+    ...machineFindings(facts, version !== null),
+    memoryFinding(memory, sizeOf('/dev/shm')),
+    loopback,
+  ];
+  const level = `${facts.arch} ${levelOf(facts.processorFlags)}`;
+  return {
+    findings,
+    card: {
+      circlet: CIRCLET_VERSION,
+      node: facts.node,
+      tensorflow: version,
+      cudnn: found?.cuda?.cudnn,
+      processor: level,
+      gpus: selection.gpus.map(({ uuid }) => uuid),
+    },
+  };
+}
+
+/** @param host for tests: an address of this host */
+export async function loopbackFinding(host = '127.0.0.1'): Promise<Finding> {
+  const loopback = check('loopback');
+  let attempt: Attempt;
+  try {
+    using echo = await startEcho(host, () => Date.now());
+    attempt = await tryEdge(tcpAddress(host, echo.port));
+  } catch (error) {
+    // Too many files may be open for another socket, or the interface may not have this address: the doctor is there to say so.
+    const { message } = ((error as Error).cause ?? error) as Error;
+    return loopback.error(
+      `ZeroMQ has no socket on ${host} (${message}); see to the limit of open files, or to that address`,
+    );
+  }
+  return attempt.outcome === 'measured'
+    ? loopback.ok('ZeroMQ reaches this host itself over 127.0.0.1')
+    : loopback.error(
+        'ZeroMQ does not reach this host itself over 127.0.0.1; bring the interface up (ip link set lo up) and let its firewall accept it',
+      );
+}
+
+/** Where TensorFlow's libraries and rasterised images are kept (packages/tensorflow/src/install/location.ts). */
+function cacheFolder(environment: NodeJS.ProcessEnv): string {
+  const xdg = environment['XDG_CACHE_HOME'] ?? '';
+  return join(xdg === '' ? join(homedir(), '.cache') : xdg, 'circlet');
+}

@@ -1,0 +1,134 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { POOL_THREADS, programPath } from '@circlet/common';
+import { gpuEnvironment } from '@circlet/tensorflow/hardware';
+
+/** What became of a probe: what it found, or why it found nothing. */
+export type Probed<T> =
+  { readonly found: T } | { readonly failed: { readonly code: string; readonly message: string } };
+
+/** The probes' results mirror the types in apps/worker/src/probe, which this program does not import. */
+export interface RuntimeFacts {
+  readonly version: string;
+  readonly gpus: number;
+  readonly cuda?: { readonly driverCuda: string; readonly capability: number; readonly cudnn: string } | null;
+}
+
+export interface TensorflowProbe extends RuntimeFacts {
+  readonly directory: string;
+  readonly isBf16Native: boolean;
+  readonly seconds: number;
+}
+
+export interface MemoryProbe {
+  readonly sharesMemory: boolean;
+  readonly bytesPerSecond: number;
+}
+
+/** CUDA's libraries from a cold disk take half a minute. */
+const PATIENCE_MS = 120_000;
+
+/**
+ * What TensorFlow can do here: in a worker, because this program never loads it, and with one device, as workers have.
+ *
+ * @param gpu for CUDA_VISIBLE_DEVICES; null: the processor
+ */
+export async function probeTensorflow(gpu: string | null): Promise<Probed<TensorflowProbe>> {
+  const probe = startProbe(['tensorflow'], gpuEnvironment(gpu ?? undefined), PATIENCE_MS);
+  try {
+    return await probe.next<Probed<TensorflowProbe>>();
+  } catch (error) {
+    return { failed: { code: '', message: (error as Error).message } };
+  } finally {
+    probe.child.kill('SIGKILL');
+  }
+}
+
+/** What two workers of this host can do for each other. */
+export async function probeMemory(): Promise<Probed<MemoryProbe>> {
+  const probed = await probeInGroup<MemoryProbe>(['memory'], [{}, {}], PATIENCE_MS);
+  return 'failed' in probed ? probed : { found: probed.found[0] as MemoryProbe };
+}
+
+/**
+ * Starts one probe for each environment and lets them form a process group.
+ *
+ * @returns The results in rank order, or the first failure with the rank that had it.
+ */
+export async function probeInGroup<T>(
+  args: readonly string[],
+  environments: readonly NodeJS.ProcessEnv[],
+  patienceMs: number,
+): Promise<Probed<T[]> & { readonly rank?: number }> {
+  const probes = environments.map((environment) => startProbe(args, environment, patienceMs));
+  // The first failure ends the wait, because the other ranks would wait for that one until their timeout.
+  const nextOfAll = <M extends object>(): Promise<M[]> =>
+    Promise.all(
+      probes.map(async (probe, rank) => {
+        const message = await probe.next<M | Probed<never>>().catch((error: Error) => {
+          throw new RankFailure(rank, '', error.message);
+        });
+        if ('failed' in message) throw new RankFailure(rank, message.failed.code, message.failed.message);
+        return message as M;
+      }),
+    );
+  try {
+    const endpoints = (await nextOfAll<{ endpoints: string[] }>()).map((greeting) => greeting.endpoints);
+    const answers = nextOfAll<{ found: T }>();
+    probes.forEach(({ child }, rank) => child.send({ rank, endpoints }, () => undefined));
+    return { found: (await answers).map(({ found }) => found) };
+  } catch (error) {
+    const { rank, code, message } = error as RankFailure;
+    return { failed: { code, message }, rank };
+  } finally {
+    probes.forEach(({ child }) => child.kill('SIGKILL'));
+  }
+}
+
+class RankFailure extends Error {
+  readonly rank: number;
+  readonly code: string;
+
+  constructor(rank: number, code: string, message: string) {
+    super(message);
+    this.rank = rank;
+    this.code = code;
+  }
+}
+
+interface RunningProbe {
+  readonly child: ChildProcess;
+  /** The next thing that it says; rejects when it ends or falls silent instead. */
+  next<T>(): Promise<T>;
+}
+
+function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, patienceMs: number): RunningProbe {
+  const child = spawn(process.execPath, [programPath('worker'), 'probe', ...args], {
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    env: { ...process.env, UV_THREADPOOL_SIZE: String(POOL_THREADS), ...environment },
+  });
+  let said = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => (said = (said + text).slice(-2_000)));
+  const ended = new Promise<Error>((resolve) => {
+    child.once('error', (cause) => resolve(new Error(`the probe cannot be started: ${cause.message}`, { cause })));
+    child.once('close', (code, signal) => {
+      const last = said.trim().split('\n').at(-1) ?? '';
+      resolve(new Error(`the probe ended (${signal ?? `exit code ${code}`})${last === '' ? '' : `: ${last}`}`));
+    });
+  });
+  return {
+    child,
+    next: <T>() =>
+      new Promise<T>((resolve, reject) => {
+        const silent = (): void => reject(new Error(`the probe said nothing for ${patienceMs / 1000} s`));
+        const timer = setTimeout(silent, patienceMs);
+        child.once('message', (message) => {
+          clearTimeout(timer);
+          resolve(message as T);
+        });
+        void ended.then((error) => {
+          clearTimeout(timer);
+          reject(error);
+        });
+      }),
+  };
+}

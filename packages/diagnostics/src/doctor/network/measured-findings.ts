@@ -1,0 +1,86 @@
+import { formatBytes } from '@circlet/common';
+import { check, type Finding } from '../finding.ts';
+import { grouped } from '../grouped.ts';
+import { few } from './few.ts';
+import type { Edge } from './network-findings.ts';
+import type { Measured } from './try-edge.ts';
+
+/** Beyond this the hops of a step's last bucket are felt. */
+const MOST_ROUND_TRIP_MS = 5;
+/** An edge this much slower than the fastest sets the pace of the whole ring. */
+const LEAST_SHARE = 0.5;
+/** Half of what 1 Gbit/s carries: gradients of the quick start, 24 MB, would take half a second. */
+const LEAST_RATE = 60e6;
+/** Beyond this, lines of several logs cannot be put in order. */
+const MOST_SKEW_MS = 100;
+
+interface MeasuredEdge extends Measured {
+  readonly source: string;
+  readonly target: string;
+}
+
+/** Judges what was measured of the edges that carry anything: rates, latencies, clocks. What is alike of one host's edges is one finding. */
+export function measuredFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
+  const measured = edges.flatMap(({ from, to, attempt }) =>
+    attempt?.outcome === 'measured' ? [{ source: names[from] as string, target: names[to] as string, ...attempt }] : [],
+  );
+  const rates = measured.map(({ bytesPerSecond }) => bytesPerSecond);
+  const [slowest, fastest] = [Math.min(...rates), Math.max(...rates)];
+  if (measured.length === 0) return [];
+  const round = Math.max(...measured.map(({ roundTripMs }) => roundTripMs));
+  const slow = measured.filter(({ bytesPerSecond }) => bytesPerSecond < LEAST_SHARE * fastest);
+  const far = measured.filter(({ roundTripMs }) => roundTripMs > MOST_ROUND_TRIP_MS);
+  const link = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((round / 2) * 1000))}us`;
+  return [
+    ...waysOf(slow).map(({ way, those }) =>
+      check('bandwidth').warning(
+        `${way} carries ${betweenRates(those)} where others carry ${formatBytes(fastest)}/s, and the slowest edge sets the pace; look at that link's speed, cable and other traffic`,
+      ),
+    ),
+    fastest < LEAST_RATE
+      ? check('bandwidth').warning(
+          `edges carry ${betweenRates(measured)}: gradients will wait; use a faster network or one host, and see what it costs with coordinator:predict ${link}`,
+        )
+      : check('bandwidth').ok(
+          `edges carry ${betweenRates(measured)}; what a training makes of it: coordinator:predict ${link}`,
+        ),
+    ...waysOf(far).map(({ way, those }) =>
+      check('latency').warning(
+        `${way} and back takes ${milliseconds(Math.max(...those.map(({ roundTripMs }) => roundTripMs)))}, which every step waits for; put the hosts in one room, or make steps longer`,
+      ),
+    ),
+    ...(far.length === 0 ? [check('latency').ok(`the longest way there and back takes ${milliseconds(round)}`)] : []),
+    ...skewFindings(measured),
+  ];
+}
+
+/** Edges by the host that they come from. */
+function waysOf(edges: readonly MeasuredEdge[]): { readonly way: string; readonly those: readonly MeasuredEdge[] }[] {
+  return [...grouped(edges.map((edge) => [edge.source, edge]))].map(([source, those]) => ({
+    way: `${source} to ${few(those.map(({ target }) => target))}`,
+    those,
+  }));
+}
+
+function skewFindings(measured: readonly MeasuredEdge[]): Finding[] {
+  const off = measured.filter(({ aheadMs, uncertaintyMs }) => aheadMs - uncertaintyMs > MOST_SKEW_MS);
+  const most = Math.max(...measured.map(({ aheadMs, uncertaintyMs }) => Math.abs(aheadMs) + uncertaintyMs));
+  if (off.length === 0) return [check('clock').ok(`wall clocks agree within ${milliseconds(most)}`)];
+  return [...grouped(off.map((edge) => [edge.target, edge]))].map(([ahead, those]) => {
+    const { aheadMs, uncertaintyMs } = those.reduce((a, b) => (b.aheadMs > a.aheadMs ? b : a));
+    const behind = few(those.map(({ source }) => source));
+    return check('clock').warning(
+      `the clock of ${ahead} is ${milliseconds(aheadMs)} ± ${milliseconds(uncertaintyMs)} ahead of that of ${behind}, so that their logs do not fit together; have NTP keep both`,
+    );
+  });
+}
+
+function betweenRates(edges: readonly Measured[]): string {
+  const rates = edges.map(({ bytesPerSecond }) => bytesPerSecond);
+  const [slowest, fastest] = [Math.min(...rates), Math.max(...rates)].map((rate) => `${formatBytes(rate)}/s`);
+  return slowest === fastest ? `${slowest}` : `${slowest} to ${fastest}`;
+}
+
+function milliseconds(value: number): string {
+  return value >= 1_000 ? `${(value / 1000).toFixed(1)} s` : `${Number(value.toPrecision(2))} ms`;
+}

@@ -1,0 +1,143 @@
+import { isVirtual } from '@circlet/common';
+import { check, type Finding } from '../finding.ts';
+import { grouped } from '../grouped.ts';
+import { edgeFindings } from './edge-findings.ts';
+import { few } from './few.ts';
+import { measuredFindings } from './measured-findings.ts';
+import type { HostCard } from './messages.ts';
+import type { Attempt } from './try-edge.ts';
+
+/** One direction between two hosts, by their places in the list of cards. */
+export interface Edge {
+  readonly from: number;
+  readonly to: number;
+  /** Null: the host at `from` fell silent while it tried. */
+  readonly attempt: Attempt | null;
+}
+
+/** Judges what hosts say of themselves and what they found of each other. Pure; every pair is tried both ways in `edges`. */
+export function networkFindings(cards: readonly HostCard[], edges: readonly Edge[], numExpected: number): Finding[] {
+  const names = cards.map(({ name, address }) => `${name} (${address})`);
+  return [
+    presence(names, numExpected),
+    ...cards.flatMap((card, index) => [
+      addressFinding(card, names[index] as string),
+      ...card.findings.map(({ check: of, severity, text }): Finding => ({
+        check: of,
+        severity,
+        text: `${names[index]}: ${text}`,
+      })),
+    ]),
+    ...equalFindings(cards, names),
+    ...sharedGpuFindings(cards, names),
+    ...mtuFindings(cards, names),
+    ...edgeFindings(edges, names),
+    ...measuredFindings(edges, names),
+  ];
+}
+
+function presence(names: readonly string[], numExpected: number): Finding {
+  const hosts = check('hosts');
+  return names.length < numExpected
+    ? hosts.error(
+        `${names.length} of ${numExpected} hosts came: ${few(names)}; start the doctor with --peer on the others, within --patience`,
+      )
+    : hosts.ok(`all ${numExpected} hosts came: ${few(names)}`);
+}
+
+function addressFinding({ address, interfaceName, virtual, isGiven }: HostCard, name: string): Finding {
+  const addresses = check('address');
+  const how = isGiven ? 'as it was told' : 'as its route to the first host goes';
+  const others = virtual.length === 0 ? '' : `, not ${few(virtual)}`;
+  return isVirtual(interfaceName)
+    ? addresses.warning(
+        `${name} uses ${interfaceName}, which is of containers or virtual machines and seldom reached from elsewhere; give its real address with --host`,
+      )
+    : addresses.ok(
+        `${name} uses ${address} on ${interfaceName === '' ? 'all interfaces' : interfaceName}, ${how}${others}`,
+      );
+}
+
+function equalFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
+  const versions = check('versions');
+  const unlike = (what: string, value: (card: HostCard) => string | null): string | null => {
+    const groups = groupsOf(cards, names, value);
+    return groups.size < 2 ? null : [...groups].map(([version, of]) => `${what}${version} on ${few(of)}`).join('; ');
+  };
+  const circlet = unlike('circlet ', (card) => card.circlet);
+  const tensorflow = unlike('TensorFlow ', (card) => card.tensorflow);
+  const cudnn = unlike('cuDNN ', (card) => card.cudnn ?? null);
+  const node = unlike('Node ', (card) => card.node.replace(/\..*/, ''));
+  const processors = unlike('', (card) => card.processor);
+  return [
+    ...(circlet === null ? [] : [versions.error(`${circlet}: install the same release on all hosts`)]),
+    ...(tensorflow === null
+      ? []
+      : [
+          versions.error(
+            `${tensorflow}: programs would differ; run npx nx run tensorflow:install of the same release on all hosts`,
+          ),
+        ]),
+    ...(cudnn === null
+      ? []
+      : [
+          versions.warning(
+            `${cudnn}: results and speed differ between them; delete TensorFlow from Circlet's cache on the hosts that differ and install it again`,
+          ),
+        ]),
+    ...(node === null
+      ? []
+      : [versions.warning(`${node}: it works, but use one release of Node on all hosts to rule it out`)]),
+    ...(processors === null
+      ? []
+      : [
+          check('processor').warning(
+            `unlike processors: ${processors}: the slowest sets the pace, sums depend on who computes them, and bf16 is refused unless all or none compute in it; use like hosts where results must repeat`,
+          ),
+        ]),
+    ...(circlet === null && tensorflow === null && cudnn === null && node === null
+      ? [
+          versions.ok(
+            `circlet ${cards[0]?.circlet}, TensorFlow ${cards[0]?.tensorflow ?? 'nowhere'}, Node ${cards[0]?.node.replace(/\..*/, '')} on all hosts`,
+          ),
+        ]
+      : []),
+  ];
+}
+
+/** Hosts by what they have; those that have nothing are passed over. */
+function groupsOf(
+  cards: readonly HostCard[],
+  names: readonly string[],
+  value: (card: HostCard) => string | null,
+): Map<string, string[]> {
+  return grouped(
+    cards.flatMap((card, index) => {
+      const key = value(card);
+      return key === null ? [] : [[key, names[index] as string] as const];
+    }),
+  );
+}
+
+/** Containers of one machine pass for several hosts, each of which is fit by itself. */
+function sharedGpuFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
+  const owners = grouped(
+    cards.flatMap(({ gpus }, index) => [...new Set(gpus)].map((uuid) => [uuid, names[index] as string] as const)),
+  );
+  const shared = [...owners].filter(([, of]) => of.length > 1);
+  if (shared.length === 0) return [];
+  const who = few([...new Set(shared.flatMap(([, of]) => of))]);
+  const what = `${shared.length === 1 ? 'one GPU' : `${shared.length} GPUs`} (${few(shared.map(([uuid]) => uuid))})`;
+  return [
+    check('gpu').error(
+      `${who} share ${what}, and so would their workers; give each container GPUs of its own, or set CUDA_VISIBLE_DEVICES so that none is named twice`,
+    ),
+  ];
+}
+
+function mtuFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
+  const groups = groupsOf(cards, names, ({ mtu }) => (mtu === null ? null : String(mtu)));
+  if (groups.size < 2) return [];
+  const text = [...groups].map(([mtu, of]) => `${mtu} on ${few(of)}`).join('; ');
+  return [check('mtu').warning(`unlike MTUs: ${text}; give all the same, or large frames may get lost on some path`)];
+}

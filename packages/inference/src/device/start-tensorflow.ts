@@ -1,0 +1,117 @@
+import { spawnSync } from 'node:child_process';
+import { availableParallelism } from 'node:os';
+import { programPath } from '@circlet/common';
+import { readable } from '@circlet/protocol';
+import {
+  gpusOf,
+  isCpuBuild,
+  locateRuntime,
+  type Runtime,
+  type RuntimeLocation,
+  startRuntime,
+} from '@circlet/tensorflow';
+import { type Gpu, gpuHasBf16 } from '@circlet/tensorflow/hardware';
+import { GpuUnusableError } from '../errors.ts';
+import { selectedDevice } from './select-device.ts';
+
+export interface StartOptions {
+  readonly directory: string;
+  /** Default: the selected device's share of the cores. */
+  readonly threads: number | undefined;
+  readonly deterministic?: boolean;
+  readonly tf32?: boolean;
+}
+
+const DIAGNOSIS_TIMEOUT_MS = 120_000;
+const MAX_LOG_LINES = 8;
+
+/** Finds the TensorFlow build for the selected device. @throws RuntimeMissingError */
+export function locateTensorflow(): RuntimeLocation {
+  return locateRuntime(undefined, { forCpu: selectedDevice()?.gpu === null });
+}
+
+/**
+ * Starts TensorFlow on the selected device. TensorFlow itself falls back to the CPU without a word; this function never does.
+ *
+ * @throws GpuUnusableError with TensorFlow's own reason, and as `startRuntime` does.
+ */
+export function startTensorflow({ directory, threads, deterministic, tf32 }: StartOptions): Runtime {
+  const device = selectedDevice();
+  const gpu = device?.gpu ?? null;
+  // By default TensorFlow starts a thread for every core that it may run on, whatever the cgroup's quota.
+  const intraOpThreads = threads ?? (device?.cores === availableParallelism() ? undefined : device?.cores);
+  let runtime: Runtime;
+  try {
+    runtime = startRuntime({
+      directory,
+      ...(intraOpThreads === undefined ? {} : { intraOpThreads }),
+      ...(deterministic === true ? { deterministic } : {}),
+      ...(tf32 === true && mayUseTf32() ? { tf32 } : {}),
+      ...(gpu === null || gpuHasBf16(gpu.capability) ? {} : { emulateBf16: true }),
+    });
+  } catch (cause) {
+    const { code, message } = cause as Error & { readonly code?: string };
+    if (gpu === null || code !== 'CIRCLET_TENSORFLOW_OPERATION') throw cause;
+    throw new GpuUnusableError(gpu, message, remedyFor(message), { cause });
+  }
+  if (gpu !== null && gpusOf(runtime).length === 0) throw diagnose(gpu, directory);
+  return runtime;
+}
+
+/**
+ * Whether the GPU has TF32 and NVIDIA_TF32_OVERRIDE allows it. Once TensorFlow has started, this says whether TF32 is in use,
+ * because `startRuntime` turns it off through that variable.
+ */
+export function mayUseTf32(): boolean {
+  return gpuHasBf16(selectedDevice()?.gpu?.capability ?? null) && process.env['NVIDIA_TF32_OVERRIDE'] !== '0';
+}
+
+function diagnose(gpu: Gpu, directory: string): GpuUnusableError {
+  if (isCpuBuild(directory)) {
+    const reason = `${directory} holds the CPU build of TensorFlow`;
+    return new GpuUnusableError(gpu, reason, gpuBuildRemedy());
+  }
+  // TensorFlow looks for GPUs once in a process, and this one's log was silenced. A second process repeats the search aloud.
+  const { stderr } = spawnSync(process.execPath, [programPath('worker'), 'tensorflow-log', directory], {
+    encoding: 'utf8',
+    stdio: ['ignore', 'ignore', 'pipe'],
+    env: { ...process.env, TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'dso_loader=1' },
+    timeout: DIAGNOSIS_TIMEOUT_MS,
+    killSignal: 'SIGKILL',
+  });
+  const lines = gpuProblemsIn(stderr ?? '');
+  if (lines.length === 0) {
+    const reason = `it logs no reason, as is usual for a build without CUDA (${directory})`;
+    return new GpuUnusableError(gpu, reason, gpuBuildRemedy());
+  }
+  const log = lines.join(' | ');
+  return new GpuUnusableError(gpu, `its log says "${log}"`, remedyFor(log));
+}
+
+/** Picks the warnings, the errors and the notes about unusable libraries and GPUs out of TensorFlow's log. */
+function gpuProblemsIn(log: string): string[] {
+  const problems = [...log.matchAll(/^(?:[\d-]+ [\d:.]+: )?([IWEF])[\d ][^\]\n]*\] (.*)$/gm)]
+    .filter(([, severity, text = '']) => severity !== 'I' || /^(Could not (load|find)|Ignoring visible)/.test(text))
+    .map(([, , text = '']) => readable(text.replace(/; LD_LIBRARY_PATH:.*|\. Please make sure .*/, ''), 400));
+  return [...new Set(problems)].slice(0, MAX_LOG_LINES);
+}
+
+function remedyFor(log: string): string {
+  if (/libcuda\.so|cuda drivers|cuInit|driver version/i.test(log)) {
+    return "Repair or update NVIDIA's driver (a container needs NVIDIA_DRIVER_CAPABILITIES=compute,utility)";
+  }
+  if (/dynamic library|dlopen/.test(log)) {
+    return "Put the missing library on LD_LIBRARY_PATH, or delete that TensorFlow installation and run 'npx nx run tensorflow:install --flavour=gpu'";
+  }
+  return /memory|busy|unavailable/i.test(log)
+    ? 'Stop the programs that nvidia-smi shows on this GPU, or choose another one with CUDA_VISIBLE_DEVICES'
+    : "Run 'npx nx run coordinator:doctor', or choose another GPU with CUDA_VISIBLE_DEVICES";
+}
+
+function gpuBuildRemedy(): string {
+  if (process.arch !== 'x64') {
+    return `TensorFlow publishes no GPU build for ${process.arch}. Select one that was built with CUDA by 'npx nx run tensorflow:install --dir=FOLDER' or '--from-python'`;
+  }
+  const unset = locateTensorflow().source === 'named' ? 'Unset CIRCLET_TENSORFLOW_DIR and run' : 'Run';
+  return `${unset} 'npx nx run tensorflow:install --flavour=gpu' (it also works on a login node without a GPU)`;
+}

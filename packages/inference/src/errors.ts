@@ -1,0 +1,52 @@
+import { CircletError } from '@circlet/common';
+
+/** The process was given a GPU, and TensorFlow does not compute on it. */
+export class GpuUnusableError extends CircletError {
+  readonly code = 'CIRCLET_WORKER_GPU_UNUSABLE';
+
+  constructor(
+    gpu: { readonly id: string; readonly name: string },
+    reason: string,
+    remedy: string,
+    options?: ErrorOptions,
+  ) {
+    super(
+      `TensorFlow cannot use GPU ${gpu.id} (${gpu.name}): ${reason}. ${remedy}, or pass --device=cpu to compute on the CPU.`,
+      options,
+    );
+    this.name = 'GpuUnusableError';
+  }
+}
+
+/** The command line of the worker is wrong. */
+export class WorkerUsageError extends CircletError {
+  readonly code = 'CIRCLET_WORKER_USAGE';
+
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = 'WorkerUsageError';
+  }
+}
+
+/** Embeddings cannot be written. What was written stays, and is gone on with. */
+export class EmbeddingsWriteError extends CircletError {
+  readonly code = 'CIRCLET_WORKER_EMBEDDINGS_WRITE';
+
+  constructor(path: string, reason: string, options?: ErrorOptions) {
+    super(
+      `cannot write ${path}: ${reason}; free space or check permissions, then give the same command again: it goes on`,
+      options,
+    );
+    this.name = 'EmbeddingsWriteError';
+  }
+}
+
+/** A file of embeddings, or what stands beside it, is not as it was written. */
+export class EmbeddingsDamagedError extends CircletError {
+  readonly code = 'CIRCLET_WORKER_EMBEDDINGS_DAMAGED';
+
+  constructor(path: string, problem: string, options?: ErrorOptions) {
+    super(`${path} is not as coordinator:embed wrote it: ${problem}; remove it and embed the images again`, options);
+    this.name = 'EmbeddingsDamagedError';
+  }
+}

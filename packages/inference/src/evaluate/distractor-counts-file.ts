@@ -1,0 +1,99 @@
+import { readFileSync, statSync } from 'node:fs';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
+import { WorkerUsageError } from '../errors.ts';
+import { MAX_COUNTS_BYTES } from '../limits.ts';
+import { writeAsked } from './output-file.ts';
+
+/** What counts must share to be put together. */
+export interface CountsOrigin {
+  /** Of the model, and whether mirror images were added. */
+  readonly model: string;
+  /** Fingerprint of the data set. */
+  readonly data: string;
+}
+
+interface Header extends CountsOrigin, Pick<DistractorCounts, 'sizes' | 'ranges' | 'numZero'> {
+  readonly format: typeof FORMAT;
+  /** Numbers of `ahead_MS`; those of `impostors` are the rest. */
+  readonly numAhead: number;
+}
+
+const FORMAT = 'circlet-distractor-counts-1';
+
+/**
+ * Writes the counts of a part: gzip, whose checksum covers all, of a line of JSON, `ahead_MS` as uint32 and `impostors` as float64,
+ * both little-endian (docs/formats.md).
+ *
+ * @throws WorkerUsageError
+ */
+export function writeCounts(path: string, origin: CountsOrigin, counts: DistractorCounts): void {
+  const { sizes, ranges, numZero, ahead_MS, impostors } = counts;
+  const header: Header = { format: FORMAT, ...origin, sizes, ranges, numZero, numAhead: ahead_MS.length };
+  const parts = [Buffer.from(`${JSON.stringify(header)}\n`), bytesOf(ahead_MS), bytesOf(impostors)];
+  writeAsked('--counts', path, gzipSync(Buffer.concat(parts), { level: 1 }));
+}
+
+/** @throws WorkerUsageError where the file is damaged, or of something else */
+export function readCounts(path: string): { readonly origin: CountsOrigin; readonly counts: DistractorCounts } {
+  const bytes = unpacked(path);
+  const end = bytes.indexOf('\n');
+  const header = headerOf(bytes.toString('utf8', 0, Math.max(0, end)));
+  if (header === null) throw notCounts(path, 'it holds something else');
+  const { model, data, sizes, ranges, numZero, numAhead } = header;
+  const begin = end + 1 + 4 * numAhead;
+  if (begin > bytes.length || (bytes.length - begin) % 8 !== 0) {
+    throw notCounts(
+      path,
+      `it has ${bytes.length - end - 1} bytes of numbers, which are not ${numAhead} and cells of scores`,
+    );
+  }
+  // Copies: numbers stand in the file at any byte.
+  const ahead_MS = new Uint32Array(Uint8Array.from(bytes.subarray(end + 1, begin)).buffer);
+  const impostors = new Float64Array(Uint8Array.from(bytes.subarray(begin)).buffer);
+  return { origin: { model, data }, counts: { sizes, ranges, numZero, ahead_MS, impostors } };
+}
+
+function unpacked(path: string): Buffer {
+  try {
+    const { size } = statSync(path);
+    if (size > MAX_COUNTS_BYTES) throw new Error(`it has ${size} bytes, more than ${MAX_COUNTS_BYTES}`);
+    return gunzipSync(readFileSync(path), { maxOutputLength: MAX_COUNTS_BYTES });
+  } catch (cause) {
+    throw notCounts(path, (cause as Error).message, cause);
+  }
+}
+
+function headerOf(line: string): Header | null {
+  try {
+    const header = JSON.parse(line) as Partial<Header>;
+    return isHeader(header) ? header : null;
+  } catch {
+    return null; // No JSON, so no counts: the caller names the file.
+  }
+}
+
+function isHeader(header: Partial<Header>): header is Header {
+  const { format, model, data, sizes, ranges, numZero, numAhead } = header;
+  const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
+  return (
+    format === FORMAT &&
+    [model, data].every((text) => typeof text === 'string') &&
+    [numZero, numAhead].every(isCount) &&
+    Array.isArray(sizes) &&
+    sizes.every(isCount) &&
+    Array.isArray(ranges) &&
+    ranges.every((range: Partial<DistractorRange> | null) => isCount(range?.first) && isCount(range?.count))
+  );
+}
+
+function notCounts(path: string, problem: string, cause?: unknown): WorkerUsageError {
+  return new WorkerUsageError(
+    `--merge: expected counts of distractors as --counts writes them at ${path}: ${problem}; count that part again`,
+    { cause },
+  );
+}
+
+function bytesOf({ buffer, byteOffset, byteLength }: Uint32Array | Float64Array): Buffer {
+  return Buffer.from(buffer, byteOffset, byteLength);
+}

@@ -1,0 +1,55 @@
+import type { ImageDataset, Part } from '@circlet/data';
+import type { Embedded } from '../data/embed-items.ts';
+import { rowsAt } from '../data/rows-at.ts';
+
+// Shapes: N = embedded images, D = dimension.
+
+const MEASURED: readonly Part[] = ['test', 'query', 'gallery'];
+
+/** What is measured of a data set: with a split of its own the images that nothing is trained on, else all. */
+export function measuredItems(dataset: ImageDataset): Int32Array {
+  return itemsWhere(dataset, (part) => part === undefined || MEASURED.includes(part));
+}
+
+export function itemsOfPart(dataset: ImageDataset, wanted: Part): Int32Array {
+  return itemsWhere(dataset, (part) => part === wanted);
+}
+
+/** Queries and the gallery they are searched in; null where the data set does not tell them apart. */
+export function queriesAndGallery(
+  dataset: ImageDataset,
+  embedded: Embedded,
+  dimension: number,
+): { readonly queries: Embedded; readonly gallery: Embedded } | null {
+  const [queries, gallery] = (['query', 'gallery'] as const).map((part) =>
+    rowsOfPart(dataset, embedded, dimension, part),
+  );
+  return queries === undefined || gallery === undefined || queries.items_N.length === 0 ? null : { queries, gallery };
+}
+
+/** Null where an image has none. */
+export function maybeCamerasOf(dataset: ImageDataset, items: Int32Array): Int32Array | null {
+  const cameras = items.map((item) => dataset.items.at(item)?.sourceIndex ?? -1);
+  return cameras.includes(-1) ? null : cameras;
+}
+
+function rowsOfPart(
+  dataset: ImageDataset,
+  { embeddings_ND, items_N }: Embedded,
+  dimension: number,
+  part: Part,
+): Embedded {
+  const rows = [...items_N.keys()].filter((row) => dataset.items.at(items_N[row] as number)?.part === part);
+  return {
+    embeddings_ND: rowsAt(embeddings_ND, dimension, rows),
+    items_N: Int32Array.from(rows, (row) => items_N[row] as number),
+  };
+}
+
+function itemsWhere(dataset: ImageDataset, isWanted: (part: Part | undefined) => boolean): Int32Array {
+  const wanted: number[] = [];
+  dataset.items.forEach(({ part }, index) => {
+    if (isWanted(part)) wanted.push(index);
+  });
+  return Int32Array.from(wanted);
+}

@@ -1,0 +1,20 @@
+import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { WorkerUsageError } from '../errors.ts';
+
+/** Writes the file that a flag such as `--gallery` asks for. @throws WorkerUsageError */
+export function writeAsked(flag: string, path: string, content: string | Uint8Array): void {
+  writing(flag, () => writeFileSync(path, content));
+}
+
+/** To be asked before hours of embedding. What is there stays until it is replaced. @throws WorkerUsageError */
+export function mustBeWritable(flag: string, path: string): void {
+  writing(flag, () => closeSync(openSync(path, 'a')));
+}
+
+function writing(flag: string, write: () => void): void {
+  try {
+    write();
+  } catch (cause) {
+    throw new WorkerUsageError(`${flag}: expected a file that can be written, ${(cause as Error).message}`, { cause });
+  }
+}

@@ -1,0 +1,187 @@
+import type { ImageDataset } from '@circlet/data';
+import {
+  type CameraEmbeddings,
+  type DistractorScores,
+  evaluateReIdentification,
+  evaluateVerification,
+  type IdentificationScores,
+  type ListedPairsScores,
+  type ReIdentificationScores,
+  type ReRanking,
+  type RetrievalScores,
+  type TemplateVerificationScores,
+  type VerificationScores,
+} from '@circlet/evaluation';
+import { type Embedded, labelled } from '../data/embed-items.ts';
+import { WorkerUsageError } from '../errors.ts';
+import { type CountedPart, distractorsProtocol } from './distractors-protocol.ts';
+import { maybeCamerasOf, measuredItems, queriesAndGallery } from './measured-items.ts';
+import { ownPairs, pairsProtocol } from './pairs.ts';
+import type { DistractorShare } from './protocol-flags.ts';
+import { scoreUnseen } from './score-held-out.ts';
+import { engineSimilarity } from './similarity.ts';
+import { identificationProtocol, templatesProtocol } from './templates-protocol.ts';
+
+export interface ProtocolInput extends Embedded {
+  readonly dimension: number;
+  readonly dataset: ImageDataset;
+  /** Embeds further images of it. */
+  readonly embed: (items: Int32Array) => Promise<Embedded>;
+  /** Tells what embeds: its embeddings can be compared with others of the same. */
+  readonly model: string;
+}
+
+type AnyScores =
+  | RetrievalScores
+  | VerificationScores
+  | ReIdentificationScores
+  | ListedPairsScores
+  | DistractorScores
+  | CountedPart
+  | IdentificationScores
+  | TemplateVerificationScores;
+
+/** Written as an object literal, so that its entries can be printed one by one. */
+export type Printable<S> = S & Readonly<Record<string, unknown>>;
+
+/** What is to be embedded of a data set, and how it is scored then. */
+export interface Scoring<S = AnyScores> {
+  readonly items: Int32Array;
+  /** Images that `score` embeds besides. Default: 0. */
+  readonly numFurther?: number;
+  /** Beside the scores there may be `curve`, and `numBrokenElsewhere`: images that other processes could not decode. */
+  score(input: ProtocolInput): Promise<Printable<S>>;
+}
+
+/** Throws where the data set lacks what it needs, before anything is embedded. */
+export type Protocol<S = AnyScores> = (dataset: ImageDataset) => Scoring<S>;
+
+/** What the command line says of scoring. */
+export interface ProtocolOptions {
+  readonly protocol: string | undefined;
+  readonly pairs: string | undefined;
+  /** K of further Recall@K and CMC@K. */
+  readonly ks: readonly number[] | undefined;
+  readonly reRanking: ReRanking | undefined;
+  /** Whether CMC is over galleries with one image of each person. */
+  readonly singleShot: boolean;
+  /** Where the points of a curve are written. */
+  readonly curve: string | undefined;
+  /** What of MegaFace's distractors this process does. Absent: all. */
+  readonly share: DistractorShare | undefined;
+  /** Where the data is. */
+  readonly data: string;
+}
+
+const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>> = {
+  retrieval: ({ ks }) =>
+    measured(async (input) => ({ ...(await scoreUnseen(input.dataset, input, input.dimension, ks)) })),
+  verification: () => (dataset) =>
+    dataset.pairs === undefined
+      ? measured(async (input) => ({ ...(await evaluateVerification(compared(input, input))) }))(dataset)
+      : ownPairs(dataset, dataset.pairs),
+  're-identification': (options) => measured((input) => reIdentification(input, options)),
+  templates: ({ data }) => templatesProtocol(data),
+  identification: ({ data }) => identificationProtocol(data),
+  megaface: ({ share }) => distractorsProtocol(share),
+};
+
+const WITH_CURVE: readonly string[] = ['verification', 'templates', 'megaface'];
+
+/**
+ * What `--protocol` and `--pairs` ask for. Without either it is verification of the pairs that the data set brings with it, else
+ * retrieval; `--pairs` is verification.
+ *
+ * @throws WorkerUsageError, and whatever is wrong with the list of pairs
+ */
+export function protocolOf(options: ProtocolOptions): Protocol {
+  const { protocol, pairs, ks, reRanking, singleShot, curve, share } = options;
+  const make = (name: string): Protocol => {
+    const made = Object.hasOwn(protocols, name) ? protocols[name] : undefined;
+    if (made !== undefined) return made(options);
+    throw new WorkerUsageError(`--protocol: expected ${Object.keys(protocols).join(', ')}, got '${name}'`);
+  };
+  const asked = protocol ?? (pairs === undefined ? undefined : 'verification');
+  if (asked !== undefined) make(asked);
+  if (pairs !== undefined && asked !== 'verification') {
+    throw new WorkerUsageError(`--pairs: pairs are for verification, got --protocol=${asked}; leave one of them out`);
+  }
+  if (reRanking !== undefined && asked !== 're-identification') {
+    throw new WorkerUsageError(
+      `--re-rank: re-ranking is for --protocol=re-identification, got ${asked ?? 'none'}; leave it out or ask for that`,
+    );
+  }
+  if (singleShot && asked !== 're-identification') {
+    throw new WorkerUsageError(
+      `--single-shot: one image of each person is for --protocol=re-identification, got ${asked ?? 'none'}; leave it out or ask for that`,
+    );
+  }
+  if (ks !== undefined && asked !== undefined && asked !== 'retrieval' && asked !== 're-identification') {
+    throw new WorkerUsageError(`--ks: K is of retrieval and re-identification, got --protocol=${asked}; leave it out`);
+  }
+  if (curve !== undefined && asked !== undefined) mustHaveCurve(asked);
+  if (share !== undefined && asked !== 'megaface') {
+    const flag = share.kind === 'merge' ? '--merge' : '--part';
+    throw new WorkerUsageError(
+      `${flag}: parts are of the distractors of --protocol=megaface, got ${asked ?? 'none'}; leave it out or ask for that`,
+    );
+  }
+  if (share?.kind === 'part' && curve !== undefined) {
+    throw new WorkerUsageError('--curve: a part of the distractors has no curve; ask for it with --merge');
+  }
+  if (pairs !== undefined) return pairsProtocol(pairs);
+  return (dataset) => {
+    const name = asked ?? (dataset.pairs === undefined ? 'retrieval' : 'verification');
+    if (curve !== undefined) mustHaveCurve(name);
+    return make(name)(dataset);
+  };
+}
+
+/** @throws WorkerUsageError */
+function mustHaveCurve(protocol: string): void {
+  if (WITH_CURVE.includes(protocol)) return;
+  throw new WorkerUsageError(
+    `--curve: a curve is of --protocol=verification, templates or megaface, got ${protocol}; ask for one of them or leave it out`,
+  );
+}
+
+/** A protocol that embeds and scores everything that is measured. */
+function measured(score: Scoring['score']): Protocol {
+  return (dataset) => ({ items: measuredItems(dataset), score });
+}
+
+async function reIdentification(
+  input: ProtocolInput,
+  { ks, reRanking, singleShot }: ProtocolOptions,
+): Promise<Printable<ReIdentificationScores>> {
+  const parts = queriesAndGallery(input.dataset, input, input.dimension);
+  const seen = (embedded: Embedded): CameraEmbeddings => ({
+    ...compared(input, embedded),
+    cameras: mustHaveCameras(input.dataset, embedded),
+  });
+  const scores = await evaluateReIdentification({
+    // Without queries of its own, every image is one, against all others of other cameras.
+    queries: seen(parts?.queries ?? input),
+    gallery: seen(parts?.gallery ?? input),
+    similarityBlock: engineSimilarity(),
+    singleShot,
+    ...(ks !== undefined && { ks }),
+    ...(reRanking !== undefined && { reRanking }),
+  });
+  return { ...scores };
+}
+
+function compared({ dimension, dataset }: ProtocolInput, embedded: Embedded) {
+  return { ...labelled(dataset, embedded, dimension), similarityBlock: engineSimilarity() };
+}
+
+/** @throws WorkerUsageError where an image has none */
+function mustHaveCameras(dataset: ImageDataset, { items_N }: Embedded): Int32Array {
+  const cameras = maybeCamerasOf(dataset, items_N);
+  if (cameras !== null) return cameras;
+  const unknown = items_N.find((item) => dataset.items.at(item)?.sourceIndex === undefined) as number;
+  throw new WorkerUsageError(
+    `re-identification needs the camera of every image, ${dataset.items.at(unknown)?.id} has none; ` +
+      `say how file names tell it with --camera-pattern, for example _c(\\d) for Market-1501`,
+  );
+}

@@ -1,0 +1,105 @@
+import { readIdentification, readIjbImages, readTemplatePairs, type TemplateSubjects } from '@circlet/data';
+import {
+  evaluateIdentification,
+  evaluateTemplatePairs,
+  type IdentificationScores,
+  type LabelledEmbeddings,
+  type TemplateEmbeddings,
+  templateEmbeddings,
+  type TemplateOptions,
+  type TemplateVerificationScores,
+} from '@circlet/evaluation';
+import { rowsAt } from '../data/rows-at.ts';
+import { WorkerUsageError } from '../errors.ts';
+import type { Printable, Protocol, ProtocolInput } from './protocols.ts';
+import { engineSimilarity } from './similarity.ts';
+
+/**
+ * IJB-B's and IJB-C's 1:1 verification of templates. The lists are those beside the images.
+ * @param data the folder with `loose_crop` and `meta`, or what was prepared of it
+ */
+export function templatesProtocol(data: string): Protocol<TemplateVerificationScores> {
+  return ofTemplates('templates', data, async (options) => {
+    const { first, second, same, notes } = await readTemplatePairs(data);
+    const pairs = new Int32Array(2 * same.length);
+    first.forEach((template, pair) => (pairs[2 * pair] = template));
+    second.forEach((template, pair) => (pairs[2 * pair + 1] = template));
+    const scores = evaluateTemplatePairs({ ...options, pairs, same });
+    const list = notes.length === 0 ? {} : { list: notes.join('; ') };
+    return { ...scores, conventions: { ...scores.conventions, ...list } };
+  });
+}
+
+/** Their 1:N identification, of the same templates. */
+export function identificationProtocol(data: string): Protocol<IdentificationScores> {
+  return ofTemplates('identification', data, async (options) => {
+    const { gallery, probes } = await readIdentification(data);
+    const templates = templateEmbeddings(options);
+    const scores = await evaluateIdentification({
+      probes: rowsOf(templates, probes, options.dimension),
+      gallery: rowsOf(templates, gallery, options.dimension),
+      similarityBlock: engineSimilarity(),
+    });
+    return { ...scores };
+  });
+}
+
+function ofTemplates<S>(
+  protocol: string,
+  data: string,
+  evaluate: (options: TemplateOptions) => Promise<Printable<S>>,
+): Protocol<S> {
+  return (dataset) => {
+    if (dataset.name !== 'IJB-B' && dataset.name !== 'IJB-C') {
+      throw new WorkerUsageError(
+        `--protocol=${protocol}: expected a folder with loose_crop and meta, as IJB-B and IJB-C come, got ${dataset.name}`,
+      );
+    }
+    if (dataset.lists.length === 0) {
+      throw new WorkerUsageError(
+        `--protocol=${protocol}: expected ${dataset.name} with its lists, ${data} was prepared without them by an older release; ` +
+          'prepare it again in another folder, or give the folder with loose_crop and meta',
+      );
+    }
+    const items = Int32Array.from(dataset.items.keys());
+    return { items, score: async (input) => evaluate(await imagesOf(input, data)) };
+  };
+}
+
+async function imagesOf(
+  { embeddings_ND, items_N, dimension, dataset }: ProtocolInput,
+  data: string,
+): Promise<TemplateOptions> {
+  const images = await readIjbImages(data);
+  // Images stand in the data set in another order than in the lists: their names end with the line.
+  const lines = items_N.map((item) => lineOf(dataset.items.at(item)?.id ?? ''));
+  return {
+    embeddings: embeddings_ND,
+    dimension,
+    templates: lines.map((line) => images.templates[line] as number),
+    media: lines.map((line) => images.media[line] as number),
+    detectorScores: Float64Array.from(lines, (line) => images.scores[line] as number),
+  };
+}
+
+/** Of `photo.jpg#17` it is 17. */
+function lineOf(id: string): number {
+  return Number(id.slice(id.lastIndexOf('#') + 1));
+}
+
+/** The listed templates, with whom they show. */
+function rowsOf(
+  { embeddings, templates }: TemplateEmbeddings,
+  listed: TemplateSubjects,
+  dimension: number,
+): LabelledEmbeddings {
+  const rowOf = new Map(Array.from(templates, (id, row) => [id, row]));
+  const rows = Array.from(listed.templates, (id) => {
+    const row = rowOf.get(id);
+    if (row !== undefined) return row;
+    throw new WorkerUsageError(
+      `--protocol=identification: no image could be embedded of template ${id}, which is listed`,
+    );
+  });
+  return { embeddings: rowsAt(embeddings, dimension, rows), dimension, labels: listed.subjects };
+}

@@ -1,0 +1,14 @@
+export { BLOCK, type Embedded, type EmbeddingOptions, embedItems } from './data/embed-items.ts';
+export { openTrainingData, type TrainingData } from './data/training-data.ts';
+export { defaultDecoders } from './device/decoders.ts';
+export { locateTensorflow, mayUseTf32, startTensorflow } from './device/start-tensorflow.ts';
+export { embeddingFiles, type EmbeddingSettings } from './embed/about.ts';
+export { openEmbeddings } from './embed/unfinished.ts';
+export { readCounts, writeCounts } from './evaluate/distractor-counts-file.ts';
+export { pixelKeeper } from './evaluate/raw-pixels.ts';
+export { scoreUnseen } from './evaluate/score-held-out.ts';
+export { engineSimilarity } from './evaluate/similarity.ts';
+export { findModel } from './open-model.ts';
+export { openIndex } from './search/embedding-index.ts';
+export { resultLines } from './search/result-lines.ts';
+export { putInitialWeights } from './load-pretrained.ts';

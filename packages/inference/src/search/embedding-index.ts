@@ -1,0 +1,154 @@
+import { existsSync, statSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { embeddingFiles, type EmbeddingsAbout, fieldsOf, isCount, metadataOf, readAbout } from '../embed/about.ts';
+import { jsonLines } from '../embed/json-lines.ts';
+import { type EmbeddedItem, LAYOUTS } from '../embed/layout.ts';
+import { EmbeddingsDamagedError, WorkerUsageError } from '../errors.ts';
+
+// Shapes: G = rows of a block, D = dimension.
+
+/** Embeddings that are searched. */
+export interface EmbeddingIndex {
+  /** Of their file, or of the images where there is none. */
+  readonly path: string;
+  readonly about: Pick<EmbeddingsAbout, 'rows' | 'dimension' | 'mirrored'> & {
+    readonly model: Pick<EmbeddingsAbout['model'], 'sha256'>;
+    readonly data: Pick<EmbeddingsAbout['data'], 'name'>;
+  };
+  /** The rows, [G, D] at a time. @throws EmbeddingsDamagedError */
+  blocks(): AsyncIterable<Float32Array> | Iterable<Float32Array>;
+  /** The images of some rows. @throws EmbeddingsDamagedError */
+  itemsOf(rows: ReadonlySet<number>): Promise<ReadonlyMap<number, EmbeddedItem>>;
+}
+
+/** What `embed` has made. */
+export interface StoredIndex extends EmbeddingIndex {
+  readonly about: EmbeddingsAbout;
+}
+
+/** 32 MiB: the kernel reads it in some 10 ms. */
+const BLOCK_VALUES = 2 ** 23;
+
+/** @param blockValues of a block, at least one row @throws WorkerUsageError, EmbeddingsDamagedError */
+export function openIndex(path: string, blockValues: number = BLOCK_VALUES): StoredIndex {
+  const files = embeddingFiles(path);
+  if (!existsSync(path)) {
+    throw new WorkerUsageError(`--index: expected a file that coordinator:embed has made, found nothing at ${path}`);
+  }
+  if (!existsSync(files.about)) {
+    throw new WorkerUsageError(
+      `--index: expected ${files.about} beside it, which says what model made it; copy it there, or embed the images again`,
+    );
+  }
+  const about = aboutOf(files.about);
+  const { size } = statSync(path);
+  if (size !== about.bytes) {
+    throw new EmbeddingsDamagedError(path, `it should have ${about.bytes} bytes, it has ${size}`);
+  }
+  // A number takes a byte at least, whatever the layout.
+  if (about.rows * about.dimension > size) {
+    throw new EmbeddingsDamagedError(path, `${size} bytes are too few for ${about.rows} rows of ${about.dimension}`);
+  }
+  const rowsPerBlock = Math.min(about.rows, Math.max(1, Math.floor(blockValues / about.dimension)));
+  return {
+    path,
+    about,
+    async *blocks() {
+      if (about.rows === 0) return;
+      try {
+        yield* about.layout === 'jsonl'
+          ? listedBlocks(path, about, rowsPerBlock)
+          : storedBlocks(path, about, rowsPerBlock);
+      } catch (error) {
+        throw asIndexError(path, error);
+      }
+    },
+    async itemsOf(rows) {
+      try {
+        return await itemsOfRows(files.items ?? path, rows);
+      } catch (error) {
+        throw asIndexError(files.items ?? path, error);
+      }
+    },
+  };
+}
+
+function aboutOf(path: string): EmbeddingsAbout {
+  try {
+    return readAbout(path);
+  } catch (error) {
+    throw asIndexError(path, error);
+  }
+}
+
+/** What the system has to say of a file, as a sentence of ours. */
+function asIndexError(path: string, error: unknown): Error {
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  if (code.startsWith('CIRCLET_')) return error as Error;
+  return new WorkerUsageError(`--index: cannot read ${path}: ${message}; check permissions and the disk`, {
+    cause: error,
+  });
+}
+
+/** Of .npy and .safetensors, which are float32 behind a header. */
+async function* storedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock: number): AsyncGenerator<Float32Array> {
+  const { layout, rows, dimension } = about;
+  const expected = LAYOUTS[layout].header(rows, dimension, metadataOf(about));
+  await using file = await open(path, 'r');
+  const header = new Uint8Array(expected.length);
+  await readFully(file, path, header, 0);
+  if (!expected.equals(header))
+    throw new EmbeddingsDamagedError(path, `its header is not that of ${rows} rows of ${dimension}`);
+  for (let first = 0; first < rows; first += rowsPerBlock) {
+    const block = new Float32Array(Math.min(rowsPerBlock, rows - first) * dimension);
+    await readFully(file, path, new Uint8Array(block.buffer), expected.length + 4 * first * dimension);
+    yield block;
+  }
+}
+
+/** Of JSON lines. */
+async function* listedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock: number): AsyncGenerator<Float32Array> {
+  const { dimension, rows } = about;
+  let [block, numRows, total] = [new Float32Array(rowsPerBlock * dimension), 0, 0];
+  for await (const line of jsonLines(path)) {
+    const { embedding } = fieldsOf(line);
+    const isWhole = Array.isArray(embedding) && embedding.length === dimension;
+    if (!isWhole || !embedding.every((value) => typeof value === 'number')) {
+      throw new EmbeddingsDamagedError(path, `line ${total + 1} has no embedding of ${dimension} numbers`);
+    }
+    block.set(embedding as number[], numRows * dimension);
+    total++;
+    if (++numRows < rowsPerBlock) continue;
+    yield block;
+    [block, numRows] = [new Float32Array(rowsPerBlock * dimension), 0];
+  }
+  if (numRows > 0) yield block.slice(0, numRows * dimension);
+  if (total !== rows) throw new EmbeddingsDamagedError(path, `it should have ${rows} lines, it has ${total}`);
+}
+
+async function itemsOfRows(path: string, rows: ReadonlySet<number>): Promise<ReadonlyMap<number, EmbeddedItem>> {
+  const found = new Map<number, EmbeddedItem>();
+  if (rows.size === 0) return found;
+  if (!existsSync(path)) throw new EmbeddingsDamagedError(path, 'it is missing');
+  let row = 0;
+  for await (const line of jsonLines(path)) {
+    if (rows.has(row)) {
+      const { item, id, class: className } = fieldsOf(line);
+      if (!isCount(item) || typeof id !== 'string' || id === '' || typeof className !== 'string') {
+        throw new EmbeddingsDamagedError(path, `line ${row + 1} names no image`);
+      }
+      found.set(row, { item, id, class: className });
+      if (found.size === rows.size) return found;
+    }
+    row++;
+  }
+  throw new EmbeddingsDamagedError(path, `it has ${row} lines, and more rows were found`);
+}
+
+async function readFully(file: FileHandle, path: string, into: Uint8Array, position: number): Promise<void> {
+  for (let done = 0; done < into.length;) {
+    const { bytesRead } = await file.read(into, done, into.length - done, position + done);
+    if (bytesRead === 0) throw new EmbeddingsDamagedError(path, 'it became shorter while it was read');
+    done += bytesRead;
+  }
+}

@@ -1,0 +1,148 @@
+import { resolve } from 'node:path';
+import type { ImageDataset } from '@circlet/data';
+import type { Trainer } from '@circlet/training';
+import { locateTensorflow } from '../device/start-tensorflow.ts';
+import type { EmbedDependencies } from '../embed/embed.ts';
+import { embedDataset, type EmbedDatasetOptions } from '../embed/embed-images.ts';
+import { maybeLayoutOf } from '../embed/layout.ts';
+import { dataKind, type LinkFlags, openImages } from '../embed/open-images.ts';
+import { count } from '../embed/progress-line.ts';
+import { WorkerUsageError } from '../errors.ts';
+import { mustBeWritable } from '../evaluate/output-file.ts';
+import { whole } from '../integer-flag.ts';
+import { MAX_SEARCH_RESULTS } from '../limits.ts';
+import {
+  type EmbeddingTensors,
+  findModel,
+  type FoundModel,
+  loadModel,
+  modelHash,
+  readEmbeddingTensors,
+} from '../open-model.ts';
+import { type EmbeddingIndex, openIndex, type StoredIndex } from './embedding-index.ts';
+import { embedIndex } from './image-index.ts';
+import { resultLines } from './result-lines.ts';
+import { collect, searchQueries } from './search-queries.ts';
+import { writeGallery } from './write-gallery.ts';
+
+/** What the command line says. */
+export interface SearchFlags extends LinkFlags {
+  /** A file that `embed` has made, or images, which are embedded first. */
+  readonly index: string;
+  readonly query: string;
+  /** Default: where it was when it made the index; images need to be told. */
+  readonly model?: string;
+  readonly k: string;
+  readonly gallery?: string;
+  /** Where the images of a file are; default: where they were. */
+  readonly images?: string;
+  readonly threads?: string;
+  readonly json?: boolean;
+}
+
+/** A search whose flags are right. */
+interface Search extends EmbedDependencies {
+  readonly flags: SearchFlags;
+  readonly k: number;
+  readonly queries: ImageDataset;
+  /** Of TensorFlow. */
+  readonly runtime: { readonly directory: string; readonly threads: number | undefined };
+}
+
+/**
+ * Finds the images that are nearest to each query: of an index, by the model that made it, or of any data set, which is embedded first.
+ * @throws WorkerUsageError, EmbeddingsDamagedError, and whatever data and model have to object
+ */
+export async function search(flags: SearchFlags, dependencies: EmbedDependencies): Promise<void> {
+  const k = whole('--k', flags.k, 1);
+  const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
+  const index = maybeLayoutOf(flags.index) === null ? null : openIndex(flags.index);
+  const { directory } = locateTensorflow();
+  await using queries = await openImages(flags.query, 'auto', flags);
+  if (queries.items.length * k > MAX_SEARCH_RESULTS) {
+    throw new WorkerUsageError(
+      `--query: expected at most ${count(MAX_SEARCH_RESULTS)} results, got ${count(queries.items.length)} images of which each has ${count(k)}; lower --k, or search in parts`,
+    );
+  }
+  const wanted: Search = { ...dependencies, flags, k, queries, runtime: { directory, threads } };
+  await (index === null ? searchImages(wanted) : searchIndex(index, wanted));
+}
+
+async function searchIndex(index: StoredIndex, wanted: Search): Promise<void> {
+  const { flags } = wanted;
+  const model = findModel(flags.model ?? index.about.model.path);
+  const tensors = await readEmbeddingTensors(model.path);
+  mustHaveMade(index, model, tensors);
+  await using images = flags.gallery === undefined ? null : await imagesOf(index, flags);
+  await using trainer = await startModel(model, tensors, wanted);
+  await answer(index, images, { recipe: model.recipe, trainer }, wanted);
+}
+
+async function searchImages(wanted: Search): Promise<void> {
+  const { flags, print, stream } = wanted;
+  if (flags.model === undefined) {
+    throw new WorkerUsageError(
+      `--model: expected the model that is to embed the images of ${flags.index}, got none; name it, or a file that coordinator:embed has made by --index`,
+    );
+  }
+  const model = findModel(flags.model);
+  const { recipe } = model;
+  await using images = await openImages(flags.index, 'auto', flags);
+  const tensors = await readEmbeddingTensors(model.path);
+  await using trainer = await startModel(model, tensors, wanted);
+  const options = { recipe, trainer, unitLength: true, mirrored: false, maxBroken: recipe.data.maxBroken };
+  const embedded = { path: flags.index, dataset: images, model: modelHash(recipe, tensors) };
+  const index = await embedIndex(embedded, options, stream);
+  const broken = images.items.length - index.about.rows;
+  if (broken > 0) print(`${count(broken)} broken images of ${flags.index} were left out`);
+  await answer(index, images, { recipe, trainer }, wanted);
+}
+
+function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<Trainer> {
+  // Whether the page can be written is known before anything is embedded.
+  if (flags.gallery !== undefined) mustBeWritable('--gallery', flags.gallery);
+  return loadModel(model, tensors, runtime);
+}
+
+/** @param images of the index; null where nobody wants to see them */
+async function answer(
+  index: EmbeddingIndex,
+  images: ImageDataset | null,
+  { recipe, trainer }: Pick<EmbedDatasetOptions, 'recipe' | 'trainer'>,
+  { flags, k, queries, print }: Search,
+): Promise<void> {
+  const { rows, model, mirrored } = index.about;
+  const { maxBroken } = recipe.data;
+  const blocks = embedDataset(queries, { recipe, trainer, unitLength: true, mirrored, maxBroken });
+  const results = await searchQueries(index, await collect(blocks), k);
+  const broken = queries.items.length - results.length;
+  if (broken > 0) print(`${count(broken)} broken images were left out`);
+  resultLines(results).forEach((line) => print(line));
+  if (flags.gallery !== undefined && images !== null) {
+    await writeGallery(flags.gallery, index, results, { queries, images });
+    print(`gallery in ${flags.gallery}`);
+  }
+  if (flags.json !== true) return;
+  print(JSON.stringify({ index: resolve(index.path), rows, model: model.sha256, k, broken, results }));
+}
+
+/** @throws WorkerUsageError where another model made the index: cosines between two models' embeddings say nothing */
+function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
+  const hash = modelHash(model.recipe, tensors);
+  if (hash === about.model.sha256) return;
+  const short = (sha256: string): string => sha256.slice(0, 12);
+  throw new WorkerUsageError(
+    `--model: expected the model that made ${path} (${short(about.model.sha256)}, then at ${about.model.path}), got another (${short(hash)}, at ${model.path}); name that one, or embed the images with this one`,
+  );
+}
+
+/** The images of an index, for pictures. @throws WorkerUsageError where they are not those that were embedded */
+async function imagesOf({ about, path }: StoredIndex, flags: SearchFlags): Promise<ImageDataset> {
+  const { data } = about;
+  const where = flags.images ?? data.path;
+  const images = await openImages(where, dataKind(data.kind), flags);
+  if (images.fingerprint === data.fingerprint) return images;
+  throw new WorkerUsageError(
+    `--images: expected the images that ${path} was made of, got others at ${where}; name the folder that has them, or embed them again`,
+  );
+}

@@ -1,0 +1,45 @@
+import type { ImageDataset } from '@circlet/data';
+import { count } from '../embed/progress-line.ts';
+import { writeAsked } from '../evaluate/output-file.ts';
+import { MAX_GALLERY_PICTURES } from '../limits.ts';
+import type { EmbeddingIndex } from './embedding-index.ts';
+import { galleryPage } from './gallery-page.ts';
+import type { SearchResult } from './search-queries.ts';
+import { thumbnails } from './thumbnails.ts';
+
+/** Writes the page with what was found, and pictures of it. @throws WorkerUsageError where it cannot be written */
+export async function writeGallery(
+  path: string,
+  index: EmbeddingIndex,
+  results: readonly SearchResult[],
+  datasets: { readonly queries: ImageDataset; readonly images: ImageDataset },
+): Promise<void> {
+  writeAsked('--gallery', path, await pageOf(index, results, datasets));
+}
+
+async function pageOf(
+  { about, path }: EmbeddingIndex,
+  results: readonly SearchResult[],
+  { queries, images }: { readonly queries: ImageDataset; readonly images: ImageDataset },
+): Promise<string> {
+  const perQuery = 1 + (results[0]?.neighbours.length ?? 0);
+  const shown = results.slice(0, Math.max(1, Math.floor(MAX_GALLERY_PICTURES / perQuery)));
+  const isCut = shown.length < results.length;
+  const facts = [
+    `${count(results.length)} queries among ${count(about.rows)} images of ${about.data.name}, by cosine, nearest first.`,
+    ...(isCut ? [`This page shows the first ${count(shown.length)} queries.`] : []),
+    `Index ${path}, model ${about.model.sha256.slice(0, 12)}.`,
+  ];
+  return galleryPage({
+    results: shown,
+    facts,
+    queryPictures: await thumbnails(
+      queries,
+      shown.map(({ query }) => query.item),
+    ),
+    indexPictures: await thumbnails(
+      images,
+      shown.flatMap(({ neighbours }) => neighbours.map(({ item }) => item)),
+    ),
+  });
+}

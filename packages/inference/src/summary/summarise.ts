@@ -1,0 +1,143 @@
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { imageLoader, openDataset } from '@circlet/data';
+import type { Recipe } from '@circlet/recipe';
+import type { Trainer } from '@circlet/training';
+import { type Embedded, embedItems, labelsOf } from '../data/embed-items.ts';
+import { shapeOf, splitDataset } from '../data/training-data.ts';
+import { locateTensorflow } from '../device/start-tensorflow.ts';
+import { progressTeller } from '../embed/progress-line.ts';
+import { WorkerUsageError } from '../errors.ts';
+import { measuredItems } from '../evaluate/measured-items.ts';
+import { pixelKeeper } from '../evaluate/raw-pixels.ts';
+import { engineSimilarity } from '../evaluate/similarity.ts';
+import { putInitialWeights } from '../load-pretrained.ts';
+import { findModel, modelHash, putWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
+import { type PairScores, pairScores } from './pair-scores.ts';
+import { type Gallery, gallery, type ImageMap, imageMap } from './pictures.ts';
+import { itemsOfWholeClasses } from './sampled-items.ts';
+
+/** What a report needs of a model's embeddings, worked out once. */
+export interface ModelSummary {
+  readonly format: 1;
+  /** As `modelHash`. */
+  readonly model: string;
+  readonly data: string;
+  /** Embedded, of so many that could have been. */
+  readonly images: number;
+  readonly ofImages: number;
+  readonly classes: number;
+  readonly seconds: number;
+  readonly scores: PairScores;
+  /** Of the same images by the same network with the weights that its training began with. Null: the file that had them is gone. */
+  readonly untrained: PairScores | null;
+  /** Of bare pixels minus their mean image: what a model has to be better than. Null: they would not fit into memory. */
+  readonly rawPixels: PairScores | null;
+  readonly map: ImageMap;
+  readonly gallery: Gallery | null;
+}
+
+export interface SummariseOptions {
+  readonly model: string;
+  /** The file to be written. */
+  readonly out: string;
+  readonly threads: number | undefined;
+  readonly print: (line: string) => void;
+}
+
+/** All pairs of so many images are compared in some seconds; of more, whole classes are taken. */
+const MOST_IMAGES = 12_000;
+
+/** Embeds the images that the model never saw and writes what a report needs of them. @throws WorkerUsageError */
+export async function summarise({ model: given, out, threads, print }: SummariseOptions): Promise<void> {
+  const begun = performance.now();
+  const model = findModel(given);
+  const { recipe } = model;
+  const { seed, data } = recipe;
+  const tensors = await readEmbeddingTensors(model.path);
+  const { directory } = locateTensorflow();
+  await using whole = await openDataset(data.source ?? '', { kind: data.kind, outsideLinks: data.outsideLinks });
+  const dataset = splitDataset(whole, data).unseen;
+  if (dataset === null) {
+    throw new WorkerUsageError(
+      'the model saw all classes of its data: there is nothing to say of images that it never saw',
+    );
+  }
+  const all = measuredItems(dataset);
+  const items = itemsOfWholeClasses(dataset, all, MOST_IMAGES);
+  await using trainer = untrainedModel(recipe, { directory, threads });
+  const shape = shapeOf(recipe);
+  const { resize, maxBroken } = data;
+  await using loader = imageLoader(dataset, { shape, seed, resize, prefetch: 0, maxBroken });
+  const dimension = recipe.model.embeddingDimension;
+  const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
+  const embed = (from: typeof load, when: string): Promise<Embedded> =>
+    embedItems(trainer, from, items, dimension, { onShare: tellerOf(items.length, when, print) });
+  using similarityBlock = engineSimilarity();
+  const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
+    pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
+
+  const isAsBegun = await takeFirstWeights(trainer, recipe, print);
+  const untrained = isAsBegun ? await scoresOf(await embed(load, 'before training')) : null;
+  await putWeights(trainer, model.path, tensors);
+  const numPixels = shape.height * shape.width * shape.channels;
+  const pixels = pixelKeeper(load, items.length, numPixels);
+  const embedded = await embed(pixels?.load ?? load, 'after training');
+  const labels = labelsOf(dataset, embedded.items_N);
+  const source = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
+  const summary: ModelSummary = {
+    format: 1,
+    model: modelHash(recipe, tensors),
+    data: whole.name,
+    images: embedded.items_N.length,
+    ofImages: all.length,
+    classes: new Set(labels).size,
+    scores: await scoresOf(embedded),
+    untrained,
+    rawPixels: pixels === null ? null : await scoresOf(pixels.embedded(), numPixels),
+    map: await imageMap(source),
+    gallery: await gallery(source, labels, similarityBlock),
+    seconds: (performance.now() - begun) / 1000,
+  };
+  write(out, `${JSON.stringify(summary)}\n`);
+  print(
+    `${summary.images} images of ${summary.classes} unseen classes in ${summary.data}, ${summary.seconds.toFixed(1)} s`,
+  );
+}
+
+/** The weights that training began with: those of the recipe's seed, or of its file. @returns whether they could be had */
+async function takeFirstWeights(trainer: Trainer, recipe: Recipe, print: (line: string) => void): Promise<boolean> {
+  try {
+    await putInitialWeights(trainer, recipe, () => undefined);
+    return true;
+  } catch (error) {
+    print(`without what there was before training: ${(error as Error).message}`);
+    return false;
+  }
+}
+
+/** Says now and then how many images are embedded. */
+function tellerOf(numImages: number, when: string, print: (line: string) => void): (share: number) => void {
+  const write = (line: string): boolean => {
+    print(`${when}: ${line.trimEnd()}`);
+    return true;
+  };
+  const progress = progressTeller({ write, isTTY: false }, () => performance.now());
+  return (share) => progress.tell({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });
+}
+
+/** Whole under its name, or not there. @throws WorkerUsageError */
+function write(out: string, text: string): void {
+  const partial = `${out}.${process.pid}.partial`;
+  try {
+    writeFileSync(partial, text);
+    renameSync(partial, out);
+  } catch (cause) {
+    rmSync(partial, { force: true });
+    throw new WorkerUsageError(
+      `cannot write ${out}: ${(cause as Error).message}; free some space or check the folder`,
+      {
+        cause,
+      },
+    );
+  }
+}

@@ -1,0 +1,153 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { ImageDataset, Part } from '@circlet/data';
+import { rocOfScores } from '@circlet/evaluation';
+import { tensorflowEngine } from '@circlet/tensorflow';
+import { describe, expect, it } from 'vitest';
+import { mirrorImages } from '../src/data/mirror-images.ts';
+import { writeCurve } from '../src/evaluate/curve-file.ts';
+import { itemsOfPart, measuredItems, queriesAndGallery } from '../src/evaluate/measured-items.ts';
+import { kList, reRankingOf } from '../src/evaluate/protocol-flags.ts';
+import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';
+import { scoreLines } from '../src/evaluate/score-lines.ts';
+import { NO_OPTIONS } from './support/protocol-options.ts';
+import { testRuntime } from './support/runtime.ts';
+import { usageError } from './support/usage-error.ts';
+
+const setOf = (parts: (Part | undefined)[], name = 'set'): ImageDataset =>
+  ({ name, items: parts.map((part, index) => ({ id: `i${index}`, classIndex: 0, ...(part && { part }) })) }) as never;
+
+describe('what evaluate is asked for', () => {
+  it.each<[string, Partial<ProtocolOptions>, Error]>([
+    ['a protocol that is none', { protocol: 'lfw' }, usageError('--protocol', 'lfw', 'megaface')],
+    ['pairs for retrieval', { pairs: 'p', protocol: 'retrieval' }, usageError('--pairs', 'retrieval')],
+    ['re-ranking of no re-identification', { reRanking: {} }, usageError('--re-rank', 're-identification')],
+    [
+      'one image of each person in retrieval',
+      { singleShot: true, protocol: 'retrieval' },
+      usageError('--single-shot', 'retrieval'),
+    ],
+    ['K of templates', { ks: [1], protocol: 'templates' }, usageError('--ks', 'templates')],
+    [
+      'parts of retrieval',
+      { share: { kind: 'merge', files: [] }, protocol: 'retrieval' },
+      usageError('--merge', 'retrieval'),
+    ],
+    [
+      'the curve of a part',
+      { share: { kind: 'part', part: 1, numParts: 2, counts: 'c' }, protocol: 'megaface', curve: 'c' },
+      usageError('--curve', '--merge'),
+    ],
+    [
+      'the curve of retrieval',
+      { curve: 'c', protocol: 'retrieval' },
+      usageError('--curve', 'verification', 'retrieval'),
+    ],
+  ])('refuses %s', (_name, options, error) => {
+    expect(() => protocolOf({ ...NO_OPTIONS, ...options })).toThrow(error);
+  });
+
+  it('refuses data without what a protocol needs, before anything is embedded', () => {
+    const of = (protocol: string) => () => protocolOf({ ...NO_OPTIONS, protocol })(setOf(['query', 'query'], 'probes'));
+    expect(of('megaface')).toThrow(usageError('--protocol=megaface', 'probes', 2, 0));
+    expect(of('templates')).toThrow(usageError('--protocol=templates', 'loose_crop', 'probes'));
+    const prepared = { ...setOf(['test'], 'IJB-C'), lists: [] };
+    expect(() => protocolOf({ ...NO_OPTIONS, protocol: 'templates', data: 'old' })(prepared)).toThrow(
+      usageError('--protocol=templates', 'IJB-C', 'old'),
+    );
+    expect(of('identification')).toThrow(usageError('--protocol=identification', 'loose_crop', 'probes'));
+  });
+
+  it('has the curve of pairs that come with the data, without being told the protocol', () => {
+    const protocol = protocolOf({ ...NO_OPTIONS, curve: 'c' });
+    const faces = { ...setOf([undefined, undefined]), pairs: { items: Int32Array.of(0, 1), same: [true] } } as never;
+    expect([...protocol(faces).items]).toEqual([0, 1]);
+    expect(() => protocol(setOf([undefined]))).toThrow(usageError('--curve', 'verification', 'retrieval'));
+  });
+
+  it('embeds what is measured: nothing that is trained on', () => {
+    const items = protocolOf(NO_OPTIONS)(setOf(['train', 'query', 'gallery', 'validation', 'test'])).items;
+    expect([...items]).toEqual([1, 2, 4]);
+    expect([...measuredItems(setOf([undefined, undefined]))]).toEqual([0, 1]);
+    expect([...itemsOfPart(setOf(['query', 'gallery', 'query']), 'query')]).toEqual([0, 2]);
+  });
+
+  it('tells queries from the gallery where the data does', () => {
+    const embedded = { embeddings_ND: Float32Array.of(1, 2, 3, 4, 5, 6), items_N: Int32Array.of(0, 2, 3) };
+    const parts = queriesAndGallery(setOf(['gallery', 'query', 'query', 'gallery']), embedded, 2);
+    expect(parts?.queries).toEqual({ embeddings_ND: Float32Array.of(3, 4), items_N: Int32Array.of(2) });
+    expect(parts?.gallery).toEqual({ embeddings_ND: Float32Array.of(1, 2, 5, 6), items_N: Int32Array.of(0, 3) });
+    expect(queriesAndGallery(setOf(['test', 'test', 'test', 'test']), embedded, 2)).toBe(null);
+  });
+
+  it('reads K and the numbers of re-ranking, or says what it expected', () => {
+    expect(kList('1,10,100')).toEqual([1, 10, 100]);
+    expect(() => kList('1,ten')).toThrow(usageError('--ks', '1,ten'));
+    expect(reRankingOf('20,6,0.3')).toEqual({ k1: 20, k2: 6, lambda: 0.3 });
+    for (const text of ['20', '20,6,2', '20,30,0.3', '0,1,0.3', ',,']) {
+      expect(() => reRankingOf(text)).toThrow(usageError('--re-rank', `'${text}'`));
+    }
+  });
+});
+
+it('re-identification searches queries in the gallery, re-ranked, without what their own camera saw', async () => {
+  tensorflowEngine(testRuntime());
+  const entry = (part: Part, classIndex: number, sourceIndex: number, angle: number) =>
+    ({ id: '', part, classIndex, sourceIndex, angle }) as const;
+  const items = [
+    entry('query', 1, 0, 0),
+    entry('query', 2, 0, 1),
+    entry('query', 3, 0, 1.3), // looks like the second person
+    entry('gallery', 3, 0, 1.35), // nearest to it, but of its own camera
+    entry('gallery', 1, 1, 0.1),
+    entry('gallery', 2, 1, 1.1),
+    entry('gallery', 3, 1, 2),
+  ];
+  const dataset = { name: 'market', items } as unknown as ImageDataset;
+  const embedded = {
+    embeddings_ND: Float32Array.from(items.flatMap(({ angle }) => [Math.cos(angle), Math.sin(angle)])),
+    items_N: Int32Array.from(items.keys()),
+  };
+  const reRanking = { k1: 2, k2: 1, lambda: 0.3 };
+  const { score } = protocolOf({ ...NO_OPTIONS, protocol: 're-identification', ks: [1, 3], reRanking })(dataset);
+  const scores = await score({
+    ...embedded,
+    dimension: 2,
+    dataset,
+    embed: () => Promise.resolve(embedded),
+    model: 'm',
+  });
+  expect(scores).toMatchObject({ numValidQueries: 3, numSkippedQueries: 0, cmc: { 1: 2 / 3, 3: 1 } });
+  expect(scores.conventions).toMatchObject({ reRanking: expect.stringContaining('k1 2, k2 1, λ 0.3') as string });
+});
+
+describe('mirror images', () => {
+  it('turn every row round, pixel by pixel', () => {
+    // 2 × 3 pixels of 2 channels.
+    const image = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12);
+    const mirrored = mirrorImages(image, { width: 3, channels: 2 as never });
+    expect([...mirrored]).toEqual([5, 6, 3, 4, 1, 2, 11, 12, 9, 10, 7, 8]);
+  });
+});
+
+describe('what is written', () => {
+  it('a curve as a table', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'circlet-curve-'));
+    const path = join(folder, 'roc.csv');
+    writeCurve(path, rocOfScores([2, 1], [true, false]));
+    expect(readFileSync(path, 'utf8')).toBe('threshold,falseAccept,trueAccept,falseReject\n2,0,1,0\n1,1,1,0\n');
+    rmSync(folder, { recursive: true });
+    expect(() => writeCurve(path, undefined)).toThrow(usageError('--curve', path));
+  });
+
+  it('shares by K, once each, and identification by size', () => {
+    const lines = scoreLines({
+      recallAt1: 0.5,
+      recallAt: { 1: 0.5, 10: 0.75 },
+      rates: { 100: { 1: 0.9 } },
+      conventions: {},
+    }).map((line) => line.trim().replace(/\s+/g, ' '));
+    expect(lines).toEqual(['recallAt1 0.5000', 'recall@10 0.7500', 'rank in 100@1 0.9000']);
+  });
+});

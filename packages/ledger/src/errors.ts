@@ -1,0 +1,11 @@
+import { CircletError } from '@circlet/common';
+
+/** Written by a later release, in a format that this one does not know. */
+export class LedgerVersionError extends CircletError {
+  readonly code = 'CIRCLET_COORDINATOR_LEDGER_VERSION';
+
+  constructor(path: string, supported: number, found: number) {
+    super(`${path} has ledger format ${found}, this release reads format ${supported}; use the release that wrote it`);
+    this.name = 'LedgerVersionError';
+  }
+}

@@ -1,0 +1,82 @@
+import type { Group } from '@circlet/collective';
+import { allReduce } from '@circlet/ops';
+import type { DeviceTensor, Engine } from '@circlet/tensorflow';
+import type { Tensor } from '@tensorflow/tfjs-core';
+import { AllReduceCheckError } from '../errors.ts';
+import { groupCollectives } from '../step/group-collectives.ts';
+
+/** Proves that sums travel the way gradients do: from the device through a compiled graph and the process group, and back. */
+export interface AllReduceCheck extends Disposable {
+  /**
+   * All ranks of the group must call this at the same point.
+   *
+   * @throws AllReduceCheckError (`CIRCLET_TRAINING_ALL_REDUCE`) if the device does not receive the expected sum
+   */
+  run(group: Group, signal?: AbortSignal): Promise<void>;
+}
+
+/** A tensor of this length leaves the graph on its own, as a layer's gradient does. */
+const LENGTH = 16_384;
+
+/** Inputs are integers below this prime, so float32 sums are exact in any order for up to 65,000 ranks. */
+const PERIOD = 251;
+
+/** The host adds this to the sum. Without it, a single rank could not tell its input from the result. */
+const HOST_OFFSET = 1_000;
+
+/** Compiles the check once for an engine. It can then run with process groups of any size. */
+export function allReduceCheck(engine: Engine): AllReduceCheck {
+  const spec = { shape: [LENGTH], dtype: 'float32' } as const;
+  const program = engine.compile({
+    name: 'all-reduce-check',
+    precision: 'fp32',
+    ports: true,
+    inputs: { values: spec },
+    variables: {},
+    body: ({ inputs }) => ({ sums: allReduce(inputs['values'] as Tensor, { name: 'check', lane: 'bulk' }) }),
+  });
+  return {
+    async run(group, signal) {
+      const real = groupCollectives(group, 'fp32');
+      using values = engine.upload(
+        spec,
+        Float32Array.from({ length: LENGTH }, (_, index) => inputOf(group.rank, index)),
+      );
+      const outputs = await program.run(
+        { values },
+        {
+          ...(signal === undefined ? {} : { signal }),
+          collectives: {
+            ...real,
+            async allReduce(port, buffers, stop) {
+              await real.allReduce(port, buffers, stop);
+              buffers.forEach((buffer) => buffer.forEach((sum, index) => (buffer[index] = sum + HOST_OFFSET)));
+            },
+          },
+        },
+      );
+      using sums = outputs['sums'] as DeviceTensor;
+      const got = await sums.read();
+      const expected = expectedSums(group.size);
+      const index = got.findIndex((sum, at) => sum !== expected[at % PERIOD]);
+      if (index >= 0) {
+        const values = { index, expected: expected[index % PERIOD] as number, got: got[index] as number };
+        throw new AllReduceCheckError(engine.description, group.size, values);
+      }
+    },
+    [Symbol.dispose]: () => program[Symbol.dispose](),
+  };
+}
+
+function inputOf(rank: number, index: number): number {
+  return (index * (1 + (rank % (PERIOD - 1))) + rank + 1) % PERIOD;
+}
+
+/** Returns the first PERIOD sums, after which they repeat. */
+function expectedSums(worldSize: number): number[] {
+  return Array.from({ length: PERIOD }, (_, index) => {
+    let sum = HOST_OFFSET;
+    for (let rank = 0; rank < worldSize; rank++) sum += inputOf(rank, index);
+    return sum;
+  });
+}
