@@ -1,6 +1,6 @@
 import type { Group } from '@circlet/collective';
-import type { ImageDataset } from '@circlet/data';
-import type { RetrievalScores } from '@circlet/evaluation';
+import { DataError, type ImageDataset } from '@circlet/data';
+import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
 import {
   BLOCK,
   type Embedded,
@@ -13,19 +13,28 @@ import {
 import { type ControlBodies, SCORE_NAMES } from '@circlet/protocol';
 import type { Trainer } from '@circlet/training';
 
+interface HeldOutOptions extends Required<EmbeddingOptions> {
+  /** Whether the ranks divide blocks instead of images. Then the images that are embedded together do not depend on the ranks. */
+  readonly inBlocks: boolean;
+  /** Called on a rank whose images or embeddings cannot be evaluated. All ranks then skip this evaluation. */
+  readonly onSkipped: (error: Error) => void;
+}
+
+/** A rank sends this as its number of embeddings when it could not embed its images. */
+const FAILED = -1;
+
 /**
  * Embeds all unseen images, shared out over the ranks, and scores them on rank 0.
  *
- * @param inBlocks whether blocks are shared out, and not images: then which are embedded together does not depend on the ranks
  * @param onEmbedded told of all embeddings on rank 0, once they are scored
- * @returns the scores on rank 0, null elsewhere and where there is nothing unseen
+ * @returns the scores on rank 0, null elsewhere, without held-out classes, and if the evaluation was skipped
  */
 export async function evaluateUnseen(
   trainer: Trainer,
   data: TrainingData,
   group: Group,
   dimension: number,
-  { inBlocks, signal, onShare }: { readonly inBlocks: boolean } & Required<EmbeddingOptions>,
+  { inBlocks, signal, onShare, onSkipped }: HeldOutOptions,
   onEmbedded: (all: Embedded) => Promise<void> = () => Promise.resolve(),
 ): Promise<RetrievalScores | null> {
   const { unseen } = data.split;
@@ -36,10 +45,14 @@ export async function evaluateUnseen(
   const bound = (rank: number): number => Math.min(numImages, unit * Math.floor((rank * numUnits) / group.size));
   const first = bound(group.rank);
   const share = Int32Array.from({ length: bound(group.rank + 1) - first }, (_, index) => first + index);
-  const own = await embedItems(trainer, (wanted) => data.evaluation(wanted), share, dimension, { signal, onShare });
+  const own = await embedItems(trainer, (wanted) => data.evaluation(wanted), share, dimension, {
+    signal,
+    onShare,
+  }).catch(skipEvaluation(onSkipped));
   const options = { name: 'evaluation', signal };
   const ones = Array.from({ length: group.size }, () => 1);
-  const counts = [...(await group.allGather(Int32Array.of(own.items_N.length), ones, options))];
+  const counts = [...(await group.allGather(Int32Array.of(own?.items_N.length ?? FAILED), ones, options))];
+  if (own === null || counts.includes(FAILED)) return null;
   const items_N = await group.allGather(own.items_N, counts, options);
   const embeddings = await group.allGather(
     own.embeddings_ND,
@@ -48,9 +61,18 @@ export async function evaluateUnseen(
   );
   if (group.rank !== 0) return null;
   const all = { embeddings_ND: embeddings, items_N };
-  const scores = await scoreUnseen(unseen, all, dimension);
-  await onEmbedded(all);
+  const scores = await scoreUnseen(unseen, all, dimension).catch(skipEvaluation(onSkipped));
+  if (scores !== null) await onEmbedded(all);
   return scores;
+}
+
+/** Returns a `catch` handler that turns a fault of the held-out images or embeddings into null, and rethrows everything else. */
+export function skipEvaluation(onSkipped: (error: Error) => void): (error: unknown) => null {
+  return (error) => {
+    if (!(error instanceof DataError || error instanceof EvaluationError)) throw error;
+    onSkipped(error);
+    return null;
+  };
 }
 
 /** The same retrieval by bare pixels; null where they would not fit into memory. */

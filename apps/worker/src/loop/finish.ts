@@ -6,7 +6,7 @@ import type { TrainingData } from '@circlet/inference';
 import { CheckpointWriteError, saveModel, type Trainer, verifyCheckpoint } from '@circlet/training';
 import { restoreAll, type TellOfRestoring } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
-import { evaluateRawPixels, scoresMessage } from './evaluation.ts';
+import { evaluateRawPixels, scoresMessage, skipEvaluation } from './evaluation.ts';
 import { ofRankZero } from './from-rank-zero.ts';
 import type { Progress } from './progress.ts';
 
@@ -37,33 +37,42 @@ const LONGEST_RETRY_MS = 60_000;
 const LOOK_MS = 200;
 
 /**
- * Scores the trained weights on unseen classes, beside raw pixels, and publishes them: the last ones, or those of the best
- * validation where they score higher. As long as the disk is full, say, they stay in memory and are tried again.
+ * Writes the model, then evaluates it on the held-out classes beside a raw-pixel baseline. The model is written first, so that
+ * no failure of the evaluation can cost it. It is replaced by the weights of the best validation if those score higher.
  *
  * @returns the model's path, which rank 0 has written
  * @throws CheckpointWriteError on rank 0, when somebody stops the run before it could
  */
 export async function finishTraining(finish: Finish): Promise<string> {
-  const { trainer, data, group, link, progress, evaluate, runDirectory } = finish;
+  const { trainer, data, group, link, progress, evaluate } = finish;
+  const model = await writeModel(finish);
   const { unseen } = data.split;
-  if (finish.complete && unseen !== null) {
+  if (!finish.complete || unseen === null) return model;
+  link.setPhase(trainer.step, 'evaluation');
+  let scores = await evaluate();
+  const { best } = progress;
+  const isBetter = scores !== null && best !== null && best.score > Math.fround(scores.recallAt1);
+  const isThere = finish.keepsBest && isBetter && (await isWhole(best, finish.tell));
+  const goesBack = await ofRankZero(group, 'best', isThere ? 1 : 0);
+  if (goesBack === 1 && best !== null) {
+    finish.onGoingBack();
+    await restoreAll(trainer, group, best.path, finish.tell);
+    await writeModel(finish);
     link.setPhase(trainer.step, 'evaluation');
-    let scores = await evaluate();
-    const { best } = progress;
-    const isBetter = scores !== null && best !== null && best.score > Math.fround(scores.recallAt1);
-    const isThere = finish.keepsBest && isBetter && (await isWhole(best, finish.tell));
-    const goesBack = await ofRankZero(group, 'best', isThere ? 1 : 0);
-    if (goesBack === 1 && best !== null) {
-      finish.onGoingBack();
-      await restoreAll(trainer, group, best.path, finish.tell);
-      scores = await evaluate();
-    }
-    if (scores !== null) {
-      link.send('evaluation', scoresMessage('unseen', trainer.step, scores, unseen));
-      const raw = await evaluateRawPixels(data, unseen);
-      if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', trainer.step, raw, unseen));
-    }
+    scores = await evaluate();
   }
+  if (scores === null) return model;
+  link.send('evaluation', scoresMessage('unseen', trainer.step, scores, unseen));
+  const raw = await evaluateRawPixels(data, unseen).catch(
+    skipEvaluation((error) => finish.tell('warn', `the raw-pixel baseline was skipped: ${error.message}`)),
+  );
+  if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', trainer.step, raw, unseen));
+  return model;
+}
+
+/** While the model cannot be written, for example on a full disk, the weights stay in memory and the write is retried. */
+async function writeModel(finish: Finish): Promise<string> {
+  const { trainer, group, runDirectory } = finish;
   const model = join(runDirectory, 'model.safetensors');
   for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
     const failure = await saveModel(trainer, group, model).then(() => null, unlessOfDisk);

@@ -85,6 +85,9 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
           link.setShareDone(share);
           observers.flight.moved();
         },
+        onSkipped({ message }) {
+          link.send('note', { level: 'warn', text: `the evaluation at step ${trainer.step} was skipped: ${message}` });
+        },
       },
       showRetrievals,
     );

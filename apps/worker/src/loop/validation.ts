@@ -31,7 +31,9 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
   return {
     isDue: (at) => isMultiple(at, interval),
     async run() {
-      const score = await ofRankZero(group, 'validation', (await evaluate())?.recallAt1 ?? 0);
+      const score = await ofRankZero(group, 'validation', (await evaluate())?.recallAt1 ?? NaN);
+      // An evaluation that was skipped counts neither as the best nor towards an early stop.
+      if (Number.isNaN(score)) return;
       if (score > (progress.best?.score ?? -Infinity)) {
         progress.best = { step: step(), score, path: '' };
         progress.validationsSinceBest = 0;
