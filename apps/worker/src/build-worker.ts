@@ -11,7 +11,7 @@ import { selectedDevice } from '@circlet/inference/device';
 import type { ControlBodies } from '@circlet/protocol';
 import {
   isHeadLayoutOpen,
-  parseRecipe,
+  parseStoredRecipe,
   parseWrittenRecipe,
   type Recipe,
   scheduledSteps,
@@ -79,7 +79,7 @@ export async function buildWorker(
   welcome: ControlBodies['welcome'],
   { setPhase, setShareDone }: Pick<ControlLink, 'setPhase' | 'setShareDone'>,
 ): Promise<BuiltWorker> {
-  let recipe = parseRecipe(welcome.recipe);
+  let recipe = parseStoredRecipe(welcome.recipe);
   const metrics = workerMetrics();
   metrics.belongTo(basename(welcome.runDirectory));
   const { directory } = locateTensorflow();

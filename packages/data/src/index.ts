@@ -11,6 +11,7 @@ export { DATASET_KINDS, type DatasetKind } from './formats/kinds.ts';
 export { openDataset, type OpenDatasetOptions } from './formats/open-dataset.ts';
 export { type DatasetSplit, splitByParts, splitClasses, type SplitRule } from './core/split.ts';
 export { withQuarterTurns } from './core/quarter-turns.ts';
+export { READER_VERSION, type ReaderVersion } from './core/reader-version.ts';
 export { subset } from './core/subset.ts';
 export { openZip } from './core/zip.ts';
 export { type EmojiOptions, openEmoji } from './formats/emoji/open-emoji.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readable } from '@circlet/protocol';
-import { applyOverrides, MAX_RECIPE_BYTES, parseRecipe, type Recipe } from '@circlet/recipe';
+import { applyOverrides, MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import {
   createTrainer,
@@ -135,5 +135,8 @@ function recipeOf(model: string): Recipe {
       `expected a recipe of at most ${MAX_RECIPE_BYTES} bytes at ${readable(path, MOST_PATH)}, got ${size}`,
     );
   }
-  return applyOverrides(parseRecipe(readFileSync(path, 'utf8')), { movingAverage: null, 'batch.shardSize': null });
+  return applyOverrides(parseStoredRecipe(readFileSync(path, 'utf8')), {
+    movingAverage: null,
+    'batch.shardSize': null,
+  });
 }

@@ -7,7 +7,7 @@ export { applyOverrides, type OverrideValue, overrideWritten } from './overrides
 export { LESS_MEMORY } from './less-memory.ts';
 export { MAX_RECIPE_BYTES } from './limits.ts';
 export { missingWeights } from './missing-weights.ts';
-export { formatRecipe, parseRecipe, parseWrittenRecipe } from './parse.ts';
+export { formatRecipe, parseRecipe, parseStoredRecipe, parseWrittenRecipe } from './parse.ts';
 export { paperNames, presetNames, presetText, type PresetName } from './presets.ts';
 export type {
   CheckpointsRecipe,

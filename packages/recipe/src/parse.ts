@@ -27,6 +27,19 @@ export function parseWrittenRecipe(text: string): WrittenRecipe {
   return checkSchema(readYaml(text));
 }
 
+/**
+ * Reads a recipe that a run stored: in its folder, a checkpoint or the coordinator's state. Such a recipe spells out every key, so
+ * one without `data.readerVersion` was trained with version 1. A user's own file gets the newest version from {@link parseRecipe}.
+ *
+ * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) with all problems
+ */
+export function parseStoredRecipe(text: string, auto: Recipe['precision'] = 'fp32'): Recipe {
+  const document = readYaml(text);
+  const written = checkSchema(document);
+  const hasVersion = (document as { data?: { readerVersion?: number } }).data?.readerVersion !== undefined;
+  return settleRecipe(hasVersion ? written : { ...written, data: { ...written.data, readerVersion: 1 } }, auto);
+}
+
 export function checkSchema(value: unknown): WrittenRecipe {
   const result = recipeSchema.safeParse(value, { reportInput: true });
   if (!result.success) {

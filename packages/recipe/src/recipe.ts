@@ -194,6 +194,7 @@ export type SamplerRecipe =
 export interface DataRecipe {
   readonly source: string | null;
   readonly kind: DataKind;
+  readonly readerVersion: 1 | 2;
   readonly outsideLinks: boolean;
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'folder';

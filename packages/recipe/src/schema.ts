@@ -87,6 +87,12 @@ const data = z.strictObject({
     .enum(DATA_KINDS)
     .default('auto')
     .describe('Of the data; auto: by the ending of a file and by what a folder holds.'),
+  readerVersion: z
+    .union([z.literal(1), z.literal(2)])
+    .default(2)
+    .describe(
+      'Version of the rules by which files become images, classes and splits (docs/formats.md). A resumed run keeps its version.',
+    ),
   outsideLinks: z
     .boolean()
     .default(false)

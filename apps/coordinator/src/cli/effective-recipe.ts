@@ -7,6 +7,7 @@ import {
   type OverrideValue,
   overrideWritten,
   parseRecipe,
+  parseStoredRecipe,
   parseWrittenRecipe,
   presetText,
   type Recipe,
@@ -35,9 +36,20 @@ export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Re
   return parseRecipe(recipeText(name), auto);
 }
 
-/** Reads a preset or a recipe file and applies the flags, leaving every `auto` open. @throws UsageError, RecipeInvalidError, RecipeNotFoundError */
-export function writtenRecipe(name: string, flags: RecipeFlags): WrittenRecipe {
-  return overrideWritten(parseWrittenRecipe(recipeText(name)), overridesOf(flags));
+/** Reads the recipe file of a run. @throws RecipeInvalidError, RecipeNotFoundError */
+export function readStoredRecipe(path: string): Recipe {
+  return parseStoredRecipe(recipeText(path));
+}
+
+/**
+ * Reads a preset or a recipe file and applies the flags, leaving every `auto` open.
+ *
+ * @param resumed - The recipe file of the run that is resumed. Its `data.readerVersion` holds unless `--set` changes it.
+ * @throws UsageError, RecipeInvalidError, RecipeNotFoundError
+ */
+export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
+  const kept = resumed === undefined ? {} : { 'data.readerVersion': readStoredRecipe(resumed).data.readerVersion };
+  return overrideWritten(parseWrittenRecipe(recipeText(name)), { ...kept, ...overridesOf(flags) });
 }
 
 function recipeText(name: string): string {

@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
-import { MAX_RECIPE_BYTES, parseRecipe, type Recipe } from '@circlet/recipe';
+import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 
 export interface StoredModel {
   readonly file: string;
@@ -23,5 +23,5 @@ export function storedModel(path: string): StoredModel {
   if (recipe === undefined) {
     throw new UsageError(`--model: expected recipe.yaml beside ${file}, as a run leaves it; copy it there`);
   }
-  return { file, recipe: parseRecipe(readTextFile('a recipe', recipe, MAX_RECIPE_BYTES)) };
+  return { file, recipe: parseStoredRecipe(readTextFile('a recipe', recipe, MAX_RECIPE_BYTES)) };
 }

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
 import { auditLedger, LEDGER_FILE, ledgerOf } from '@circlet/ledger';
-import { MAX_RECIPE_BYTES, parseRecipe } from '@circlet/recipe';
+import { MAX_RECIPE_BYTES, parseStoredRecipe } from '@circlet/recipe';
 import { formatAudit } from '../output/audit-text.ts';
 
 /** Flags of `audit`, as text. */
@@ -26,7 +26,7 @@ export function audit(flags: AuditFlags, run: string = DEFAULT_RUN): Promise<num
       `expected a run's folder with ${LEDGER_FILE} and recipe.yaml, found ${found === null ? 'no ledger' : 'no recipe'} in ${run}; runs are below runs, the newest with a checkpoint is ${DEFAULT_RUN}`,
     );
   }
-  const result = auditLedger(parseRecipe(readTextFile('a recipe', recipe, MAX_RECIPE_BYTES)), found.stored);
+  const result = auditLedger(parseStoredRecipe(readTextFile('a recipe', recipe, MAX_RECIPE_BYTES)), found.stored);
   process.stdout.write(
     flags.json === true
       ? `${JSON.stringify({ run: folder, ...result })}\n`

@@ -9,7 +9,7 @@ import {
   changesOfOrder,
   effectiveRecipe,
   mustHaveInitialWeights,
-  readRecipe,
+  readStoredRecipe,
   type RecipeFlags,
   shardsFor,
   writtenRecipe,
@@ -65,7 +65,7 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve'): P
   const { gpus, problem } = await chooseGpus(command === 'launch' ? device : 'cpu', process.env);
   const { value: numWorkers } = numWorkersOf(flags.workers, resume, gpus);
   const { value: auto } = autoPrecision(resume, gpus.slice(0, numWorkers));
-  const written = writtenRecipe(flags.recipe ?? resume?.recipe ?? DEFAULT_RECIPE, flags);
+  const written = writtenRecipe(flags.recipe ?? resume?.recipe ?? DEFAULT_RECIPE, flags, resume?.recipe);
   // A new run that is served learns what `auto` means from the workers that join.
   const isPrecisionOpen = command === 'serve' && resume === null && written.precision === 'auto';
   const recipe = effectiveRecipe(written, flags, isPrecisionOpen ? 'fp32' : auto);
@@ -102,7 +102,7 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve'): P
       `the resumed run had ${resume.shards} shards: batch statistics are now those of ${recipe.batch.global / numShards} images`,
     );
   }
-  const changes = resume === null ? [] : changesOfOrder(readRecipe(resume.recipe), recipe);
+  const changes = resume === null ? [] : changesOfOrder(readStoredRecipe(resume.recipe), recipe);
   if (changes.length > 0) {
     reporter.warn(
       `images come in another order than in the resumed run (${changes.join(', ')}): some may be trained again and others left out, as the audit will say`,

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { CIRCLET_VERSION, PortInUseError, UsageError } from '@circlet/common';
-import { parseRecipe } from '@circlet/recipe';
+import { parseStoredRecipe } from '@circlet/recipe';
 import { pageAccess, type PageFlags, pageWarning } from '@circlet/security';
 import { deviceChoice, wholeNumber } from '../cli/options.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
@@ -77,7 +77,7 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
     isFixed,
   } = settings;
   return {
-    recipe: parseRecipe(settings.recipe),
+    recipe: parseStoredRecipe(settings.recipe),
     ...{ numWorkers, numShards, resumePath, circletVersion },
     membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, mostFailures, isFixed },
     timeouts: parseTimeouts(flags, process.env, settings),

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
-import { MAX_RECIPE_BYTES, parseRecipe, type Recipe } from '@circlet/recipe';
+import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { isStateFile, readState } from '../failover/state-file.ts';
 import { hostProcessTree } from '../job/process-tree.ts';
@@ -23,7 +23,7 @@ export function standingOf(folder: string, recipe: Recipe): Standing {
       `--out: expected ${folder} to be a run or not to be there, it holds other files; choose another folder`,
     );
   }
-  const stored = parseRecipe(readTextFile('a recipe', path, MAX_RECIPE_BYTES));
+  const stored = parseStoredRecipe(readTextFile('a recipe', path, MAX_RECIPE_BYTES));
   const [difference] = recipeDifference([stored, recipe]);
   if (difference !== undefined) {
     const [before, now] = difference.values.map((value) => value ?? 'nothing');

@@ -1,5 +1,5 @@
 import { EXIT, UsageError } from '@circlet/common';
-import { parseRecipe } from '@circlet/recipe';
+import { parseStoredRecipe } from '@circlet/recipe';
 import { RunFailedError } from '../errors.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
 import type { MembershipState, Outcome } from '../membership/state.ts';
@@ -42,7 +42,7 @@ export async function conclude(
       if (first === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
       const report = buildReport({
         // The workers' hardware may have decided its precision since the start.
-        recipe: parseRecipe(settings.recipe),
+        recipe: parseStoredRecipe(settings.recipe),
         devices: observer.observed.devices ?? [],
         numWorkers,
         threads: local?.threads ?? null,

@@ -2,7 +2,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
 import { MAX_PROFILE_BYTES, parseProfile } from '@circlet/prediction';
-import { MAX_RECIPE_BYTES, missingWeights, parseRecipe } from '@circlet/recipe';
+import { MAX_RECIPE_BYTES, missingWeights, parseStoredRecipe } from '@circlet/recipe';
 import type { Curves, RunFacts, WorkFacts } from '@circlet/report';
 import { HISTORY_FILE, parseHistory, type RunHistory } from '../telemetry/history/history-format.ts';
 import { MAX_HISTORY_BYTES } from '../telemetry/history/limits.ts';
@@ -31,7 +31,7 @@ export function readRun(run: string): RunFacts {
   const report = readStoredReport(file('report.json'));
   const events = readEvents(file('events.jsonl'));
   // recipe.yaml keeps `head.sharded: auto`, and the event says what the workers made of it.
-  const stored = parseRecipe(text);
+  const stored = parseStoredRecipe(text);
   const wasSharded = events.some(({ event }) => event === 'head sharded');
   const recipe = wasSharded ? { ...stored, head: { ...stored.head, sharded: true } } : stored;
   const history = existsSync(file(HISTORY_FILE))

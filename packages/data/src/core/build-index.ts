@@ -7,6 +7,7 @@ import {
   type ImageDataset,
   type ImageLocation,
 } from './image-dataset.ts';
+import type { ReaderOptions } from './reader-version.ts';
 
 /** File names that count as images. What is really inside is found out by decoding. */
 const imagePattern = /\.(png|jpe?g|pgm|ppm|pnm)$/i;
@@ -15,7 +16,7 @@ export function isImageName(path: string): boolean {
   return imagePattern.test(path);
 }
 
-export interface IndexOptions {
+export interface IndexOptions extends ReaderOptions {
   /** Folders without any image are an error unless this is true. Default: false. */
   readonly allowEmptyClasses?: boolean;
   /**

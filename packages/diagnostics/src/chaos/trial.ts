@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Audit, auditLedger, ledgerOf } from '@circlet/ledger';
-import { parseRecipe } from '@circlet/recipe';
+import { parseStoredRecipe } from '@circlet/recipe';
 import { compareBits, type BitComparison } from './compare-bits.ts';
 import { conduct, type FaultOutcome } from './conduct.ts';
 import { type Growth, growthOf } from './growth.ts';
@@ -165,5 +165,7 @@ function endedBy(stop: AbortSignal, run: LaunchedRun): Disposable {
 
 function auditOf(run: string): Audit | null {
   const found = ledgerOf(run);
-  return found === null ? null : auditLedger(parseRecipe(readFileSync(join(run, 'recipe.yaml'), 'utf8')), found.stored);
+  return found === null
+    ? null
+    : auditLedger(parseStoredRecipe(readFileSync(join(run, 'recipe.yaml'), 'utf8')), found.stored);
 }

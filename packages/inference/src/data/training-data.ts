@@ -18,6 +18,7 @@ import {
 } from '@circlet/data';
 import { type Recipe, totalSteps } from '@circlet/recipe';
 import type { JsonValue, RankShards } from '@circlet/training';
+import { datasetOptionsOf } from './recipe-options.ts';
 import { type ReplacedImage, replacedImages } from './replaced-images.ts';
 
 /** The data of a run as this rank sees it. */
@@ -59,8 +60,7 @@ export async function openTrainingData(
   decoders = 1,
 ): Promise<TrainingData> {
   const dataset = await openDataset(source, {
-    kind: recipe.data.kind,
-    outsideLinks: recipe.data.outsideLinks,
+    ...datasetOptionsOf(recipe.data),
     onProgress: (numDone, numAll) => onShare(numDone / numAll),
   });
   const upright = splitDataset(dataset, recipe.data);

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import type { ReaderVersion } from '@circlet/data';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_ABOUT_BYTES } from '../limits.ts';
 import { type LayoutName, LAYOUTS } from './layout.ts';
@@ -18,6 +19,8 @@ export interface EmbeddingSettings {
     readonly path: string;
     readonly kind: string;
     readonly fingerprint: string;
+    /** The rules that the images were listed and decoded with. A file without it was made with version 1. */
+    readonly readerVersion?: ReaderVersion;
     /** Images of the data set, broken ones included. */
     readonly images: number;
   };
@@ -103,6 +106,7 @@ export function isSettings(value: unknown): value is EmbeddingSettings {
     (precision === 'fp32' || precision === 'bf16' || precision === 'fp16') &&
     [ofModel['sha256'], ofModel['path']].every((text) => typeof text === 'string') &&
     [ofData['name'], ofData['path'], ofData['kind'], ofData['fingerprint']].every((text) => typeof text === 'string') &&
+    [undefined, 1, 2].includes(ofData['readerVersion'] as number) &&
     isCount(ofData['images'])
   );
 }

@@ -11,7 +11,7 @@ import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, placeOf } from './open-images.ts';
 import { count, type ProgressStream, rateText } from './progress-line.ts';
 import { toldBlocks } from './told-blocks.ts';
-import { openEmbeddings, type UnfinishedEmbeddings } from './unfinished.ts';
+import { openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
 
 /** What the command line says. */
 export interface EmbedFlags extends LinkFlags {
@@ -48,7 +48,8 @@ export async function embedImages(flags: EmbedFlags, { print, stream }: EmbedDep
   const model = findModel(flags.model);
   const { recipe } = model;
   const { directory } = locateTensorflow();
-  await using dataset = await openImages(flags.images, kind, flags);
+  const readerVersion = await readerVersionOfOutput(flags.output);
+  await using dataset = await openImages(flags.images, kind, flags, readerVersion);
   const { name, fingerprint } = dataset;
   const tensors = await readEmbeddingTensors(model.path);
   const settings: EmbeddingSettings = {
@@ -58,7 +59,7 @@ export async function embedImages(flags: EmbedFlags, { print, stream }: EmbedDep
     mirrored: flags.flip === true,
     precision: recipe.precision,
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
-    data: { name, path: placeOf(flags.images), kind, fingerprint, images: dataset.items.length },
+    data: { name, path: placeOf(flags.images), kind, fingerprint, readerVersion, images: dataset.items.length },
   };
   await using output = await openEmbeddings(flags.output, settings);
   const before = output.next;

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { type ImageDataset, openDataset } from '@circlet/data';
+import { type ImageDataset, openDataset, READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { DATA_KINDS, type DataKind } from '@circlet/recipe';
 import { WorkerUsageError } from '../errors.ts';
 
@@ -9,9 +9,15 @@ export interface LinkFlags {
 }
 
 /** Images without questions about their classes: one file, or a folder of them, will do. @throws DataError of @circlet/data */
-export function openImages(path: string, kind: DataKind, { outsideLinks }: LinkFlags): Promise<ImageDataset> {
+export function openImages(
+  path: string,
+  kind: DataKind,
+  { outsideLinks }: LinkFlags,
+  readerVersion: ReaderVersion = READER_VERSION,
+): Promise<ImageDataset> {
   return openDataset(path, {
     kind,
+    readerVersion,
     outsideLinks: outsideLinks === true,
     allowLooseImages: true,
     allowEmptyClasses: true,

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { EmbeddingsDamagedError, EmbeddingsWriteError, WorkerUsageError } from '../errors.ts';
 import {
   ABOUT_FORMAT,
@@ -10,6 +11,7 @@ import {
   type EmbeddingsAbout,
   type EmbeddingSettings,
   metadataOf,
+  readAbout,
 } from './about.ts';
 import type { EmbeddedBlock } from './embed-images.ts';
 import { finishedBefore, PARTS, publish } from './finished.ts';
@@ -62,6 +64,16 @@ export async function openEmbeddings(
     const begun = readProgress(files) ?? freshProgress(settings);
     await writeProgress(files, begun);
     return await writing(files, begun, saveEveryMs);
+  });
+}
+
+/** Returns the reader version that an existing output was begun with, or the newest one for a new output. */
+export function readerVersionOfOutput(output: string): Promise<ReaderVersion> {
+  const files = embeddingFiles(output);
+  return guarded(output, () => {
+    const isFinished = existsSync(files.embeddings) && existsSync(files.about);
+    const settings = readProgress(files)?.settings ?? (isFinished ? readAbout(files.about) : null);
+    return Promise.resolve(settings === null ? READER_VERSION : (settings.data.readerVersion ?? 1));
   });
 }
 

@@ -3,6 +3,7 @@ import { imageLoader, openDataset } from '@circlet/data';
 import type { RocCurve } from '@circlet/evaluation';
 import { type Embedded, embedItems, labelsOf } from '../data/embed-items.ts';
 import { withMirrorImages } from '../data/mirror-images.ts';
+import { datasetOptionsOf } from '../data/recipe-options.ts';
 import { shapeOf, splitDataset } from '../data/training-data.ts';
 import { locateTensorflow } from '../device/start-tensorflow.ts';
 import { dataKind } from '../embed/open-images.ts';
@@ -77,7 +78,8 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
   const isTrainingData = samePlace(source, recipe.data.source);
   const kind = options.kind === undefined && isTrainingData ? recipe.data.kind : dataKind(options.kind);
   const outsideLinks = options.outsideLinks || (isTrainingData && recipe.data.outsideLinks);
-  await using whole = await openDataset(source, { ...sourcePattern, kind, outsideLinks });
+  const asTrained = isTrainingData ? datasetOptionsOf(recipe.data) : {};
+  await using whole = await openDataset(source, { ...asTrained, ...sourcePattern, kind, outsideLinks });
   const unseen = isTrainingData ? splitDataset(whole, recipe.data).unseen : null;
   const dataset = unseen ?? whole;
   const { items, numFurther = 0, score } = protocol(dataset);

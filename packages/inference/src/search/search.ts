@@ -140,7 +140,7 @@ function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: 
 async function imagesOf({ about, path }: StoredIndex, flags: SearchFlags): Promise<ImageDataset> {
   const { data } = about;
   const where = flags.images ?? data.path;
-  const images = await openImages(where, dataKind(data.kind), flags);
+  const images = await openImages(where, dataKind(data.kind), flags, data.readerVersion ?? 1);
   if (images.fingerprint === data.fingerprint) return images;
   throw new WorkerUsageError(
     `--images: expected the images that ${path} was made of, got others at ${where}; name the folder that has them, or embed them again`,

@@ -3,6 +3,7 @@ import { imageLoader, openDataset } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import type { Trainer } from '@circlet/training';
 import { type Embedded, embedItems, labelsOf } from '../data/embed-items.ts';
+import { datasetOptionsOf } from '../data/recipe-options.ts';
 import { shapeOf, splitDataset } from '../data/training-data.ts';
 import { locateTensorflow } from '../device/start-tensorflow.ts';
 import { progressTeller } from '../embed/progress-line.ts';
@@ -55,7 +56,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   const { seed, data } = recipe;
   const tensors = await readEmbeddingTensors(model.path);
   const { directory } = locateTensorflow();
-  await using whole = await openDataset(data.source ?? '', { kind: data.kind, outsideLinks: data.outsideLinks });
+  await using whole = await openDataset(data.source ?? '', datasetOptionsOf(data));
   const dataset = splitDataset(whole, data).unseen;
   if (dataset === null) {
     throw new WorkerUsageError(

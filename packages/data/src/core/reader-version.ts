@@ -1,0 +1,13 @@
+/**
+ * The version of the rules by which files become images, classes and splits. Runs and embeddings files store theirs, so that they
+ * see the same images in the same order whenever they are opened. docs/formats.md lists the differences.
+ */
+export type ReaderVersion = 1 | 2;
+
+/** The version that everything new is read with. */
+export const READER_VERSION: ReaderVersion = 2;
+
+export interface ReaderOptions {
+  /** Default: {@link READER_VERSION}. */
+  readonly readerVersion?: ReaderVersion;
+}
