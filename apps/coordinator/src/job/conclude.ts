@@ -1,21 +1,15 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, UsageError } from '@circlet/common';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { RunFailedError } from '../errors.ts';
-import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
-import type { MembershipState, Outcome } from '../membership/state.ts';
+import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
 import { finalPage, type FinalPageOptions } from '../report/final-page.ts';
-import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
-import type { JobOptions } from './job-options.ts';
-import type { RunObserver } from './observe-run.ts';
-import type { RunDirectory } from './run-directory.ts';
+import type { Job } from './job.ts';
+import { leave } from './local-workers.ts';
 
-export interface Ending extends Pick<FinalPageOptions, 'reporter' | 'workersGone' | 'stop'> {
-  readonly metrics: CoordinatorMetrics;
-  readonly directory: RunDirectory;
-  readonly observer: RunObserver;
-  readonly stragglers: StragglerObserver;
-}
+/** The last messages of workers on other nodes arrive within this time of a failure. */
+const LAST_MESSAGES_MS = 500;
 
 /**
  * Turns an outcome into a report and an exit code, or into the error that says what went wrong.
@@ -23,12 +17,18 @@ export interface Ending extends Pick<FinalPageOptions, 'reporter' | 'workersGone
  * @throws UsageError, RunFailedError
  */
 export async function conclude(
+  job: Job,
   outcome: Outcome,
-  options: JobOptions,
-  { generation, settings }: MembershipState,
-  { reporter, metrics, directory, observer, stragglers, workersGone, stop }: Ending,
+  { workersGone, stop }: Pick<FinalPageOptions, 'workersGone' | 'stop'>,
 ): Promise<number> {
+  const { options, reporter, metrics, directory, observer, stragglers } = job;
   const { numWorkers, local, circletVersion } = options;
+  job.ledger.end(outcome);
+  await Promise.all([job.history.save(), job.pictures.save()]);
+  job.live.ended(outcome);
+  // A failed run still receives traces while its workers leave, so `recordFailure` writes its timeline.
+  if (outcome.kind !== 'failed') writeTimeline(job);
+  const { generation, settings } = job.membership.state;
   switch (outcome.kind) {
     case 'failed':
       metrics.failure(outcome.code);
@@ -65,5 +65,28 @@ export async function conclude(
       reporter.report(report, directory.path, page);
       return EXIT.OK;
     }
+  }
+}
+
+/** Saves what helps to explain a failure: the history, the flight records and the timeline. */
+export async function recordFailure(job: Job, error: Error): Promise<void> {
+  job.observer.failed(error);
+  await Promise.all([job.history.save(), job.pictures.save()]);
+  await leave(job.workers);
+  // An error that the user can correct needs no flight record.
+  if (!(error instanceof UsageError)) {
+    if (job.options.local === null) await sleep(LAST_MESSAGES_MS);
+    job.trouble.failed(error.message);
+  }
+  writeTimeline(job);
+}
+
+/** A timeline that cannot be written must not hide how the run has ended. */
+function writeTimeline({ timeline, directory, membership, reporter }: Job): void {
+  try {
+    const file = timeline?.write(directory.path, membership.state.members) ?? null;
+    if (file !== null) reporter.note(`timeline of the last steps at ${file}: open it at https://ui.perfetto.dev`);
+  } catch (error) {
+    reporter.warn(`cannot write the timeline: ${(error as Error).message}; choose another place with --trace=FILE`);
   }
 }

@@ -1,0 +1,130 @@
+import { basename } from 'node:path';
+import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-run.ts';
+import { keepPictures } from '../dashboard/keep-pictures.ts';
+import { liveRun } from '../dashboard/live-run.ts';
+import { stateFile } from '../failover/state-file.ts';
+import { succession } from '../failover/succession.ts';
+import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
+import { watchForTrouble } from '../health/trouble.ts';
+import { initialState, type MembershipState } from '../membership/state.ts';
+import { silenceTimeouts } from '../membership/timeouts.ts';
+import { keepHistory } from '../telemetry/history/keep-history.ts';
+import { hearing } from './hear.ts';
+import type { Job, JobContext, JobEndpoints } from './job.ts';
+import { formatJobRecipe } from './job-options.ts';
+import { driveMembership } from './membership-driver.ts';
+import { observeRun } from './observe-run.ts';
+import type { RunDirectory } from './run-directory.ts';
+import { directoryOf } from './run-files.ts';
+import { runLedger } from './run-ledger.ts';
+
+/** Opens the run folder and connects the parts of a job. It is synchronous, so no message finds a part missing. */
+export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
+  const { options, reporter, predecessor, incarnation, resumed, metrics, warn, timeMs } = context;
+  const { recipe, runs } = options;
+  const { security, control, origin } = endpoints;
+  const inherited = predecessor?.state.membership ?? null;
+  const opened = directoryOf(options, predecessor);
+  const folder = opened.path;
+  const directory: RunDirectory = {
+    ...opened,
+    log(event, fields = {}) {
+      opened.log(event, fields);
+      context.job?.live.event(event, fields);
+    },
+  };
+  metrics.belongTo(basename(folder));
+  const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);
+  const stragglers = observeStragglers(reporter, metrics, directory.log);
+  const ledger = runLedger({
+    ...{ recipe, folder, resumed, warn, takenOver: inherited },
+    nowMs: () => performance.now(),
+    told: metrics.cluster.ledger,
+  });
+  const history = keepHistory({ folder, before: inherited, totals: metrics.totals, nowMs: Date.now, warn });
+  const file = stateFile(folder, incarnation, options.circletVersion, warn);
+  const failover = succession({
+    ...{ file, ledger, observer, send: control.send, superseded: context.superseded },
+    job: {
+      address: control.address,
+      runsRoot: runs.path === undefined ? runs.root : null,
+      resumedRun: options.resumedRun,
+      local: options.local,
+      access: options.access,
+      // An origin omits the port that was asked for if it is 80, or 443 with TLS.
+      pagePort: Number(new URL(origin).port) || options.metrics.port,
+    },
+    workers: () => context.job?.workers ?? { started: predecessor?.state.processes ?? [] },
+  });
+  const membership = driveMembership(initialMembership(context, folder), {
+    // The member token is a secret, so it is added here and appears in no state and no log.
+    send: (to, kind, body) =>
+      control.send(to, kind, kind === 'welcome' ? { ...body, memberToken: security.memberToken() } : body),
+    log(event, fields) {
+      observer.event(event, fields);
+      trouble.event(event, fields);
+    },
+    record: () => ledger.record(),
+    account: (standing) => ledger.account(standing),
+    restart(slot) {
+      context.job?.workers?.restart(slot);
+      failover.keep(membership.state);
+    },
+    begin: (before, after) => ledger.changed(before, after),
+    keep: failover.keep,
+    changed: (before, after) => [observer, history, live].forEach((part) => part.changed(before, after)),
+  });
+  const state = (): MembershipState => membership.state;
+  const earlierRun = (): EarlierRun | null => {
+    if (predecessor !== null) return takenOverRun(folder, observer.observed, history.curves, warn);
+    return resumed === null ? null : resumedRun(resumed.run, warn);
+  };
+  const live = liveRun({
+    ...{ recipe, folder, state, nowMs: Date.now, earlier: earlierRun() },
+    metrics: `${origin}/metrics`,
+    tokenFile: endpoints.pageTokenFile,
+    wantTimeline: (id, step) => control.send(id, 'timelineWanted', { step }),
+    isTraced: context.timeline !== null,
+  });
+  const pictures = keepPictures({ folder, pictures: () => live.pictures, nowMs: Date.now, warn });
+  const trouble = watchForTrouble({
+    // This clock stops while the coordinator is suspended, so no worker is blamed for that.
+    ...{ reporter, metrics, directory, state, nowMs: timeMs },
+    wantFlight: (id) => control.send(id, 'flightWanted', {}),
+    inVain: (reason, late) =>
+      membership.dispatch({ kind: 'standstill', generation: state().generation, late, reason, nowMs: timeMs() }),
+  });
+  const parts = { ...context, membership, ledger, observer, stragglers, history, live, trouble };
+  context.job = {
+    ...{ ...parts, ...endpoints, directory, pictures, stateFile: file, succession: failover, workers: null },
+    receive: hearing({ ...parts, send: control.send }),
+    [Symbol.dispose]: () => [live, ledger].forEach((part) => part[Symbol.dispose]()),
+  };
+  return context.job;
+}
+
+function initialMembership({ options, predecessor }: JobContext, runDirectory: string): MembershipState {
+  const timeouts = { ...options.timeouts, ...silenceTimeouts(options.timeouts) };
+  if (predecessor !== null) {
+    const { membership: inherited } = predecessor.state;
+    return { ...inherited, settings: { ...inherited.settings, ...timeouts } };
+  }
+  const { numWorkers, local, membership, circletVersion, resumePath, numShards, trace } = options;
+  const { device = 'auto', isPrecisionOpen = false } = options;
+  const recipeIn = (precision: 'bf16' | 'fp32'): string => formatJobRecipe(options, precision);
+  return initialState({
+    numWorkers,
+    ...membership,
+    restartsWorkers: local !== null,
+    circletVersion,
+    job: runDirectory,
+    recipe: formatJobRecipe(options),
+    ...(isPrecisionOpen ? { autoRecipes: { bf16: recipeIn('bf16'), fp32: recipeIn('fp32') } } : {}),
+    ...(device === 'auto' ? {} : { device }),
+    runDirectory,
+    resumePath,
+    numShards,
+    trace: trace !== null,
+    ...timeouts,
+  });
+}

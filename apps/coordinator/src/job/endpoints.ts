@@ -1,0 +1,79 @@
+import { registryPage } from '@circlet/security';
+import { actionRoutes } from '../dashboard/actions.ts';
+import { livePageRoutes } from '../dashboard/page-routes.ts';
+import type { PageToken } from '../dashboard/page-token.ts';
+import { writeKeys } from '../failover/keys-file.ts';
+import { ALL_CUT_MS } from '../membership/away.ts';
+import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
+import { serveRun } from '../telemetry/metrics-page.ts';
+import { targetsRoute } from '../telemetry/scrape-targets.ts';
+import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
+import type { Job, JobContext } from './job.ts';
+
+/** Creates the job's keys, or inherits them, and saves them in the run folder whenever a token is minted. */
+export function openSecurity(context: JobContext): Promise<JobSecurity> {
+  const { options, predecessor, onStranger, warn } = context;
+  const { mode, tokenMs } = options.access;
+  return jobSecurity({
+    ...{ mode, tokenMs, nowMs: Date.now, onStranger, ...predecessor?.kept },
+    onMint(keys, minted) {
+      try {
+        writeKeys(jobOf(context).directory.path, { keys, minted });
+      } catch (error) {
+        const why = (error as Error).message;
+        warn(`cannot write the keys of this run: ${why}; nobody could take over from this coordinator`);
+      }
+    },
+  });
+}
+
+/** Serves the dashboard, `/metrics` and `/sd`. @throws PortInUseError */
+export function openDashboard(context: JobContext, { token }: PageToken): ReturnType<typeof serveRun> {
+  const { options, reporter, predecessor, metrics, targets, onStranger, timeMs } = context;
+  const actions = actionRoutes({
+    token,
+    state: () => jobOf(context).membership.state,
+    dispatch: (event) => jobOf(context).membership.dispatch(event),
+    send: (...message) => jobOf(context).control.send(...message),
+    log: (...event) => jobOf(context).directory.log(...event),
+    nowMs: timeMs,
+  });
+  const routes = {
+    ...livePageRoutes(() => context.job?.live ?? null, actions),
+    '/metrics': registryPage(metrics.registry),
+    '/sd': targetsRoute(() => targets.list(context.job?.membership.state.members ?? [])),
+  };
+  const note = (text: string): void => reporter.note(text);
+  const former = predecessor === null ? null : { port: predecessor.state.job.pagePort, note };
+  return serveRun(routes, options.metrics, () => onStranger('http'), former);
+}
+
+/** Listens for workers. This fails while another coordinator holds the address. @throws PortInUseError */
+export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
+  const { options, incarnation, onStranger, timeMs } = context;
+  const handlers: ControlHandlers = {
+    message: (...received) => jobOf(context).receive(...received),
+    garbage: (error) => jobOf(context).observer.garbage(error),
+    stranger: onStranger,
+    gone(id) {
+      const { membership } = jobOf(context);
+      membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
+      setTimeout(() => membership.dispatch({ kind: 'tick', nowMs: timeMs() }), ALL_CUT_MS).unref();
+    },
+    disconnected: () => sendHeartbeats(jobOf(context)),
+  };
+  return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs);
+}
+
+/** A failed send is how the coordinator notices a worker that disconnected without a message. */
+export function sendHeartbeats({ membership, control }: Job): void {
+  const { members, step, phase } = membership.state;
+  for (const { id, isAway } of members) {
+    if (!isAway) control.send(id, 'heartbeat', { step, phase, residentBytes: 0, shareDone: 0 });
+  }
+}
+
+function jobOf({ job }: JobContext): Job {
+  if (job === null) throw new Error('the coordinator is still starting');
+  return job;
+}

@@ -1,0 +1,104 @@
+import { ledgerOf } from '@circlet/ledger';
+import { countStrangers, type OnStranger } from '@circlet/security';
+import type { PictureKeeper } from '../dashboard/keep-pictures.ts';
+import type { LiveRun } from '../dashboard/live-run.ts';
+import type { Predecessor } from '../failover/predecessor.ts';
+import type { StateFile } from '../failover/state-file.ts';
+import type { Succession } from '../failover/succession.ts';
+import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
+import type { Trouble } from '../health/trouble.ts';
+import type { Reporter } from '../output/reporter.ts';
+import type { JobSecurity } from '../security/job-security.ts';
+import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
+import { type CoordinatorMetrics, coordinatorMetrics } from '../telemetry/metrics.ts';
+import { type ScrapeTargets, scrapeTargets } from '../telemetry/scrape-targets.ts';
+import { type RunTimeline, runTimeline } from '../telemetry/timeline/run-timeline.ts';
+import type { ControlHandlers, ControlServer } from './control-server.ts';
+import type { JobOptions } from './job-options.ts';
+import { listeningTime } from './listening-time.ts';
+import type { MembershipDriver } from './membership-driver.ts';
+import type { RunObserver } from './observe-run.ts';
+import { hostProcessTree, type ProcessTree } from './process-tree.ts';
+import type { RunDirectory } from './run-directory.ts';
+import type { RunLedger, RunLedgerOptions } from './run-ledger.ts';
+import type { WorkerProcesses } from './worker-processes.ts';
+
+/** The parts of a job that exist before it opens a port or writes a file. */
+export interface JobContext {
+  readonly options: JobOptions;
+  readonly reporter: Reporter;
+  /** The dead coordinator that this one replaces, or null for a new run. */
+  readonly predecessor: Predecessor | null;
+  /** Counts the coordinators of this run, from 1. */
+  readonly incarnation: number;
+  readonly resumed: RunLedgerOptions['resumed'];
+  readonly tree: ProcessTree;
+  readonly metrics: CoordinatorMetrics;
+  readonly targets: ScrapeTargets;
+  readonly timeline: RunTimeline | null;
+  readonly onStranger: OnStranger;
+  readonly warn: (text: string) => void;
+  /** The clock of membership decisions, in ms. */
+  readonly timeMs: () => number;
+  /** Reports that another coordinator has taken over. */
+  readonly superseded: (error: Error) => void;
+  /** Rejects with the error that was passed to `superseded`. */
+  readonly whenSuperseded: Promise<never>;
+  /** The servers open first and reach the job through this field. It is null until `assembleJob` sets it. */
+  job: Job | null;
+}
+
+/** The servers of a job. */
+export interface JobEndpoints {
+  readonly security: JobSecurity;
+  readonly control: ControlServer;
+  /** The dashboard's origin, such as `http://127.0.0.1:9464`. */
+  readonly origin: string;
+  /** The file with the token that the dashboard's buttons need. */
+  readonly pageTokenFile: string;
+}
+
+/** A job with its run folder, its membership and everything that observes it. */
+export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
+  readonly directory: RunDirectory;
+  readonly stateFile: StateFile;
+  readonly succession: Succession;
+  readonly membership: MembershipDriver;
+  readonly ledger: RunLedger;
+  readonly observer: RunObserver;
+  readonly stragglers: StragglerObserver;
+  readonly history: HistoryKeeper;
+  readonly live: LiveRun;
+  readonly pictures: PictureKeeper;
+  readonly trouble: Trouble;
+  /** Passes a worker's message to the parts that use it. */
+  readonly receive: ControlHandlers['message'];
+  /** The worker processes of this node, once they are started. */
+  workers: WorkerProcesses | null;
+}
+
+/** @throws UsageError, LedgerVersionError */
+export function createJobContext(options: JobOptions, reporter: Reporter, predecessor: Predecessor | null): JobContext {
+  const { resumedRun: run } = options;
+  const metrics = coordinatorMetrics();
+  const targets = scrapeTargets();
+  predecessor?.state.membership.members.forEach(({ id, ready }) => {
+    if (ready !== null) targets.heard(id, ready.metricsAddress);
+  });
+  let superseded: (error: Error) => void = () => undefined;
+  const whenSuperseded = new Promise<never>((_resolve, reject) => (superseded = reject));
+  whenSuperseded.catch(() => undefined);
+  const context: JobContext = {
+    ...{ options, reporter, predecessor, metrics, targets, superseded, whenSuperseded },
+    incarnation: (predecessor?.incarnation ?? 0) + 1,
+    // An unreadable ledger is refused here, before the first file is written.
+    resumed: run === null ? null : { run, ledger: ledgerOf(run) },
+    tree: hostProcessTree(process.platform),
+    timeline: options.trace === null ? null : runTimeline(options.trace),
+    onStranger: countStrangers({ count: metrics.stranger, tell: (...peer) => context.job?.observer.stranger(...peer) }),
+    warn: (text) => reporter.warn(text),
+    timeMs: listeningTime(Date.now(), () => performance.now()),
+    job: null,
+  };
+  return context;
+}
