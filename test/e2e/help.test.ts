@@ -1,13 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { flagsOf, printedBy, wholeHelp } from './support/help.ts';
 import { worker, workspace } from './support/program.ts';
-
-/** As far as tests look at it. */
-interface Manifest {
-  readonly nx: { readonly targets: Readonly<Record<string, unknown>> };
-}
 
 describe('the help', () => {
   let flagsByTarget: Map<string, string[]>;
@@ -25,18 +20,9 @@ describe('the help', () => {
     expect(names(flagsByTarget.get('worker:join')?.join(' ') ?? '').toSorted()).toEqual(expected.toSorted());
   });
 
-  it('names Nx targets that all forward their arguments in the same way', () => {
-    expect(flagsByTarget.size).toBeGreaterThanOrEqual(15);
-    for (const target of flagsByTarget.keys()) {
-      const [project = '', command = ''] = target.split(':');
-      const { nx } = JSON.parse(readFileSync(join(workspace, 'apps', project, 'package.json'), 'utf8')) as Manifest;
-      const program = `node apps/${project}/dist/main.js ${command}`;
-      const install = 'node packages/tensorflow/dist/install/main.js -- {args} && exec ';
-      const options = {
-        command: expect.toBeOneOf([program, `exec ${program}`, `${install}${program} {args}`]) as string,
-        forwardAllArgs: true,
-      };
-      expect(nx.targets[command], target).toMatchObject({ executor: 'nx:run-commands', options });
-    }
+  it('lists every file of commands/, which are the Nx targets', () => {
+    const files = readdirSync(join(workspace, 'apps/coordinator/src/commands')).map((file) => basename(file, '.ts'));
+    const listed = [...flagsByTarget.keys()].map((target) => target.replace(/^.*:/, ''));
+    expect([...listed, 'help'].toSorted()).toEqual(files.toSorted());
   });
 });

@@ -47,12 +47,15 @@ describe('every flag in the help', () => {
       return value === undefined ? `--${name}` : `--${name}=${values[name] ?? '7'}`;
     });
     expect(flags.length).toBeGreaterThan(60);
-    const typed = [...flags, '--set=seed=2', '--trace', 'runs/a run', 'runs/another'];
+    const typed = [...flags, '--batch-size=32', '--set=seed=2', '--trace', 'runs/a run', 'runs/another'];
     const record = join(place.path, 'arguments.json');
     const recorder = join(import.meta.dirname, 'support/record-arguments.mjs');
     const env = { ...IN_ONE_PROCESS, NODE_OPTIONS: `--import=${recorder}`, CIRCLET_E2E_ARGUMENTS: record };
     await printedBy(npxNx('coordinator:launch', typed, { env }));
-    expect(JSON.parse(readFileSync(record, 'utf8'))).toEqual(['launch', ...typed]);
+    // Flags that Nx takes for its own are handed over first.
+    const isTaken = (flag: string) => flag.startsWith('--batch-');
+    const expected = ['launch', ...typed.filter(isTaken), ...typed.filter((flag) => !isTaken(flag))];
+    expect(JSON.parse(readFileSync(record, 'utf8'))).toEqual(expected);
   });
 });
 

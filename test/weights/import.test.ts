@@ -7,7 +7,7 @@ import { readSafetensors, writeSafetensors } from '@circlet/training/checkpoint'
 import { buildNetwork } from '@circlet/training/network';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { importWeights } from '../../apps/coordinator/src/commands/import-weights.ts';
+import { importWeights } from '../../apps/coordinator/src/commands/import.ts';
 import { pattern } from '../../packages/backbone/test/support/pattern.ts';
 import { embed } from '../../packages/weights/test/support/embed.ts';
 import { pytorchTensors } from '../../packages/weights/test/support/pytorch-tensors.ts';

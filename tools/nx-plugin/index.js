@@ -6,13 +6,16 @@
  *   `scripts/bundle.mjs` what a browser loads, or a program in few files;
  * - `tsconfig.lib.json` also gives `typecheck`, which reads the sources and not the tests;
  * - `vitest.config.ts` gives `test`, and `test-long` if the project has files named `*.long.test.ts`;
- * - all of them give `lint`.
+ * - all of them give `lint`;
+ * - each file in the coordinator's `src/commands` gives a target of its name.
  *
- * Targets that only one project has (launch, install, bench) stand in that project's package.json.
+ * Targets that only one project has (install, bench) stand in that project's package.json.
  * Plain JavaScript because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
  */
 const { existsSync, readdirSync } = require('node:fs');
 const { dirname, join } = require('node:path');
+
+const COMMANDS = 'apps/coordinator/src/commands';
 
 /** @type {import('nx/src/project-graph/plugins').CreateNodesV2} */
 const createNodes = [
@@ -78,7 +81,32 @@ function targetsOf(root, workspaceRoot) {
       inputs: ['default', '^production', '{workspaceRoot}/eslint.config.js'],
     };
   }
+  for (const file of readdirSync(join(workspaceRoot, COMMANDS))) {
+    const name = file.replace(/\.ts$/, '');
+    if (root !== (name === 'join' ? 'apps/worker' : 'apps/coordinator')) continue;
+    targets[name] = {
+      executor: 'nx:run-commands',
+      cache: false,
+      dependsOn: [{ projects: ['coordinator', 'worker'], target: 'build' }],
+      options: {
+        command: `exec node apps/coordinator/dist/main.js ${name} $CIRCLET_NX_FLAGS`,
+        forwardAllArgs: true,
+        env: { CIRCLET_CALLED_AS: 'nx' },
+      },
+    };
+  }
   return targets;
+}
+
+/**
+ * Nx takes `--batch-size` for a form of its own `--batch`, and does not forward it. This hook hands such flags to the targets in
+ * CIRCLET_NX_FLAGS, which their commands include.
+ *
+ * @type {import('nx/src/project-graph/plugins').PreTasksExecution}
+ */
+function preTasksExecution(_options, { argv }) {
+  const own = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined);
+  process.env['CIRCLET_NX_FLAGS'] = (own.join(' ').match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g) ?? []).join(' ');
 }
 
 /** @param {string} folder */
@@ -87,4 +115,4 @@ function hasLongTests(folder) {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' }).some((name) => name.endsWith('.long.test.ts'));
 }
 
-module.exports = { name: 'circlet', createNodes, createNodesV2: createNodes };
+module.exports = { name: 'circlet', createNodes, createNodesV2: createNodes, preTasksExecution };

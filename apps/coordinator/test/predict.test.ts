@@ -6,8 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { styleFor } from '../../../packages/common/src/terminal-style.ts';
 import { failure } from '../../../vitest.matchers.ts';
 import { link, rate, share } from '../src/cli/quantity.ts';
-import { PREDICT_FLAGS } from '../src/commands/flags.ts';
-import { predict, type PredictFlags, scenariosOf } from '../src/commands/predict.ts';
+import { command, predict, type PredictFlags, scenariosOf } from '../src/commands/predict.ts';
 import { exitCodeOf } from '../src/errors.ts';
 import { formatPredictions } from '../src/output/prediction-table.ts';
 import { usageError } from './support/usage-error.ts';
@@ -48,7 +47,7 @@ writeFileSync(join(run, 'profile.json'), JSON.stringify(profile));
 
 /** As the command line gives them when nothing is typed. */
 const defaults = Object.fromEntries(
-  PREDICT_FLAGS.flatMap(({ name, default: value }) =>
+  command.flags.flatMap(({ name, default: value }) =>
     value === undefined ? [] : [[name.replaceAll(/-./g, (dash) => (dash[1] ?? '').toUpperCase()), value]],
   ),
 ) as unknown as PredictFlags;

@@ -6,8 +6,8 @@ import { parseRecipe } from '@circlet/recipe';
 import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import { exportModel } from '../src/commands/export-model.ts';
-import { importWeights } from '../src/commands/import-weights.ts';
+import { exportModel } from '../src/commands/export.ts';
+import { importWeights } from '../src/commands/import.ts';
 import { exitCodeOf } from '../src/errors.ts';
 import { usageError } from './support/usage-error.ts';
 

@@ -8,3 +8,4 @@ export { readable } from './readable.ts';
 export { type Style, styleFor } from './terminal-style.ts';
 export { readTextFile } from './text-file.ts';
 export { CIRCLET_VERSION } from './version.ts';
+export { commandLine } from './command-line.ts';

@@ -10,7 +10,7 @@ export async function printedBy(program: RunningProgram): Promise<string> {
 }
 
 export function wholeHelp(): Promise<string> {
-  return printedBy(circlet(['help', 'all'], { cwd: workspace }));
+  return printedBy(circlet(['help', 'all'], { cwd: workspace, env: { CIRCLET_CALLED_AS: 'nx' } }));
 }
 
 /** The flags of each target, as `help all` lists them: `--seed=N`, `--json`. */

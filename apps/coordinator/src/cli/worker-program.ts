@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { EXIT, POOL_THREADS, programPath, UsageError } from '@circlet/common';
 import { RunFailedError } from '../errors.ts';
+import { ensureTensorflow } from './ensure-tensorflow.ts';
 
 type FlagValue = string | boolean | undefined;
 
@@ -19,7 +20,8 @@ export const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * @returns its exit code
  * @throws RunFailedError when it crashed
  */
-export function runInWorker(command: string, flags: object, what: string): Promise<number> {
+export async function runInWorker(command: string, flags: object, what: string): Promise<number> {
+  await ensureTensorflow((flags as { readonly device?: string }).device);
   const child = spawnWorker(command, flags, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
   let isInterrupted = false;
   const onSignal = (): void => {

@@ -3,12 +3,24 @@ import { join, resolve } from 'node:path';
 import { EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
 import { auditLedger, LEDGER_FILE, ledgerOf } from '@circlet/ledger';
 import { MAX_RECIPE_BYTES, parseStoredRecipe } from '@circlet/recipe';
+import type { Command } from '../cli/command.ts';
 import { formatAudit } from '../output/audit-text.ts';
 
 /** Flags of `audit`, as text. */
 export interface AuditFlags {
   readonly json?: boolean;
 }
+
+export const command: Command<AuditFlags> = {
+  group: 'Look at runs',
+  summary: 'Check that every planned sample was trained exactly once',
+  description:
+    'Checks that the ledger of a run (default: runs/latest) proves that every planned sample was trained exactly once. It names gaps, repeated samples, and corrupt images with their replacements.',
+  arguments: '[run]',
+  flags: [{ name: 'json', help: 'Print the verdict, the findings and the skipped images as one JSON object' }],
+  examples: ['audit runs/latest'],
+  run: (flags, [run]) => audit(flags, run),
+};
 
 const DEFAULT_RUN = 'runs/latest';
 

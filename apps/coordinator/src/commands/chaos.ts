@@ -19,8 +19,10 @@ import {
   UNDISTURBED,
   writeTinyRecipe,
 } from '@circlet/diagnostics';
+import type { Command } from '../cli/command.ts';
 import { overriddenRecipe, readRecipe } from '../cli/effective-recipe.ts';
 import { deviceChoice, wholeNumber } from '../cli/options.ts';
+import { DEVICE, SET, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import { silenceTimeouts, type Timeouts } from '../membership/timeouts.ts';
 
@@ -39,6 +41,34 @@ export interface ChaosFlags extends TimeoutFlags {
   readonly keep?: string;
   readonly json?: boolean;
 }
+
+export const command: Command<ChaosFlags> = {
+  group: 'Prepare and examine',
+  summary: 'Inject faults into a run and check that nothing is lost',
+  description:
+    'Trains while it injects the faults of a schedule (killed or stopped processes, corrupt frames, dropped links, a full disk), and checks that the result equals that of an undisturbed run.',
+  flags: [
+    { name: 'schedule', value: 'FILE', help: 'Schedule of faults (docs/chaos.md)', isRequired: true },
+    { name: 'seed', value: 'N', help: 'Seed of the schedule’s random choices', default: '1' },
+    { name: 'steps', value: 'N', help: 'Number of steps to train', default: '1000' },
+    { name: 'workers', value: 'N', help: 'Number of workers', default: '4' },
+    { name: 'min-workers', value: 'N', help: 'Fewest workers that training continues with', default: '1' },
+    {
+      name: 'recipe',
+      value: 'NAME|FILE',
+      help: 'Recipe to train; default: a deterministic network of a few thousand weights',
+    },
+    { name: 'data', value: 'PATH', help: 'Training images; default: the recipe’s' },
+    SET,
+    ...TIMEOUT_FLAGS,
+    { name: 'skip-comparison', help: 'Skip the undisturbed run, and with it the comparison of the weights' },
+    { name: 'keep', value: 'FOLDER', help: 'Keep the run in this folder; default: it is kept only when a check fails' },
+    { name: 'json', help: 'Print every fault and measurement as one JSON object' },
+    DEVICE,
+  ],
+  examples: ['chaos --schedule=faults.txt --steps=1000'],
+  run: chaos,
+};
 
 /** What was asked for, checked. */
 interface Asked {

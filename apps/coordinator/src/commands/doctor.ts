@@ -18,6 +18,7 @@ import {
   runGpuTrial,
 } from '@circlet/diagnostics';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
+import type { Command } from '../cli/command.ts';
 import { listenAddress, wholeNumber } from '../cli/options.ts';
 
 /** Flags of `doctor`, as text. */
@@ -31,6 +32,42 @@ export interface DoctorFlags {
   readonly gpus?: boolean;
   readonly json?: boolean;
 }
+
+export const command: Command<DoctorFlags> = {
+  group: 'Prepare and examine',
+  summary: 'Check that this machine and its network can train',
+  description:
+    'Checks that this machine can train. With --bind and --peer it checks several hosts together, and tries every pair in both directions.',
+  flags: [
+    {
+      name: 'bind',
+      value: 'tcp://HOST:PORT',
+      help: 'Check several hosts, whose doctors reach this one at the given address',
+    },
+    { name: 'hosts', value: 'N', help: 'Number of hosts to check with --bind, this one included', default: '2' },
+    { name: 'peer', value: 'tcp://HOST:PORT', help: 'Join the check that the doctor at this address leads' },
+    {
+      name: 'host',
+      value: 'ADDRESS',
+      help: 'With --peer, the address at which others reach this host; default: that of its route to them',
+    },
+    {
+      name: 'gpus',
+      help: 'Train a tiny network on all GPUs, compare it with the CPU, and print a block for bug reports',
+    },
+    { name: 'patience', value: 'SECONDS', help: 'Time to wait for the other hosts', default: '60' },
+    { name: 'runs', value: 'FOLDER', help: 'Folder whose disk is checked', default: 'runs' },
+    { name: 'json', help: 'Print every finding with its severity as one JSON object' },
+  ],
+  examples: [
+    'doctor',
+    'doctor --gpus',
+    '# On the first of two hosts, and then on the other:',
+    'doctor --bind=tcp://10.0.0.1:7000 --hosts=2',
+    'doctor --peer=tcp://10.0.0.1:7000',
+  ],
+  run: doctor,
+};
 
 /** Says whether this machine, or this and others, are fit to train. Returns the exit code: 1 where something has to be mended. */
 export async function doctor(flags: DoctorFlags): Promise<number> {

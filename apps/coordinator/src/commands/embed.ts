@@ -1,4 +1,6 @@
 import { EXIT } from '@circlet/common';
+import type { Command } from '../cli/command.ts';
+import { DEVICE, FLIP, KIND, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `embed`, as text. */
@@ -15,6 +17,41 @@ export interface EmbedFlags {
   readonly outsideLinks?: boolean;
   readonly json?: boolean;
 }
+
+export const command: Command<EmbedFlags> = {
+  group: 'Use a model',
+  summary: 'Write the embeddings of images to a file',
+  description:
+    'Writes the embeddings of images to a file, for other programs or for the command search. After an interruption, the same command resumes.',
+  flags: [
+    MODEL,
+    {
+      name: 'images',
+      value: 'PATH',
+      help: 'Images to embed: a data set (docs/formats.md), a folder or one image',
+      isRequired: true,
+    },
+    {
+      name: 'output',
+      value: 'FILE',
+      help: 'File to write, ending in .npy, .safetensors or .jsonl (docs/models.md)',
+      isRequired: true,
+    },
+    KIND,
+    OUTSIDE_LINKS,
+    FLIP,
+    { name: 'raw', help: 'Write the embeddings without L2 normalisation' },
+    { name: 'max-broken', value: 'N', help: 'Most corrupt images to skip before failing; default: the recipe’s' },
+    {
+      name: 'json',
+      help: 'Print the numbers of rows and corrupt images, and the speed, as one JSON object on the last line',
+    },
+    THREADS,
+    DEVICE,
+  ],
+  examples: ['embed --model=runs/latest --images=photos --output=photos.npy'],
+  run: (flags) => embed(flags),
+};
 
 /** Writes embeddings into a file. Returns the exit code. @throws RunFailedError when that crashed */
 export async function embed(flags: EmbedFlags): Promise<number> {

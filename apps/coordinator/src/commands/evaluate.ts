@@ -2,9 +2,12 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
+import type { Command } from '../cli/command.ts';
 import { countParts } from '../cli/count-parts.ts';
 import { threadsOf } from '../cli/derive.ts';
+import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { DEVICE, FLIP, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `evaluate`, as text. */
@@ -30,6 +33,67 @@ export interface EvaluateFlags {
   readonly merge?: string;
 }
 
+export const command: Command<EvaluateFlags> = {
+  group: 'Use a model',
+  summary: 'Measure retrieval, re-identification or verification',
+  description: 'Evaluates a model on images: retrieval, re-identification, verification, IJB or MegaFace.',
+  flags: [
+    MODEL,
+    { name: 'data', value: 'PATH', help: 'Images to evaluate on; default: the held-out classes of the training data' },
+    { name: 'kind', value: 'NAME', help: 'Format of the data set (docs/formats.md); default: auto' },
+    OUTSIDE_LINKS,
+    {
+      name: 'protocol',
+      value: 'NAME',
+      help: 'Protocol: retrieval, verification, re-identification, templates (IJB 1:1), identification (IJB 1:N) or megaface; default: verification if there are pairs, else retrieval',
+    },
+    { name: 'pairs', value: 'FILE', help: 'List of pairs to verify, such as LFW’s pairs.txt or YTF’s splits.txt' },
+    {
+      name: 'camera-pattern',
+      value: 'REGEX',
+      help: 'Pattern that finds the camera in file names, as _c(\\d) does for Market-1501',
+    },
+    FLIP,
+    { name: 'ks', value: 'LIST', help: 'Further values of K for Recall@K or CMC@K, as in 1,10,100,1000' },
+    {
+      name: 're-rank',
+      value: 'K1,K2,LAMBDA',
+      help: 'Apply k-reciprocal re-ranking in re-identification, as in 20,6,0.3',
+    },
+    {
+      name: 'single-shot',
+      help: 'Compute CMC over galleries with one image of each person, as CUHK03’s classic protocol does',
+    },
+    {
+      name: 'curve',
+      value: 'FILE',
+      help: 'Write the points of the ROC and DET curves (verification, templates and megaface)',
+    },
+    {
+      name: 'workers',
+      value: 'N',
+      help: 'Number of processes that share MegaFace’s distractors, on one GPU each',
+      default: '1',
+    },
+    {
+      name: 'part',
+      value: 'K/N',
+      help: 'Count only the K-th of N parts of MegaFace’s distractors, to spread them over hosts',
+    },
+    { name: 'counts', value: 'FILE', help: 'File that receives the counts of --part' },
+    { name: 'merge', value: 'FILE,FILE…', help: 'Compute the MegaFace metrics from the counts of all parts' },
+    { name: 'json', help: 'Print the metrics as one JSON object on the last line' },
+    THREADS,
+    DEVICE,
+  ],
+  examples: [
+    'evaluate --model=runs/latest',
+    '# With images such as lfw/NAME/NAME_0001.jpg:',
+    'evaluate --model=runs/latest --data=lfw --pairs=lfw/pairs.txt',
+  ],
+  run: (flags) => evaluate(flags),
+};
+
 /** Scores a model. Returns the exit code. @throws UsageError, RunFailedError when a process crashed */
 export async function evaluate({ workers, ...flags }: EvaluateFlags): Promise<number> {
   const numWorkers = wholeNumber('--workers', workers, 1, MOST_WORKERS);
@@ -37,6 +101,7 @@ export async function evaluate({ workers, ...flags }: EvaluateFlags): Promise<nu
   mustHaveParts(flags);
   const { curve, ...flagsOfParts } = flags;
   if (curve !== undefined) mustBeWritable(curve);
+  await ensureTensorflow(flags.device);
   const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
   try {
     const files = Array.from({ length: numWorkers }, (_, index) => join(folder, `${index + 1}.counts`));

@@ -1,11 +1,12 @@
 import { styleFor } from '@circlet/common';
 import { chooseGpus, type DeviceChoice, type GpuSelection } from '@circlet/tensorflow/hardware';
+import type { Command } from '../cli/command.ts';
 import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
 import { overriddenRecipe, type RecipeFlags, readRecipe } from '../cli/effective-recipe.ts';
 import { deviceChoice, resumePoint } from '../cli/options.ts';
 import { explainEnvironment } from '../launchers/explain.ts';
 import { formatExplanation } from '../output/explanation-text.ts';
-import { DEFAULT_RECIPE } from './launch.ts';
+import { command as launchCommand, DEFAULT_RECIPE } from './launch.ts';
 
 /** Flags of `explain-env`, as text: those of `launch` that change what is explained. */
 export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'threads' | 'set'> {
@@ -16,6 +17,21 @@ export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'thread
   readonly runs: string;
   readonly json?: boolean;
 }
+
+export const command: Command<ExplainEnvFlags> = {
+  group: 'Prepare and examine',
+  summary: 'Show where rank, world size and devices come from',
+  description:
+    'Shows where the rank, world size, addresses and devices of a run started here would come from, and which variables of torchrun, Slurm, MPI or Kubernetes are set.',
+  flags: [
+    ...launchCommand.flags.filter(({ name }) =>
+      ['recipe', 'workers', 'threads', 'device', 'precision', 'set', 'resume', 'runs'].includes(name),
+    ),
+    { name: 'json', help: 'Print the explanation as one JSON object' },
+  ],
+  examples: ['explain-env'],
+  run: explainEnv,
+};
 
 /** Says where rank, world size, addresses and devices of a training started here come from. Returns the exit code. */
 export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {

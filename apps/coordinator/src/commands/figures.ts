@@ -4,9 +4,11 @@ import { EXIT, UsageError } from '@circlet/common';
 import { applyOverrides } from '@circlet/recipe';
 import { composeFigures, type FigureFacts, type RunFacts, claims } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
+import type { Command } from '../cli/command.ts';
 import { autoPrecision, numWorkersOf } from '../cli/derive.ts';
 import { effectiveRecipe, readRecipe, type RecipeFlags, shardsFor } from '../cli/effective-recipe.ts';
 import { deviceChoice } from '../cli/options.ts';
+import { DEVICE, SET, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 import { figureFacts } from '../figures/figure-facts.ts';
 import { GRADIENTS_FILE, readGradients } from '../figures/gradients-file.ts';
@@ -29,6 +31,44 @@ export interface FigureFlags extends Pick<RecipeFlags, 'data' | 'epochs' | 'thre
   readonly device?: string;
   readonly skipTraining?: boolean;
 }
+
+export const command: Command<FigureFlags> = {
+  group: 'Look at runs',
+  summary: 'Draw the paper’s figures from runs of your own',
+  description:
+    'Draws the paper’s figures: the gradients of the losses, Recall@1 over γ and m, and s_p and s_n during training. It trains the runs that they need, which takes a quarter of an hour or more. After an interruption, the same command resumes (docs/figures.md).',
+  flags: [
+    {
+      name: 'out',
+      value: 'FOLDER',
+      help: 'Folder that receives the runs and report/index.html',
+      default: 'runs/figures',
+    },
+    { name: 'recipe', value: 'NAME|FILE', help: 'Recipe whose loss is varied; default: emoji-quickstart' },
+    { name: 'data', value: 'PATH', help: 'Training images; default: the recipe’s' },
+    { name: 'epochs', value: 'N', help: 'Number of epochs of each run' },
+    SET,
+    {
+      name: 'level',
+      value: 'pair|class',
+      help: 'Whether the varied losses compare pairs of images, or images with class weights',
+      default: 'pair',
+    },
+    {
+      name: 'gammas',
+      value: 'LIST',
+      help: 'Values of the scale γ for Circle loss and its baselines',
+      default: '32,80,256,1024',
+    },
+    { name: 'margins', value: 'LIST', help: 'Values of Circle loss’s relaxation m', default: '-0.2,0,0.2,0.4' },
+    { name: 'workers', value: 'N', help: 'Number of workers of each run; default: as for launch' },
+    THREADS,
+    { name: 'skip-training', help: 'Draw the figures from the runs that exist, without training' },
+    DEVICE,
+  ],
+  examples: ['figures --epochs=5'],
+  run: figures,
+};
 
 /** What was asked for, checked. */
 interface Asked {

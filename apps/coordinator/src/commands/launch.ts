@@ -1,9 +1,10 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, styleFor, UsageError } from '@circlet/common';
-import { isHeadLayoutOpen, missingWeights, type Recipe } from '@circlet/recipe';
+import { isHeadLayoutOpen, missingWeights, presetNames, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { type Command, section } from '../cli/command.ts';
 import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
 import {
   changesOfOrder,
@@ -14,7 +15,9 @@ import {
   shardsFor,
   writtenRecipe,
 } from '../cli/effective-recipe.ts';
+import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { deviceChoice, listenAddress, resumePoint, wholeNumber } from '../cli/options.ts';
+import { DEVICE, OUTPUT_FLAGS, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import { formatJobRecipe, type JobOptions, type LocalWorkers } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
@@ -48,6 +51,138 @@ export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags {
   readonly skipEmbeddings?: boolean;
   readonly tensorflowLog?: boolean;
 }
+
+export const command: Command<LaunchFlags> = {
+  group: 'Train',
+  summary: 'Train with workers on this machine',
+  description: `Trains with workers on this machine. The built-in recipes are ${presetNames.join(', ')}; --recipe=paper lists one for each row of the paper's tables (docs/paper.md).
+
+Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at once. Afterwards runs/latest holds report/index.html, report.json, recipe.yaml, model.safetensors and the checkpoints.`,
+  flags: [
+    ...section('What to train (these override the recipe)', [
+      {
+        name: 'recipe',
+        value: 'NAME|FILE',
+        help: 'Built-in recipe or YAML file; default: emoji-quickstart, or the resumed run’s',
+      },
+      {
+        name: 'data',
+        value: 'PATH',
+        help: 'Training images, such as a folder with a subfolder for each class (docs/formats.md)',
+      },
+      {
+        name: 'precision',
+        value: 'TYPE',
+        help: 'Compute in fp32, bf16 or fp16; auto is bf16 if every worker supports it. Losses stay in fp32',
+      },
+      {
+        name: 'epochs',
+        value: 'N',
+        help: 'Number of epochs, which also sets the length of the learning-rate schedule',
+      },
+      { name: 'steps', value: 'N', help: 'Stop after this many steps, without shortening the schedule' },
+      {
+        name: 'validate-every',
+        value: 'N',
+        help: 'Evaluate on the held-out classes every N steps, as well as at the end',
+      },
+      { name: 'seed', value: 'N', help: 'Seed of the initial weights, the shuffling and the augmentation' },
+      SET,
+      { name: 'check', help: 'Check the flags and print the resulting recipe, without training' },
+    ]),
+    ...section('Hardware', [
+      {
+        name: 'workers',
+        value: 'N',
+        help: 'Number of worker processes; default: one for each GPU, 2 on a CPU, or the resumed run’s',
+      },
+      THREADS,
+      DEVICE,
+      {
+        name: 'decoders',
+        value: 'N',
+        help: 'Image-decoding processes for each worker; default: 1 on the CPU, up to 8 on a GPU',
+      },
+    ]),
+    ...section('Elastic training', [
+      {
+        name: 'min-workers',
+        value: 'N',
+        help: 'Fewest workers that training continues with; default: 1, or all with a sharded head',
+      },
+      {
+        name: 'max-workers',
+        value: 'N',
+        help: 'Most workers that train, while others wait as spares; default: one for each micro-batch',
+      },
+      {
+        name: 'min-dwell',
+        value: 'SECONDS',
+        help: 'Minimum training time before the run resizes to admit new workers',
+        default: '10',
+      },
+      {
+        name: 'worker-wait',
+        value: 'SECONDS',
+        help: 'Time to wait for replacements before a run with too few workers ends',
+        default: '60',
+      },
+      {
+        name: 'coordinator-wait',
+        value: 'SECONDS',
+        help: 'Time that workers keep training without a coordinator, waiting for take-over',
+        default: '60',
+      },
+      {
+        name: 'max-failures',
+        value: 'N',
+        help: 'Failures in ten minutes that quarantine a host or slot for five; 0 always restarts it after 2 s',
+        default: '3',
+      },
+      ...TIMEOUT_FLAGS,
+    ]),
+    ...section('Security (docs/security.md)', [
+      {
+        name: 'security',
+        value: 'MODE',
+        help: 'Protection of the traffic: plain, authenticated or encrypted; default: encrypted between hosts',
+      },
+      {
+        name: 'token-minutes',
+        value: 'N',
+        help: 'Lifetime of a join token; newer tokens replace it while the run lasts',
+        default: '60',
+      },
+    ]),
+    ...section('Runs', [
+      { name: 'resume', value: 'RUN', help: 'Resume from the last checkpoint of a run, as in --resume=runs/latest' },
+      { name: 'runs', value: 'FOLDER', help: 'Folder in which runs are created', default: 'runs' },
+      {
+        name: 'run-dir',
+        value: 'FOLDER',
+        help: 'Folder of this run; default: a new one, named after the time and the recipe',
+      },
+    ]),
+    ...section('Output', [
+      ...OUTPUT_FLAGS,
+      {
+        name: 'trace',
+        value: 'FILE',
+        help: 'Write a timeline of all workers for ui.perfetto.dev; default: trace.json in the run’s folder',
+        isValueOptional: true,
+      },
+      { name: 'trace-steps', value: 'N', help: 'Number of final steps that the timeline covers', default: '200' },
+      { name: 'tensorflow-log', help: 'Show TensorFlow’s own log' },
+    ]),
+  ],
+  examples: [
+    'launch --recipe=face-r100 --data=PATH --workers=8',
+    'launch --resume=runs/latest',
+    '# With very many classes, shard the class weights over the workers and sample a tenth of them in each step:',
+    'launch --recipe=face-r100 --data=PATH --workers=8 --set=head.sharded=true --set=head.sampleRate=0.1',
+  ],
+  run: (flags) => launch(flags, 'launch'),
+};
 
 export const DEFAULT_RECIPE = 'emoji-quickstart';
 /** A week; workers that hold memory and devices for ever would be left behind. */
@@ -96,6 +231,7 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve'): P
     process.stdout.write(formatJobRecipe(options, isPrecisionOpen ? 'auto' : recipe.precision));
     return 0;
   }
+  await ensureTensorflow(device);
   introduce(options, reporter);
   if (resume?.shards != null && resume.shards !== numShards) {
     reporter.note(

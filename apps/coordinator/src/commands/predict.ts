@@ -11,6 +11,7 @@ import {
   type Scenario,
   type StepProfile,
 } from '@circlet/prediction';
+import type { Command } from '../cli/command.ts';
 import { wholeNumber } from '../cli/options.ts';
 import { link, rate, share } from '../cli/quantity.ts';
 import { formatPredictions } from '../output/prediction-table.ts';
@@ -32,6 +33,45 @@ export interface PredictFlags {
   readonly spread?: string;
   readonly json?: boolean;
 }
+
+export const command: Command<PredictFlags> = {
+  group: 'Prepare and examine',
+  summary: 'Predict the step time on more workers',
+  description:
+    'Predicts how fast a measured step would be on more workers, and what would speed it up. It trains nothing.',
+  flags: [
+    { name: 'workers', value: 'LIST', help: 'Numbers of workers to predict for', default: '8,64,512,1024' },
+    {
+      name: 'link',
+      value: 'RATE[,latency=T]',
+      help: 'Network link of each host, as a line rate (25Gbps) or payload rate (3GB/s), and its latency (100us)',
+      default: '25Gbps',
+    },
+    { name: 'run', value: 'RUN', help: 'Run whose measured steps are the basis', default: 'runs/latest' },
+    { name: 'profile', value: 'FILE', help: 'Profile to use in place of a run’s profile.json' },
+    { name: 'workers-per-host', value: 'N', help: 'Number of workers that share a host and its link', default: '1' },
+    { name: 'local-link', value: 'RATE[,latency=T]', help: 'Link between the workers of one host', default: '6GB/s' },
+    {
+      name: 'algorithm',
+      value: 'NAME',
+      help: 'All-reduce algorithm: ring, halving-doubling or two-level',
+      default: 'ring',
+    },
+    { name: 'wire', value: 'fp32|bf16', help: 'Data type of gradients on the network; default: the run’s' },
+    { name: 'accumulate', value: 'N', help: 'Micro-batches of gradient accumulation in each step', default: '1' },
+    { name: 'lanes', value: 'N', help: 'Number of parallel connections that carry buckets', default: '1' },
+    { name: 'lane-rate', value: 'RATE|none', help: 'Highest rate of one connection', default: '1.9GB/s' },
+    { name: 'add-rate', value: 'RATE', help: 'Rate at which a worker adds gradients', default: '13GB/s' },
+    {
+      name: 'spread',
+      value: 'SHARE',
+      help: 'Relative variation of the compute time between steps; default: the run’s',
+    },
+    { name: 'json', help: 'Print the predictions as one JSON object' },
+  ],
+  examples: ['predict --run=runs/latest --workers=8,64 --link=10Gbps --workers-per-host=8'],
+  run: predict,
+};
 
 /** From one program to another through ZeroMQ in Node, measured on loopback; the wire adds little within a room. */
 const LATENCY_SECONDS = 100e-6;

@@ -1,6 +1,8 @@
 import { EXIT, UsageError } from '@circlet/common';
 import type { ImageDataset, ImageShape, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { DATA_KINDS, type DataKind, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
+import type { Command } from '../cli/command.ts';
+import { KIND, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
 import { prepareReporter } from '../output/prepare-progress.ts';
 import { preparedLines } from '../output/prepare-text.ts';
 
@@ -16,6 +18,40 @@ export interface PrepareFlags {
   readonly outsideLinks?: boolean;
   readonly json?: boolean;
 }
+
+export const command: Command<PrepareFlags> = {
+  group: 'Prepare and examine',
+  summary: 'Pack a data set into checked, seekable shards',
+  description:
+    'Packs a data set of any format (docs/formats.md) into checked, seekable shards, and reports its classes, corrupt images and duplicates. After an interruption, the same command resumes.',
+  flags: [
+    { name: 'data', value: 'PATH', help: 'Data set to prepare (docs/formats.md)', isRequired: true },
+    { name: 'out', value: 'FOLDER', help: 'Folder that receives the prepared set and nothing else', isRequired: true },
+    KIND,
+    OUTSIDE_LINKS,
+    {
+      name: 'pixels',
+      value: 'H,W,C',
+      help: 'Store decoded pixels of this shape, which saves decoding and takes about 5 times the space',
+    },
+    {
+      name: 'kernel',
+      value: 'NAME',
+      help: 'Resampling filter for --pixels, such as linear, cubic, lanczos3 or pil-bilinear',
+      default: 'linear',
+    },
+    {
+      name: 'fit',
+      value: 'fill|cover',
+      help: 'How --pixels changes the aspect ratio: fill stretches the image, cover crops its centre',
+      default: 'fill',
+    },
+    { name: 'shard-megabytes', value: 'N', help: 'Approximate size of each shard', default: '1024' },
+    { name: 'json', help: 'Print the counts and the fingerprint as one JSON object on the last line' },
+  ],
+  examples: ['prepare --data=faces_emore --out=data/ms1mv2', 'launch --recipe=face-r100 --data=data/ms1mv2'],
+  run: prepare,
+};
 
 /**
  * Makes a prepared set of any kind of data. Ctrl-C ends it after the images in work; the same command goes on.

@@ -1,7 +1,9 @@
 import { join, resolve } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { MAX_COMPARED_RUNS } from '@circlet/report';
+import type { Command } from '../cli/command.ts';
 import { deviceChoice, wholeNumber } from '../cli/options.ts';
+import { DEVICE, SKIP_EMBEDDINGS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 import { readRun } from '../report/read-run.ts';
 import { lacksSummary, SUMMARY_FILE } from '../report/summary-file.ts';
@@ -15,6 +17,31 @@ export interface ReportFlags {
   readonly threads?: string;
   readonly device?: string;
 }
+
+export const command: Command<ReportFlags> = {
+  group: 'Look at runs',
+  summary: 'Write an HTML report of one run or several',
+  description:
+    'Writes a self-contained HTML report of a run (default: runs/latest) with its curves, metrics, cluster history, speed and cost. Several runs are shown side by side, with the differences between their recipes.',
+  arguments: '[runs...]',
+  flags: [
+    {
+      name: 'out',
+      value: 'FOLDER',
+      help: 'Folder to write; default: report in the run’s folder, or comparison in the first run’s',
+    },
+    {
+      name: 'hourly-price',
+      value: 'PRICE',
+      help: 'Price of one worker for an hour, in any currency; the report then gives the cost of 1,000 images',
+    },
+    SKIP_EMBEDDINGS,
+    THREADS,
+    DEVICE,
+  ],
+  examples: ['report runs/latest'],
+  run: report,
+};
 
 const DEFAULT_RUN = 'runs/latest';
 

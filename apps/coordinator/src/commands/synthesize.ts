@@ -2,6 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { EXIT, UsageError } from '@circlet/common';
 import type { SyntheticKind, SyntheticSize } from '@circlet/data';
 import { paperNames, type Recipe } from '@circlet/recipe';
+import type { Command } from '../cli/command.ts';
 import { readRecipe } from '../cli/effective-recipe.ts';
 
 /** Flags of `synthesize`, as text. */
@@ -9,6 +10,27 @@ export interface SynthesizeFlags {
   readonly recipe: string;
   readonly out: string;
 }
+
+export const command: Command<SynthesizeFlags> = {
+  group: 'Prepare and examine',
+  summary: 'Generate images to try one of the paper’s recipes',
+  description:
+    'Generates one batch of images in the layout of the data set that one of the paper’s recipes trains on, so that you can try the recipe before you have the real data (docs/paper.md).',
+  flags: [
+    {
+      name: 'recipe',
+      value: 'NAME',
+      help: 'One of the paper’s recipes, such as paper/table5-cub-circle',
+      isRequired: true,
+    },
+    { name: 'out', value: 'FOLDER', help: 'New or empty folder that receives the images', isRequired: true },
+  ],
+  examples: [
+    'synthesize --recipe=paper/table5-cub-circle --out=data/made-up',
+    'launch --recipe=paper/table5-cub-circle --data=data/made-up --steps=3',
+  ],
+  run: synthesize,
+};
 
 /** What the recipes of the paper's tables train on, by their names. */
 const DATA_SETS: readonly (readonly [names: RegExp, kind: SyntheticKind])[] = [

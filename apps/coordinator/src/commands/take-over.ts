@@ -2,7 +2,9 @@ import { resolve } from 'node:path';
 import { CIRCLET_VERSION, PortInUseError, UsageError } from '@circlet/common';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { pageAccess, type PageFlags, pageWarning } from '@circlet/security';
+import type { Command } from '../cli/command.ts';
 import { deviceChoice, wholeNumber } from '../cli/options.ts';
+import { DEVICE, OUTPUT_FLAGS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import { type Predecessor, readPredecessor } from '../failover/predecessor.ts';
 import type { JobOptions } from '../job/job-options.ts';
@@ -18,6 +20,21 @@ export interface TakeOverFlags extends PageFlags, TimeoutFlags {
   readonly quiet?: boolean;
   readonly skipEmbeddings?: boolean;
 }
+
+export const command: Command<TakeOverFlags> = {
+  group: 'Train',
+  summary: 'Replace a coordinator that was killed',
+  description:
+    'Replaces the killed coordinator of a run (default: runs/latest). Its workers keep training for --coordinator-wait seconds meanwhile. The new coordinator reuses the run’s recipe, limits, address and security mode.',
+  arguments: '[run]',
+  flags: [
+    ...TIMEOUT_FLAGS.map((flag) => ({ ...flag, help: flag.help.replace(/default: .*/, 'default: the run’s own') })),
+    { ...DEVICE, help: 'Refuse the run unless its workers compute on this device; they keep theirs in any case' },
+    ...OUTPUT_FLAGS,
+  ],
+  examples: ['take-over runs/latest'],
+  run: (flags, [run]) => takeOver(flags, run),
+};
 
 const DEFAULT_RUN = 'runs/latest';
 

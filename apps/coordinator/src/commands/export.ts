@@ -3,6 +3,8 @@ import { join, resolve } from 'node:path';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
 import { formatRecipe } from '@circlet/recipe';
+import type { Command } from '../cli/command.ts';
+import { MODEL } from '../cli/shared-flags.ts';
 import { storedModel } from '../cli/stored-model.ts';
 import { namesOf } from '../cli/weight-names.ts';
 
@@ -15,6 +17,33 @@ export interface ExportFlags {
   readonly page?: boolean;
   readonly names?: string;
 }
+
+export const command: Command<ExportFlags> = {
+  group: 'Use a model',
+  summary: 'Export to ONNX, browsers, TensorFlow or PyTorch',
+  description:
+    'Exports a model as ONNX, as a tfjs graph model for browsers, as a TensorFlow SavedModel, or as safetensors for PyTorch.',
+  flags: [
+    MODEL,
+    { name: 'format', value: 'NAME', help: 'Output format: onnx, tfjs, savedmodel or safetensors', isRequired: true },
+    { name: 'out', value: 'PATH', help: 'File to write, or folder for tfjs and savedmodel', isRequired: true },
+    { name: 'fold', help: 'Fold batch norms into the neighbouring layers (not for safetensors)' },
+    {
+      name: 'page',
+      help: 'With tfjs, also write index.html, which compares two images in the browser and uploads nothing',
+    },
+    {
+      name: 'names',
+      value: 'NAME',
+      help: 'Naming scheme for safetensors: insightface, torchvision, timm or fast-reid; default: that of the network’s origin',
+    },
+  ],
+  examples: [
+    'export --model=runs/latest --format=onnx --out=model.onnx --fold',
+    'export --model=runs/latest --format=tfjs --out=browser-model --fold --page',
+  ],
+  run: exportModel,
+};
 
 /**
  * Writes a model for other programs. Returns the exit code.

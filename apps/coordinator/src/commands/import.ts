@@ -3,7 +3,9 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { formatRecipe, type ModelRecipe } from '@circlet/recipe';
+import type { Command } from '../cli/command.ts';
 import { overriddenRecipe, readRecipe } from '../cli/effective-recipe.ts';
+import { SET } from '../cli/shared-flags.ts';
 import { namesOf } from '../cli/weight-names.ts';
 
 /** Flags of `import`, as text. */
@@ -14,6 +16,32 @@ export interface ImportFlags {
   readonly names: string;
   readonly set?: readonly string[];
 }
+
+export const command: Command<ImportFlags> = {
+  group: 'Use a model',
+  summary: 'Make a model from PyTorch weights',
+  description:
+    'Makes a model from PyTorch weights. To fine-tune them you need no import: pass --set=model.initialWeights=FILE to launch.',
+  flags: [
+    {
+      name: 'weights',
+      value: 'FILE',
+      help: 'Weights as safetensors or as torch.save writes them (docs/weights.md)',
+      isRequired: true,
+    },
+    { name: 'recipe', value: 'NAME|FILE', help: 'Recipe that describes their network and its input', isRequired: true },
+    { name: 'out', value: 'FOLDER', help: 'Folder that receives model.safetensors and recipe.yaml', isRequired: true },
+    {
+      name: 'names',
+      value: 'NAME',
+      help: 'Naming scheme of the tensors: insightface, torchvision, timm, fast-reid or circlet; auto detects it',
+      default: 'auto',
+    },
+    SET,
+  ],
+  examples: ['import --weights=backbone.pth --recipe=face-r100 --out=runs/arcface-r100'],
+  run: importWeights,
+};
 
 /**
  * Makes a model of Circlet, to be scored, exported or trained on, out of a file of another program's weights. Returns the exit code.

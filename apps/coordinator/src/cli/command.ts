@@ -1,0 +1,60 @@
+import { Command as Parser, Option } from 'commander';
+
+/** One flag of a command. The parser, the help and the library's options are all made from it. */
+export interface Flag {
+  readonly name: string;
+  /** The placeholder after the equals sign. A flag without one is a switch. */
+  readonly value?: string;
+  /** The flag may also be given without its value. */
+  readonly isValueOptional?: true;
+  readonly help: string;
+  /** The heading under which the help lists the flag. */
+  readonly section?: string;
+  /** The value of an absent flag. A default that depends on other things is described in `help` instead. */
+  readonly default?: string;
+  readonly isRepeatable?: true;
+  readonly isRequired?: true;
+}
+
+/**
+ * A command of `circlet`. Each file in `commands/` exports one as `command`, and the file's name is the name of the command and of its
+ * Nx target.
+ */
+export interface Command<Flags = never> {
+  /** The heading under which the overview lists the command. */
+  readonly group: 'Train' | 'Use a model' | 'Look at runs' | 'Prepare and examine';
+  /** Half a line for the overview. */
+  readonly summary: string;
+  readonly description: string;
+  /** The positional arguments, such as `[run]` or `[runs...]`. */
+  readonly arguments?: string;
+  readonly flags: readonly Flag[];
+  /** Command lines without the program's name. A line that begins with `#` is a comment. */
+  readonly examples: readonly string[];
+  /** Runs the command with its flags in camel case, and returns the exit code. */
+  run(flags: Flags, args: readonly string[]): Promise<number>;
+}
+
+/** Puts flags under a heading of the help. */
+export function section(title: string, flags: readonly Flag[]): Flag[] {
+  return flags.map((flag) => ({ ...flag, section: title }));
+}
+
+/** Returns the parser of a command's arguments. It throws where commander would exit. */
+export function parserOf(name: string, command: Command): Parser {
+  const positional = command.arguments === undefined ? [] : command.arguments.split(' ');
+  const parser = new Parser(name)
+    .exitOverride()
+    .usage([...positional.map((one) => one.toUpperCase()), '[flags]'].join(' '));
+  positional.forEach((one) => parser.argument(one));
+  for (const flag of command.flags) {
+    const value = flag.isValueOptional === true ? ` [${flag.value}]` : ` <${flag.value}>`;
+    const option = new Option(`--${flag.name}${flag.value === undefined ? '' : value}`, flag.help);
+    option.makeOptionMandatory(flag.isRequired ?? false).helpGroup(`${flag.section ?? 'Flags'}:`);
+    if (flag.isRepeatable === true) {
+      option.argParser((value: string, before: readonly string[] = []) => [...before, value]);
+    }
+    parser.addOption(option.default(flag.default));
+  }
+  return parser;
+}

@@ -1,0 +1,90 @@
+// These flags belong to more than one command.
+import type { Flag } from './command.ts';
+
+export const MODEL: Flag = {
+  name: 'model',
+  value: 'FILE',
+  help: 'Model file, or the folder of the run that trained it',
+  isRequired: true,
+};
+
+export const SET: Flag = {
+  name: 'set',
+  value: 'KEY=VALUE',
+  help: 'Override a recipe value, as in --set=optimizer.learningRate=0.05; may be repeated',
+  isRepeatable: true,
+};
+
+export const KIND: Flag = {
+  name: 'kind',
+  value: 'NAME',
+  help: 'Format of the data set (docs/formats.md)',
+  default: 'auto',
+};
+
+export const FLIP: Flag = { name: 'flip', help: 'Add the embedding of the mirrored image, as face protocols do' };
+
+export const OUTSIDE_LINKS: Flag = {
+  name: 'outside-links',
+  help: 'Follow symbolic links that lead out of the image folder',
+};
+
+export const DEVICE: Flag = {
+  name: 'device',
+  value: 'auto|cpu|gpu',
+  help: 'Device to compute on; auto is a GPU when one is visible. An unusable GPU is an error',
+  default: 'auto',
+};
+
+export const THREADS: Flag = {
+  name: 'threads',
+  value: 'N',
+  help: 'CPU threads for each process; default: an equal share of the cores',
+};
+
+export const SKIP_EMBEDDINGS: Flag = {
+  name: 'skip-embeddings',
+  help: 'Write the report without the plots of held-out embeddings, which take seconds to minutes',
+};
+
+export const METRICS_ACCESS_FLAGS: readonly Flag[] = [
+  { name: 'metrics-host', value: 'ADDRESS', help: 'Address that the metrics server listens on', default: '127.0.0.1' },
+  {
+    name: 'metrics-token-file',
+    value: 'FILE',
+    help: 'File with the token that readers of the metrics need; required on any address but loopback',
+  },
+  { name: 'metrics-cert', value: 'FILE', help: 'TLS certificate of the metrics server, in PEM' },
+  { name: 'metrics-key', value: 'FILE', help: 'Private key of the metrics server’s certificate' },
+];
+
+export const TIMEOUT_FLAGS: readonly Flag[] = [
+  {
+    name: 'heartbeat-timeout',
+    value: 'SECONDS',
+    help: 'Time without a heartbeat after which a worker is lost; default: $CIRCLET_HEARTBEAT_TIMEOUT, or 2',
+  },
+  {
+    name: 'hang-timeout',
+    value: 'SECONDS',
+    help: 'Shortest pause in training that counts as a hang; default: $CIRCLET_HANG_TIMEOUT, or 5',
+  },
+];
+
+export const OUTPUT_FLAGS: readonly Flag[] = [
+  {
+    name: 'log-format',
+    value: 'text|json',
+    help: 'Format of the log; json prints one object on each line',
+    default: 'text',
+  },
+  { name: 'quiet', help: 'Print only warnings and the closing report' },
+  SKIP_EMBEDDINGS,
+  {
+    name: 'metrics-port',
+    value: 'PORT',
+    help: 'Port of the dashboard and /metrics; 0 picks a free one, or after take-over the previous one',
+    default: '0',
+  },
+  ...METRICS_ACCESS_FLAGS,
+];

@@ -1,0 +1,29 @@
+import type { Command } from '../cli/command.ts';
+import { command as launchCommand, launch, type LaunchFlags } from './launch.ts';
+
+export const command: Command<LaunchFlags> = {
+  group: 'Train',
+  summary: 'Coordinate workers that you start on other hosts',
+  description:
+    'Trains with workers that you start yourself, on any number of hosts. Each host runs the command join and needs the join token.',
+  flags: [
+    {
+      name: 'bind',
+      value: 'tcp://HOST:PORT',
+      help: 'Address at which workers reach the coordinator; the port * picks a free one',
+      isRequired: true,
+    },
+    {
+      name: 'token-file',
+      value: 'FILE',
+      help: 'File that holds the join token during the run; default: a file in ~/.circlet',
+    },
+    ...launchCommand.flags,
+  ],
+  examples: [
+    'serve --bind=tcp://10.0.0.1:7000 --workers=4 --recipe=face-r100 --data=PATH',
+    '# On each host:',
+    'join --coordinator=tcp://10.0.0.1:7000 --token-file=join.token',
+  ],
+  run: (flags) => launch(flags, 'serve'),
+};

@@ -1,0 +1,11 @@
+/** The Nx projects of the commands that are not the coordinator's. */
+const NX_PROJECTS: Readonly<Record<string, string>> = { join: 'worker', install: 'tensorflow' };
+
+/**
+ * Spells a command the way the user called Circlet, for help and hints: `npx nx run coordinator:launch`, `npx circlet launch` or
+ * `circlet launch`. The Nx targets and the package's program set CIRCLET_CALLED_AS, and child processes inherit it.
+ */
+export function commandLine(name: string): string {
+  const calledAs = process.env['CIRCLET_CALLED_AS'] ?? 'circlet';
+  return calledAs === 'nx' ? `npx nx run ${NX_PROJECTS[name] ?? 'coordinator'}:${name}` : `${calledAs} ${name}`;
+}
