@@ -37,6 +37,7 @@ const mayImport = {
     'tensorflow',
     'training',
     'inference',
+    'checkpoint',
   ],
   // The coordinator starts on machines without TensorFlow: it takes ./network of training, and ./hardware of tensorflow.
   coordinator: [

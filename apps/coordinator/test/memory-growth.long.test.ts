@@ -72,6 +72,7 @@ function coordinator(root: string) {
   const hear = hearing({
     ...{ incarnation: 1, superseded: (error) => warn(error.message), onStranger: warn, membership, ledger, observer },
     ...{ history, live, metrics, targets: scrapeTargets(), trouble, send: () => undefined, timeMs: nowMs },
+    files: { answer: () => Promise.resolve({}) },
     stragglers: observeStragglers(reporter, metrics, directory.log),
     timeline: runTimeline({ path: undefined, numSteps: 200 }),
   });

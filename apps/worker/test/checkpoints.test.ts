@@ -15,6 +15,7 @@ import {
 } from '../src/checkpoint/checkpoints.ts';
 import { decodeProgress, freshProgress, type Progress } from '../src/loop/progress.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
+import { sharedRunFolder } from './support/run-folder.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-worker-'))));
@@ -43,7 +44,7 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
     progress,
     group: memoryGroups(1, { generation: 1 })[0] as Group,
     ended: new AbortController().signal,
-    runDirectory: folder,
+    runFolder: sharedRunFolder(folder),
     nowMs: () => clock.nowMs,
     recorded: () => Promise.resolve(),
     tell: {
@@ -225,7 +226,7 @@ describe('checkpointsOf', () => {
         group,
         patienceMs: 0,
         recorded: () => Promise.resolve(void recorded.push(rank)),
-        runDirectory: join(folder, String(rank)),
+        runFolder: sharedRunFolder(join(folder, String(rank))),
       }),
     );
     const all = (occasion: 'due' | 'best') => Promise.all(ranks.map(({ checkpoints }) => checkpoints.save(occasion)));

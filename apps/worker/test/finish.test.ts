@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import { type Finish, finishTraining } from '../src/loop/finish.ts';
+import { sharedRunFolder } from './support/run-folder.ts';
 
 /** A run of one worker with 12 steps, whose folder is not there. */
 function finishing(runDirectory: string, tell: Finish['tell'], wantsToStop: () => boolean): Finish {
@@ -18,7 +19,14 @@ function finishing(runDirectory: string, tell: Finish['tell'], wantsToStop: () =
     trainer: { step: 12, hold: () => held },
     group: { rank: 0, size: 1, broadcast: () => Promise.resolve() },
     data: { split: { unseen: null } },
-    ...{ link, runDirectory, tell, complete: true, keepsBest: false, signal: new AbortController().signal },
+    ...{
+      link,
+      runFolder: sharedRunFolder(runDirectory),
+      tell,
+      complete: true,
+      keepsBest: false,
+      signal: new AbortController().signal,
+    },
   } as unknown as Finish;
 }
 

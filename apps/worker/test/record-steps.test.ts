@@ -7,6 +7,7 @@ import type { PendingStep } from '@circlet/training';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { recordSteps } from '../src/telemetry/record-steps.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
+import { sharedRunFolder } from './support/run-folder.ts';
 
 const exchanges: PendingStep['exchanges'] = [
   { name: 'bucket0', kind: 'allReduce', lane: 'bulk', bytes: 4_000, readySeconds: 0.25, endSeconds: 0.5 },
@@ -24,7 +25,8 @@ describe('recordSteps', () => {
   const recordOf = (runDirectory: string) =>
     recordSteps({
       recipe: parseRecipe(presetText('face-r100')),
-      welcome: { worldSize: 2, runDirectory },
+      welcome: { worldSize: 2 },
+      runFolder: sharedRunFolder(runDirectory),
       images: 8,
       threads: 1,
       engine: 'an engine',
@@ -59,7 +61,7 @@ describe('recordSteps', () => {
     await addSteps(record, 5, exchanges);
     const warnings: string[] = [];
     await record.write((text) => warnings.push(text));
-    expect(warnings).toEqual([expect.stringMatching(/^cannot write .*profile\.json: ENOENT/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^cannot write .*profile\.json: .*ENOENT/)]);
   });
 
   it('leaves none where nothing was exchanged', async () => {

@@ -17,6 +17,7 @@ import { replicaEvidence } from '../src/elastic/replica-evidence.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { freshProgress } from '../src/loop/progress.ts';
 import { type Ending, train } from '../src/loop/train.ts';
+import { sharedRunFolder } from './support/run-folder.ts';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
 // flipped through the trainer's own snapshot and restore.
@@ -134,7 +135,7 @@ async function training(
             standing: noStanding(),
             ended: ended.signal,
             onDifference: (difference) => differences.push(difference),
-            keepEvidence: replicaEvidence(folder),
+            keepEvidence: replicaEvidence(sharedRunFolder(folder)),
           }),
           validation: {
             isDue: () => true,

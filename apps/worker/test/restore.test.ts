@@ -14,27 +14,33 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import { beginCheckpoint, saveCheckpoint } from '@circlet/training';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { mustComputeAlike, placeToGoBackTo, restoreAll } from '../src/checkpoint/restore.ts';
+import { mustComputeAlike, restoreAll } from '../src/checkpoint/restore.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
+import { sharedRunFolder } from './support/run-folder.ts';
 
 const [group] = memoryGroups(1, { generation: 1 }) as [Group];
 const ABOUT = { epoch: 0, recipe: '', sampler: 0, random: null, metadata: {} };
 
+let run = '';
 let folder = '';
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'circlet-restore-'));
+  run = mkdtempSync(join(tmpdir(), 'circlet-restore-'));
+  folder = join(run, 'checkpoints');
   const trainer = fakeTrainer();
   for (let step = 1; step <= 4; step++) {
     await trainer.apply(await trainer.gradients([]));
     await saveCheckpoint(trainer, group, folder, { ...ABOUT, sampler: step });
   }
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(run, { recursive: true }));
 
-async function restored(path = folder) {
+/** Restores in a new run that resumes from `path`. */
+async function restored(path = folder, onProgress?: (fraction: number) => void) {
   const trainer = fakeTrainer();
   const told: string[] = [];
-  await restoreAll(trainer, group, path, (level, text) => told.push(`${level}: ${text}`));
+  const tell = (level: string, text: string): void => void told.push(`${level}: ${text}`);
+  await using checkpoint = await sharedRunFolder(join(run, 'next'), path).checkpointToResume(tell);
+  await restoreAll(trainer, group, checkpoint, onProgress);
   return { step: trainer.step, told };
 }
 
@@ -76,13 +82,7 @@ const at = (step: number, file = ''): string => join(folder, `step-00000${step}`
 describe('restoreAll', () => {
   it('tells how much has come, of each of three values', async () => {
     const shares: number[] = [];
-    await restoreAll(
-      fakeTrainer(),
-      group,
-      folder,
-      () => undefined,
-      (share) => shares.push(share),
-    );
+    await restored(folder, (share) => shares.push(share));
     expect(shares).toEqual([1 / 3, 2 / 3, 1]);
   });
 
@@ -119,27 +119,20 @@ describe('restoreAll', () => {
 
   it('says what is wrong with each where none is good', async () => {
     for (const step of [1, 2, 3, 4]) writeFileSync(at(step, 'state.json'), 'no manifest');
-    await expect(restored()).rejects.toMatchObject({
-      code: 'CIRCLET_CHECKPOINT_NONE_GOOD',
-      problems: [4, 3, 2, 1].map((step) => failure('CIRCLET_CHECKPOINT_DAMAGED', at(step))),
-    });
+    await expect(restored()).rejects.toEqual(failure('CIRCLET_CHECKPOINT_NONE_GOOD', at(4), at(3), at(2)));
   });
 });
 
-describe('placeToGoBackTo', () => {
+describe('checkpointToResume', () => {
   const silent = (): void => undefined;
 
   it('is the run itself once it has a checkpoint, whoever has heard of it, and before that where it was begun from', async () => {
-    const [first, second] = memoryGroups(2, { generation: 1 }) as [Group, Group];
-    const told = async (own: string, resumePath: string) =>
-      await Promise.all([
-        placeToGoBackTo(first, own, resumePath, silent),
-        placeToGoBackTo(second, '/only/rank/0/looks', resumePath, silent),
-      ]);
-    expect(await told(folder, '')).toEqual([folder, folder]);
-    expect(await told(folder, '/another')).toEqual([folder, folder]);
-    expect(await told(join(folder, 'none'), '/another')).toEqual(['/another', '/another']);
-    expect(await told(join(folder, 'none'), '')).toEqual(['', '']);
+    const pathOf = async (runDirectory: string, resumePath: string) =>
+      (await sharedRunFolder(runDirectory, resumePath).checkpointToResume(silent))?.path;
+    expect(await pathOf(run, '')).toBe(at(4));
+    expect(await pathOf(run, at(2))).toBe(at(4));
+    expect(await pathOf(join(run, 'none'), at(2))).toBe(at(2));
+    expect(await pathOf(join(run, 'none'), '')).toBeUndefined();
   });
 
   it('ends what a rank 0 that was taken for lost is still writing: it holds what the run leaves behind', async () => {
@@ -148,10 +141,10 @@ describe('placeToGoBackTo', () => {
     const told: string[] = [];
     const { written } = await beginCheckpoint(trainer, group, folder, ABOUT, async () => {
       // It was stopped when it had been told that all is in the ledger. The others have gone on meanwhile.
-      await placeToGoBackTo(group, folder, '', (level, text) => told.push(`${level}: ${text}`));
+      await sharedRunFolder(run).checkpointToResume((level, text) => told.push(`${level}: ${text}`));
     });
     await expect(written).rejects.toMatchObject({ code: 'CIRCLET_CHECKPOINT_WRITE' });
-    expect(told).toEqual([naming(/^warn: /, `step-000009.partial-${process.pid}`)]);
+    expect(told).toEqual([naming(/^warn: /, `step-000009.partial-${process.pid}`), naming(/^note: /, at(4))]);
     expect((await restored()).step).toBe(4);
     expect(readdirSync(folder).toSorted()).toEqual(['latest', ...[1, 2, 3, 4].map((step) => `step-00000${step}`)]);
   });

@@ -17,6 +17,11 @@ export interface CheckpointReference {
 
 const LATEST = 'latest';
 
+/** Returns the folder in which a run keeps its checkpoints. */
+export function checkpointFolder(runDirectory: string): string {
+  return join(runDirectory, 'checkpoints');
+}
+
 export function checkpointName(step: number): string {
   return `step-${String(step).padStart(6, '0')}`;
 }
@@ -61,7 +66,7 @@ export async function pointLatestAt(directory: string, name: string): Promise<vo
   await rm(temporary, { force: true });
   await writeFlushed(temporary, () => [Buffer.from(`${name}\n`)]);
   await rename(temporary, join(directory, LATEST));
-  await flushFolder(directory);
+  await flushPath(directory);
 }
 
 /** What writers that were killed, or are still writing, have of a checkpoint: it is no checkpoint. By step. */
@@ -127,9 +132,9 @@ export async function becomeWriter(directory: string): Promise<CheckpointIncompl
   return unfinished.map(({ path }) => new CheckpointIncompleteError(path));
 }
 
-/** Makes the names in a folder survive a power failure; a file's own flush does not. */
-export async function flushFolder(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
+/** Makes a file's content, or the names in a folder, survive a power failure. Flushing a file does not flush its name. */
+export async function flushPath(path: string): Promise<void> {
+  const handle = await open(path, 'r');
   try {
     await handle.sync();
   } finally {

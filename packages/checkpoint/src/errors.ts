@@ -131,6 +131,17 @@ export class CheckpointContentError extends CheckpointError {
   }
 }
 
+/** A checkpoint error that occurred on the coordinator's host, with its original code and message. */
+export class RemoteCheckpointError extends CheckpointError {
+  readonly code: `CIRCLET_CHECKPOINT_${string}`;
+
+  constructor(path: string, code: string, message: string) {
+    super(path, message);
+    this.code = code as this['code'];
+    this.name = 'RemoteCheckpointError';
+  }
+}
+
 /** Disk full, quota reached, or the file size limit of the process. */
 function isOutOfSpace(cause: unknown): boolean {
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;

@@ -1,5 +1,6 @@
 export {
   becomeWriter,
+  checkpointFolder,
   checkpointName,
   type CheckpointReference,
   latestCheckpoint,
@@ -44,3 +45,6 @@ export { type CheckpointContent, writeCheckpoint } from './write-checkpoint.ts';
 export { fileOrder, numElements } from './safetensors-header.ts';
 export { PIECE_VALUES } from './safetensors-read.ts';
 export { type CheckpointDraft, draftCheckpoint } from './write-checkpoint.ts';
+export type { FileAnswer, FileRequest } from './transfer/messages.ts';
+export { type LocalCheckpoint, type RunFolder, runFolderClient } from './transfer/run-folder-client.ts';
+export { type RunFolderServer, runFolderServer } from './transfer/run-folder-server.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import {
   checkpointName,
   type CheckpointReference,
-  flushFolder,
+  flushPath,
   listCheckpoints,
   pointLatestAt,
   removeLeftovers,
@@ -91,13 +91,19 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
       attempt(async () => {
         await writeFiles(partial, content);
         await staged[Symbol.asyncDispose]();
-        await verifyCheckpoint(partial, step, { fromDisk: true });
-        await flushFolder(partial);
-        await moveIntoPlace(directory, partial, name);
-        await pointLatestAt(directory, name);
+        await publishDraft(directory, partial, step);
         return { name, step, path };
       }),
   };
+}
+
+/** Verifies a draft whose files are flushed, gives it its final name, and points `latest` at it. */
+export async function publishDraft(directory: string, partial: string, step: number): Promise<void> {
+  const name = checkpointName(step);
+  await verifyCheckpoint(partial, step, { fromDisk: true });
+  await flushPath(partial);
+  await moveIntoPlace(directory, partial, name);
+  await pointLatestAt(directory, name);
 }
 
 async function writeFiles(partial: string, content: CheckpointContent): Promise<void> {
@@ -125,6 +131,6 @@ async function moveIntoPlace(directory: string, partial: string, name: string): 
     if (replaces) await rename(aside, path);
     throw error;
   }
-  await flushFolder(directory);
+  await flushPath(directory);
   await rm(aside, { recursive: true, force: true });
 }

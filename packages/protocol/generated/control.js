@@ -184,6 +184,7 @@ export const circlet = $root.circlet = (() => {
             Envelope.prototype.whereabouts = null;
             Envelope.prototype.flightRecord = null;
             Envelope.prototype.comeBack = null;
+            Envelope.prototype.fileRequest = null;
             Envelope.prototype.pace = null;
             Envelope.prototype.totals = null;
             Envelope.prototype.density = null;
@@ -205,11 +206,12 @@ export const circlet = $root.circlet = (() => {
             Envelope.prototype.heard = null;
             Envelope.prototype.checkpointWanted = null;
             Envelope.prototype.timelineWanted = null;
+            Envelope.prototype.fileAnswer = null;
 
             let $oneOfFields;
 
             $Object.defineProperty(Envelope.prototype, "body", {
-                get: $util.oneOfGetter($oneOfFields = ["join", "ready", "progress", "evaluation", "checkpointSaved", "heartbeat", "failed", "finished", "note", "trace", "clockQuestion", "batchRefused", "imagesReplaced", "settled", "available", "suspect", "leaving", "checkpointMissed", "replicasDiffered", "whereabouts", "flightRecord", "comeBack", "pace", "totals", "density", "retrievals", "welcome", "prepare", "commit", "abort", "stop", "refused", "goodbye", "clockAnswer", "recorded", "abandon", "drain", "leftBehind", "flightWanted", "welcomeBack", "heard", "checkpointWanted", "timelineWanted"]),
+                get: $util.oneOfGetter($oneOfFields = ["join", "ready", "progress", "evaluation", "checkpointSaved", "heartbeat", "failed", "finished", "note", "trace", "clockQuestion", "batchRefused", "imagesReplaced", "settled", "available", "suspect", "leaving", "checkpointMissed", "replicasDiffered", "whereabouts", "flightRecord", "comeBack", "fileRequest", "pace", "totals", "density", "retrievals", "welcome", "prepare", "commit", "abort", "stop", "refused", "goodbye", "clockAnswer", "recorded", "abandon", "drain", "leftBehind", "flightWanted", "welcomeBack", "heard", "checkpointWanted", "timelineWanted", "fileAnswer"]),
                 set: $util.oneOfSetter($oneOfFields)
             });
 
@@ -308,6 +310,10 @@ export const circlet = $root.circlet = (() => {
                     $root.circlet.control.TimelineWanted.encode(message.timelineWanted, writer.uint32(586).fork(), _depth + 1).ldelim();
                 if (message.totals != null && $Object.hasOwnProperty.call(message, "totals"))
                     $root.circlet.control.Totals.encode(message.totals, writer.uint32(642).fork(), _depth + 1).ldelim();
+                if (message.fileRequest != null && $Object.hasOwnProperty.call(message, "fileRequest"))
+                    $root.circlet.control.FileRequest.encode(message.fileRequest, writer.uint32(722).fork(), _depth + 1).ldelim();
+                if (message.fileAnswer != null && $Object.hasOwnProperty.call(message, "fileAnswer"))
+                    $root.circlet.control.FileAnswer.encode(message.fileAnswer, writer.uint32(730).fork(), _depth + 1).ldelim();
                 if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation") && message.incarnation !== 0)
                     writer.uint32(800).uint32(message.incarnation);
                 if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && message.sequence !== 0)
@@ -526,6 +532,13 @@ export const circlet = $root.circlet = (() => {
                             message.body = "comeBack";
                             continue;
                         }
+                    case 90: {
+                            if (wireType !== 2)
+                                break;
+                            message.fileRequest = $root.circlet.control.FileRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.fileRequest);
+                            message.body = "fileRequest";
+                            continue;
+                        }
                     case 60: {
                             if (wireType !== 2)
                                 break;
@@ -671,6 +684,13 @@ export const circlet = $root.circlet = (() => {
                                 break;
                             message.timelineWanted = $root.circlet.control.TimelineWanted.decode(reader, reader.size(), $undefined, _depth + 1, message.timelineWanted);
                             message.body = "timelineWanted";
+                            continue;
+                        }
+                    case 91: {
+                            if (wireType !== 2)
+                                break;
+                            message.fileAnswer = $root.circlet.control.FileAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.fileAnswer);
+                            message.body = "fileAnswer";
                             continue;
                         }
                     }
@@ -925,6 +945,16 @@ export const circlet = $root.circlet = (() => {
                             return "comeBack." + error;
                     }
                 }
+                if (message.fileRequest != null && $Object.hasOwnProperty.call(message, "fileRequest")) {
+                    if (properties.body === 1)
+                        return "body: multiple values";
+                    properties.body = 1;
+                    {
+                        let error = $root.circlet.control.FileRequest.verify(message.fileRequest, _depth + 1);
+                        if (error)
+                            return "fileRequest." + error;
+                    }
+                }
                 if (message.pace != null && $Object.hasOwnProperty.call(message, "pace")) {
                     if (properties.body === 1)
                         return "body: multiple values";
@@ -1135,6 +1165,16 @@ export const circlet = $root.circlet = (() => {
                             return "timelineWanted." + error;
                     }
                 }
+                if (message.fileAnswer != null && $Object.hasOwnProperty.call(message, "fileAnswer")) {
+                    if (properties.body === 1)
+                        return "body: multiple values";
+                    properties.body = 1;
+                    {
+                        let error = $root.circlet.control.FileAnswer.verify(message.fileAnswer, _depth + 1);
+                        if (error)
+                            return "fileAnswer." + error;
+                    }
+                }
                 return null;
             };
 
@@ -1267,6 +1307,11 @@ export const circlet = $root.circlet = (() => {
                         throw $TypeError(".circlet.control.Envelope.comeBack: object expected");
                     message.comeBack = $root.circlet.control.ComeBack.fromObject(object.comeBack, _depth + 1);
                 }
+                if (object.fileRequest != null) {
+                    if (!$util.isObject(object.fileRequest))
+                        throw $TypeError(".circlet.control.Envelope.fileRequest: object expected");
+                    message.fileRequest = $root.circlet.control.FileRequest.fromObject(object.fileRequest, _depth + 1);
+                }
                 if (object.pace != null) {
                     if (!$util.isObject(object.pace))
                         throw $TypeError(".circlet.control.Envelope.pace: object expected");
@@ -1371,6 +1416,11 @@ export const circlet = $root.circlet = (() => {
                     if (!$util.isObject(object.timelineWanted))
                         throw $TypeError(".circlet.control.Envelope.timelineWanted: object expected");
                     message.timelineWanted = $root.circlet.control.TimelineWanted.fromObject(object.timelineWanted, _depth + 1);
+                }
+                if (object.fileAnswer != null) {
+                    if (!$util.isObject(object.fileAnswer))
+                        throw $TypeError(".circlet.control.Envelope.fileAnswer: object expected");
+                    message.fileAnswer = $root.circlet.control.FileAnswer.fromObject(object.fileAnswer, _depth + 1);
                 }
                 return message;
             };
@@ -1604,6 +1654,16 @@ export const circlet = $root.circlet = (() => {
                     object.totals = $root.circlet.control.Totals.toObject(message.totals, options, _depth + 1);
                     if (options.oneofs)
                         object.body = "totals";
+                }
+                if (message.fileRequest != null && $Object.hasOwnProperty.call(message, "fileRequest")) {
+                    object.fileRequest = $root.circlet.control.FileRequest.toObject(message.fileRequest, options, _depth + 1);
+                    if (options.oneofs)
+                        object.body = "fileRequest";
+                }
+                if (message.fileAnswer != null && $Object.hasOwnProperty.call(message, "fileAnswer")) {
+                    object.fileAnswer = $root.circlet.control.FileAnswer.toObject(message.fileAnswer, options, _depth + 1);
+                    if (options.oneofs)
+                        object.body = "fileAnswer";
                 }
                 if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation"))
                     object.incarnation = message.incarnation;
@@ -10655,6 +10715,396 @@ export const circlet = $root.circlet = (() => {
             return Neighbour;
         })();
 
+        control.FileRequest = (function() {
+
+            const FileRequest = function (properties) {
+                this.steps = [];
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            FileRequest.prototype.id = 0;
+            FileRequest.prototype.operation = "";
+            FileRequest.prototype.upload = 0;
+            FileRequest.prototype.isCheckpoint = false;
+            FileRequest.prototype.step = 0;
+            FileRequest.prototype.name = "";
+            FileRequest.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            FileRequest.prototype.data = $util.newBuffer([]);
+            FileRequest.prototype.sha256 = "";
+            FileRequest.prototype.keepLast = 0;
+            FileRequest.prototype.steps = $util.emptyArray;
+
+            FileRequest.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id !== 0)
+                    writer.uint32(8).uint32(message.id);
+                if (message.operation != null && $Object.hasOwnProperty.call(message, "operation") && message.operation !== "")
+                    writer.uint32(18).string(message.operation);
+                if (message.upload != null && $Object.hasOwnProperty.call(message, "upload") && message.upload !== 0)
+                    writer.uint32(24).uint32(message.upload);
+                if (message.isCheckpoint != null && $Object.hasOwnProperty.call(message, "isCheckpoint") && message.isCheckpoint !== false)
+                    writer.uint32(32).bool(message.isCheckpoint);
+                if (message.step != null && $Object.hasOwnProperty.call(message, "step") && message.step !== 0)
+                    writer.uint32(40).uint32(message.step);
+                if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                    writer.uint32(50).string(message.name);
+                if (message.offset != null && $Object.hasOwnProperty.call(message, "offset") && (typeof message.offset === "object" ? message.offset.low || message.offset.high : message.offset !== 0))
+                    writer.uint32(56).uint64(message.offset);
+                if (message.data != null && $Object.hasOwnProperty.call(message, "data") && message.data.length)
+                    writer.uint32(66).bytes(message.data);
+                if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256") && message.sha256 !== "")
+                    writer.uint32(74).string(message.sha256);
+                if (message.keepLast != null && $Object.hasOwnProperty.call(message, "keepLast") && message.keepLast !== 0)
+                    writer.uint32(80).uint32(message.keepLast);
+                if (message.steps != null && message.steps.length)
+                    writer.uint32(90).uint32s(message.steps);
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            FileRequest.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.circlet.control.FileRequest();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.id = value;
+                            else
+                                delete message.id;
+                            continue;
+                        }
+                    case 2: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.operation = value;
+                            else
+                                delete message.operation;
+                            continue;
+                        }
+                    case 3: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.upload = value;
+                            else
+                                delete message.upload;
+                            continue;
+                        }
+                    case 4: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.isCheckpoint = value;
+                            else
+                                delete message.isCheckpoint;
+                            continue;
+                        }
+                    case 5: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.step = value;
+                            else
+                                delete message.step;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.name = value;
+                            else
+                                delete message.name;
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.offset = value;
+                            else
+                                delete message.offset;
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.bytes()).length)
+                                message.data = value;
+                            else
+                                delete message.data;
+                            continue;
+                        }
+                    case 9: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.sha256 = value;
+                            else
+                                delete message.sha256;
+                            continue;
+                        }
+                    case 10: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.keepLast = value;
+                            else
+                                delete message.keepLast;
+                            continue;
+                        }
+                    case 11: {
+                            if (wireType === 2) {
+                                if (!(message.steps && message.steps.length))
+                                    message.steps = [];
+                                reader.uint32s(message.steps);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.steps && message.steps.length))
+                                message.steps = [];
+                            message.steps.push(reader.uint32());
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            FileRequest.verify = function (message, _depth) {
+                if (typeof message !== "object" || message === null)
+                    return "object expected";
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    return "max depth exceeded";
+                if (message.id != null && $Object.hasOwnProperty.call(message, "id"))
+                    if (!$util.isInteger(message.id))
+                        return "id: integer expected";
+                if (message.operation != null && $Object.hasOwnProperty.call(message, "operation"))
+                    if (!$util.isString(message.operation))
+                        return "operation: string expected";
+                if (message.upload != null && $Object.hasOwnProperty.call(message, "upload"))
+                    if (!$util.isInteger(message.upload))
+                        return "upload: integer expected";
+                if (message.isCheckpoint != null && $Object.hasOwnProperty.call(message, "isCheckpoint"))
+                    if (typeof message.isCheckpoint !== "boolean")
+                        return "isCheckpoint: boolean expected";
+                if (message.step != null && $Object.hasOwnProperty.call(message, "step"))
+                    if (!$util.isInteger(message.step))
+                        return "step: integer expected";
+                if (message.name != null && $Object.hasOwnProperty.call(message, "name"))
+                    if (!$util.isString(message.name))
+                        return "name: string expected";
+                if (message.offset != null && $Object.hasOwnProperty.call(message, "offset"))
+                    if (!$util.isInteger(message.offset) && !(message.offset && $util.isInteger(message.offset.low) && $util.isInteger(message.offset.high)))
+                        return "offset: integer|Long expected";
+                if (message.data != null && $Object.hasOwnProperty.call(message, "data"))
+                    if (!(message.data && typeof message.data.length === "number" || $util.isString(message.data)))
+                        return "data: buffer expected";
+                if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256"))
+                    if (!$util.isString(message.sha256))
+                        return "sha256: string expected";
+                if (message.keepLast != null && $Object.hasOwnProperty.call(message, "keepLast"))
+                    if (!$util.isInteger(message.keepLast))
+                        return "keepLast: integer expected";
+                if (message.steps != null && $Object.hasOwnProperty.call(message, "steps")) {
+                    if (!$Array.isArray(message.steps))
+                        return "steps: array expected";
+                    for (let i = 0; i < message.steps.length; ++i)
+                        if (!$util.isInteger(message.steps[i]))
+                            return "steps: integer[] expected";
+                }
+                return null;
+            };
+
+            FileRequest.fromObject = function (object, _depth) {
+                if (object instanceof $root.circlet.control.FileRequest)
+                    return object;
+                if (!$util.isObject(object))
+                    throw $TypeError(".circlet.control.FileRequest: object expected");
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let message = new $root.circlet.control.FileRequest();
+                if (object.id != null)
+                    if ($Number(object.id) !== 0)
+                        message.id = object.id >>> 0;
+                if (object.operation != null)
+                    if (typeof object.operation !== "string" || object.operation.length)
+                        message.operation = $String(object.operation);
+                if (object.upload != null)
+                    if ($Number(object.upload) !== 0)
+                        message.upload = object.upload >>> 0;
+                if (object.isCheckpoint != null)
+                    if (object.isCheckpoint)
+                        message.isCheckpoint = $Boolean(object.isCheckpoint);
+                if (object.step != null)
+                    if ($Number(object.step) !== 0)
+                        message.step = object.step >>> 0;
+                if (object.name != null)
+                    if (typeof object.name !== "string" || object.name.length)
+                        message.name = $String(object.name);
+                if (object.offset != null)
+                    if (typeof object.offset === "object" ? object.offset.low || object.offset.high : $Number(object.offset) !== 0)
+                        if ($util.Long)
+                            message.offset = $util.Long.fromValue(object.offset, true);
+                        else if (typeof object.offset === "string")
+                            message.offset = $parseInt(object.offset, 10);
+                        else if (typeof object.offset === "number")
+                            message.offset = object.offset;
+                        else if (typeof object.offset === "object")
+                            message.offset = new $util.LongBits(object.offset.low >>> 0, object.offset.high >>> 0).toNumber(true);
+                if (object.data != null)
+                    if (object.data.length)
+                        if (typeof object.data === "string")
+                            $util.base64.decode(object.data, message.data = $util.newBuffer($util.base64.length(object.data)), 0);
+                        else if (object.data.length >= 0)
+                            message.data = object.data;
+                if (object.sha256 != null)
+                    if (typeof object.sha256 !== "string" || object.sha256.length)
+                        message.sha256 = $String(object.sha256);
+                if (object.keepLast != null)
+                    if ($Number(object.keepLast) !== 0)
+                        message.keepLast = object.keepLast >>> 0;
+                if (object.steps) {
+                    if (!$Array.isArray(object.steps))
+                        throw $TypeError(".circlet.control.FileRequest.steps: array expected");
+                    message.steps = $Array(object.steps.length);
+                    for (let i = 0; i < object.steps.length; ++i)
+                        message.steps[i] = object.steps[i] >>> 0;
+                }
+                return message;
+            };
+
+            FileRequest.toObject = function (message, options, _depth) {
+                if (!options)
+                    options = {};
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let object = {};
+                if (options.arrays || options.defaults)
+                    object.steps = [];
+                if (options.defaults) {
+                    object.id = 0;
+                    object.operation = "";
+                    object.upload = 0;
+                    object.isCheckpoint = false;
+                    object.step = 0;
+                    object.name = "";
+                    if ($util.Long) {
+                        let long = new $util.Long(0, 0, true);
+                        object.offset = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+                    } else
+                        object.offset = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+                    if (options.bytes === $String)
+                        object.data = "";
+                    else {
+                        object.data = [];
+                        if (options.bytes !== $Array)
+                            object.data = $util.newBuffer(object.data);
+                    }
+                    object.sha256 = "";
+                    object.keepLast = 0;
+                }
+                if (message.id != null && $Object.hasOwnProperty.call(message, "id"))
+                    object.id = message.id;
+                if (message.operation != null && $Object.hasOwnProperty.call(message, "operation"))
+                    object.operation = message.operation;
+                if (message.upload != null && $Object.hasOwnProperty.call(message, "upload"))
+                    object.upload = message.upload;
+                if (message.isCheckpoint != null && $Object.hasOwnProperty.call(message, "isCheckpoint"))
+                    object.isCheckpoint = message.isCheckpoint;
+                if (message.step != null && $Object.hasOwnProperty.call(message, "step"))
+                    object.step = message.step;
+                if (message.name != null && $Object.hasOwnProperty.call(message, "name"))
+                    object.name = message.name;
+                if (message.offset != null && $Object.hasOwnProperty.call(message, "offset"))
+                    if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+                        object.offset = typeof message.offset === "number" ? $BigInt(message.offset) : $util.Long.fromBits(message.offset.low >>> 0, message.offset.high >>> 0, true).toBigInt();
+                    else if (typeof message.offset === "number")
+                        object.offset = options.longs === $String ? $String(message.offset) : message.offset;
+                    else
+                        object.offset = options.longs === $String ? $util.Long.prototype.toString.call(message.offset) : options.longs === $Number ? new $util.LongBits(message.offset.low >>> 0, message.offset.high >>> 0).toNumber(true) : message.offset;
+                if (message.data != null && $Object.hasOwnProperty.call(message, "data"))
+                    object.data = options.bytes === $String ? $util.base64.encode(message.data, 0, message.data.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.data) : message.data;
+                if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256"))
+                    object.sha256 = message.sha256;
+                if (message.keepLast != null && $Object.hasOwnProperty.call(message, "keepLast"))
+                    object.keepLast = message.keepLast;
+                if (message.steps && message.steps.length) {
+                    object.steps = $Array(message.steps.length);
+                    for (let j = 0; j < message.steps.length; ++j)
+                        object.steps[j] = message.steps[j];
+                }
+                return object;
+            };
+
+            FileRequest.prototype.toJSON = function() {
+                return FileRequest.toObject(this, $protobuf.util.toJSONOptions);
+            };
+
+            FileRequest.getTypeUrl = function(prefix) {
+                if (prefix === $undefined)
+                    prefix = "type.googleapis.com";
+                return prefix + "/circlet.control.FileRequest";
+            };
+
+            return FileRequest;
+        })();
+
         control.Welcome = (function() {
 
             const Welcome = function (properties) {
@@ -13603,6 +14053,427 @@ export const circlet = $root.circlet = (() => {
             };
 
             return ClockAnswer;
+        })();
+
+        control.FileAnswer = (function() {
+
+            const FileAnswer = function (properties) {
+                this.sizes = [];
+                this.steps = [];
+                this.notes = [];
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            FileAnswer.prototype.id = 0;
+            FileAnswer.prototype.error = "";
+            FileAnswer.prototype.errorCode = "";
+            FileAnswer.prototype.isShared = false;
+            FileAnswer.prototype.path = "";
+            FileAnswer.prototype.step = 0;
+            FileAnswer.prototype.sha256 = "";
+            FileAnswer.prototype.sizes = $util.emptyArray;
+            FileAnswer.prototype.data = $util.newBuffer([]);
+            FileAnswer.prototype.steps = $util.emptyArray;
+            FileAnswer.prototype.notes = $util.emptyArray;
+
+            FileAnswer.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id !== 0)
+                    writer.uint32(8).uint32(message.id);
+                if (message.error != null && $Object.hasOwnProperty.call(message, "error") && message.error !== "")
+                    writer.uint32(18).string(message.error);
+                if (message.errorCode != null && $Object.hasOwnProperty.call(message, "errorCode") && message.errorCode !== "")
+                    writer.uint32(26).string(message.errorCode);
+                if (message.isShared != null && $Object.hasOwnProperty.call(message, "isShared") && message.isShared !== false)
+                    writer.uint32(32).bool(message.isShared);
+                if (message.path != null && $Object.hasOwnProperty.call(message, "path") && message.path !== "")
+                    writer.uint32(42).string(message.path);
+                if (message.step != null && $Object.hasOwnProperty.call(message, "step") && message.step !== 0)
+                    writer.uint32(48).uint32(message.step);
+                if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256") && message.sha256 !== "")
+                    writer.uint32(58).string(message.sha256);
+                if (message.sizes != null && message.sizes.length)
+                    writer.uint32(66).uint64s(message.sizes);
+                if (message.data != null && $Object.hasOwnProperty.call(message, "data") && message.data.length)
+                    writer.uint32(74).bytes(message.data);
+                if (message.steps != null && message.steps.length)
+                    writer.uint32(82).uint32s(message.steps);
+                if (message.notes != null && message.notes.length)
+                    for (let i = 0; i < message.notes.length; ++i)
+                        $root.circlet.control.Note.encode(message.notes[i], writer.uint32(90).fork(), _depth + 1).ldelim();
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            FileAnswer.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.circlet.control.FileAnswer();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.id = value;
+                            else
+                                delete message.id;
+                            continue;
+                        }
+                    case 2: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.error = value;
+                            else
+                                delete message.error;
+                            continue;
+                        }
+                    case 3: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.errorCode = value;
+                            else
+                                delete message.errorCode;
+                            continue;
+                        }
+                    case 4: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.isShared = value;
+                            else
+                                delete message.isShared;
+                            continue;
+                        }
+                    case 5: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.path = value;
+                            else
+                                delete message.path;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.step = value;
+                            else
+                                delete message.step;
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.sha256 = value;
+                            else
+                                delete message.sha256;
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType === 2) {
+                                if (!(message.sizes && message.sizes.length))
+                                    message.sizes = [];
+                                reader.uint64s(message.sizes);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.sizes && message.sizes.length))
+                                message.sizes = [];
+                            message.sizes.push(reader.uint64());
+                            continue;
+                        }
+                    case 9: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.bytes()).length)
+                                message.data = value;
+                            else
+                                delete message.data;
+                            continue;
+                        }
+                    case 10: {
+                            if (wireType === 2) {
+                                if (!(message.steps && message.steps.length))
+                                    message.steps = [];
+                                reader.uint32s(message.steps);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.steps && message.steps.length))
+                                message.steps = [];
+                            message.steps.push(reader.uint32());
+                            continue;
+                        }
+                    case 11: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.notes && message.notes.length))
+                                message.notes = [];
+                            message.notes.push($root.circlet.control.Note.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            FileAnswer.verify = function (message, _depth) {
+                if (typeof message !== "object" || message === null)
+                    return "object expected";
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    return "max depth exceeded";
+                if (message.id != null && $Object.hasOwnProperty.call(message, "id"))
+                    if (!$util.isInteger(message.id))
+                        return "id: integer expected";
+                if (message.error != null && $Object.hasOwnProperty.call(message, "error"))
+                    if (!$util.isString(message.error))
+                        return "error: string expected";
+                if (message.errorCode != null && $Object.hasOwnProperty.call(message, "errorCode"))
+                    if (!$util.isString(message.errorCode))
+                        return "errorCode: string expected";
+                if (message.isShared != null && $Object.hasOwnProperty.call(message, "isShared"))
+                    if (typeof message.isShared !== "boolean")
+                        return "isShared: boolean expected";
+                if (message.path != null && $Object.hasOwnProperty.call(message, "path"))
+                    if (!$util.isString(message.path))
+                        return "path: string expected";
+                if (message.step != null && $Object.hasOwnProperty.call(message, "step"))
+                    if (!$util.isInteger(message.step))
+                        return "step: integer expected";
+                if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256"))
+                    if (!$util.isString(message.sha256))
+                        return "sha256: string expected";
+                if (message.sizes != null && $Object.hasOwnProperty.call(message, "sizes")) {
+                    if (!$Array.isArray(message.sizes))
+                        return "sizes: array expected";
+                    for (let i = 0; i < message.sizes.length; ++i)
+                        if (!$util.isInteger(message.sizes[i]) && !(message.sizes[i] && $util.isInteger(message.sizes[i].low) && $util.isInteger(message.sizes[i].high)))
+                            return "sizes: integer|Long[] expected";
+                }
+                if (message.data != null && $Object.hasOwnProperty.call(message, "data"))
+                    if (!(message.data && typeof message.data.length === "number" || $util.isString(message.data)))
+                        return "data: buffer expected";
+                if (message.steps != null && $Object.hasOwnProperty.call(message, "steps")) {
+                    if (!$Array.isArray(message.steps))
+                        return "steps: array expected";
+                    for (let i = 0; i < message.steps.length; ++i)
+                        if (!$util.isInteger(message.steps[i]))
+                            return "steps: integer[] expected";
+                }
+                if (message.notes != null && $Object.hasOwnProperty.call(message, "notes")) {
+                    if (!$Array.isArray(message.notes))
+                        return "notes: array expected";
+                    for (let i = 0; i < message.notes.length; ++i) {
+                        let error = $root.circlet.control.Note.verify(message.notes[i], _depth + 1);
+                        if (error)
+                            return "notes." + error;
+                    }
+                }
+                return null;
+            };
+
+            FileAnswer.fromObject = function (object, _depth) {
+                if (object instanceof $root.circlet.control.FileAnswer)
+                    return object;
+                if (!$util.isObject(object))
+                    throw $TypeError(".circlet.control.FileAnswer: object expected");
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let message = new $root.circlet.control.FileAnswer();
+                if (object.id != null)
+                    if ($Number(object.id) !== 0)
+                        message.id = object.id >>> 0;
+                if (object.error != null)
+                    if (typeof object.error !== "string" || object.error.length)
+                        message.error = $String(object.error);
+                if (object.errorCode != null)
+                    if (typeof object.errorCode !== "string" || object.errorCode.length)
+                        message.errorCode = $String(object.errorCode);
+                if (object.isShared != null)
+                    if (object.isShared)
+                        message.isShared = $Boolean(object.isShared);
+                if (object.path != null)
+                    if (typeof object.path !== "string" || object.path.length)
+                        message.path = $String(object.path);
+                if (object.step != null)
+                    if ($Number(object.step) !== 0)
+                        message.step = object.step >>> 0;
+                if (object.sha256 != null)
+                    if (typeof object.sha256 !== "string" || object.sha256.length)
+                        message.sha256 = $String(object.sha256);
+                if (object.sizes) {
+                    if (!$Array.isArray(object.sizes))
+                        throw $TypeError(".circlet.control.FileAnswer.sizes: array expected");
+                    message.sizes = $Array(object.sizes.length);
+                    for (let i = 0; i < object.sizes.length; ++i)
+                        if ($util.Long)
+                            message.sizes[i] = $util.Long.fromValue(object.sizes[i], true);
+                        else if (typeof object.sizes[i] === "string")
+                            message.sizes[i] = $parseInt(object.sizes[i], 10);
+                        else if (typeof object.sizes[i] === "number")
+                            message.sizes[i] = object.sizes[i];
+                        else if (typeof object.sizes[i] === "object")
+                            message.sizes[i] = new $util.LongBits(object.sizes[i].low >>> 0, object.sizes[i].high >>> 0).toNumber(true);
+                }
+                if (object.data != null)
+                    if (object.data.length)
+                        if (typeof object.data === "string")
+                            $util.base64.decode(object.data, message.data = $util.newBuffer($util.base64.length(object.data)), 0);
+                        else if (object.data.length >= 0)
+                            message.data = object.data;
+                if (object.steps) {
+                    if (!$Array.isArray(object.steps))
+                        throw $TypeError(".circlet.control.FileAnswer.steps: array expected");
+                    message.steps = $Array(object.steps.length);
+                    for (let i = 0; i < object.steps.length; ++i)
+                        message.steps[i] = object.steps[i] >>> 0;
+                }
+                if (object.notes) {
+                    if (!$Array.isArray(object.notes))
+                        throw $TypeError(".circlet.control.FileAnswer.notes: array expected");
+                    message.notes = $Array(object.notes.length);
+                    for (let i = 0; i < object.notes.length; ++i) {
+                        if (!$util.isObject(object.notes[i]))
+                            throw $TypeError(".circlet.control.FileAnswer.notes: object expected");
+                        message.notes[i] = $root.circlet.control.Note.fromObject(object.notes[i], _depth + 1);
+                    }
+                }
+                return message;
+            };
+
+            FileAnswer.toObject = function (message, options, _depth) {
+                if (!options)
+                    options = {};
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let object = {};
+                if (options.arrays || options.defaults) {
+                    object.sizes = [];
+                    object.steps = [];
+                    object.notes = [];
+                }
+                if (options.defaults) {
+                    object.id = 0;
+                    object.error = "";
+                    object.errorCode = "";
+                    object.isShared = false;
+                    object.path = "";
+                    object.step = 0;
+                    object.sha256 = "";
+                    if (options.bytes === $String)
+                        object.data = "";
+                    else {
+                        object.data = [];
+                        if (options.bytes !== $Array)
+                            object.data = $util.newBuffer(object.data);
+                    }
+                }
+                if (message.id != null && $Object.hasOwnProperty.call(message, "id"))
+                    object.id = message.id;
+                if (message.error != null && $Object.hasOwnProperty.call(message, "error"))
+                    object.error = message.error;
+                if (message.errorCode != null && $Object.hasOwnProperty.call(message, "errorCode"))
+                    object.errorCode = message.errorCode;
+                if (message.isShared != null && $Object.hasOwnProperty.call(message, "isShared"))
+                    object.isShared = message.isShared;
+                if (message.path != null && $Object.hasOwnProperty.call(message, "path"))
+                    object.path = message.path;
+                if (message.step != null && $Object.hasOwnProperty.call(message, "step"))
+                    object.step = message.step;
+                if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256"))
+                    object.sha256 = message.sha256;
+                if (message.sizes && message.sizes.length) {
+                    object.sizes = $Array(message.sizes.length);
+                    for (let j = 0; j < message.sizes.length; ++j)
+                        if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+                            object.sizes[j] = typeof message.sizes[j] === "number" ? $BigInt(message.sizes[j]) : $util.Long.fromBits(message.sizes[j].low >>> 0, message.sizes[j].high >>> 0, true).toBigInt();
+                        else if (typeof message.sizes[j] === "number")
+                            object.sizes[j] = options.longs === $String ? $String(message.sizes[j]) : message.sizes[j];
+                        else
+                            object.sizes[j] = options.longs === $String ? $util.Long.prototype.toString.call(message.sizes[j]) : options.longs === $Number ? new $util.LongBits(message.sizes[j].low >>> 0, message.sizes[j].high >>> 0).toNumber(true) : message.sizes[j];
+                }
+                if (message.data != null && $Object.hasOwnProperty.call(message, "data"))
+                    object.data = options.bytes === $String ? $util.base64.encode(message.data, 0, message.data.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.data) : message.data;
+                if (message.steps && message.steps.length) {
+                    object.steps = $Array(message.steps.length);
+                    for (let j = 0; j < message.steps.length; ++j)
+                        object.steps[j] = message.steps[j];
+                }
+                if (message.notes && message.notes.length) {
+                    object.notes = $Array(message.notes.length);
+                    for (let j = 0; j < message.notes.length; ++j)
+                        object.notes[j] = $root.circlet.control.Note.toObject(message.notes[j], options, _depth + 1);
+                }
+                return object;
+            };
+
+            FileAnswer.prototype.toJSON = function() {
+                return FileAnswer.toObject(this, $protobuf.util.toJSONOptions);
+            };
+
+            FileAnswer.getTypeUrl = function(prefix) {
+                if (prefix === $undefined)
+                    prefix = "type.googleapis.com";
+                return prefix + "/circlet.control.FileAnswer";
+            };
+
+            return FileAnswer;
         })();
 
         return control;

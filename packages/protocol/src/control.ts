@@ -16,12 +16,21 @@ type Fields<T> = {
   ]-?: Field<NonNullable<T[K]>>;
 };
 
-type Field<V> = V extends readonly (infer E)[] ? readonly Field<E>[] : V extends object ? Fields<V> : V;
+type Field<V> = V extends Uint8Array
+  ? V
+  : V extends readonly (infer E)[]
+    ? readonly Field<E>[]
+    : V extends object
+      ? Fields<V>
+      : V;
 
 /** As `Fields`, but the nested message `K` may be left out. */
 type FieldsWithOptional<T, K extends keyof Fields<T>> = Omit<Fields<T>, K> & {
   readonly [P in K]?: Fields<T>[P];
 };
+
+/** As `Fields`, but only the `id` is required. */
+type FieldsWithId<T> = { readonly id: number } & Partial<Fields<T>>;
 
 /** The body of each kind of message. On decoding, absent fields have protobuf's defaults. */
 export interface ControlBodies {
@@ -51,6 +60,8 @@ export interface ControlBodies {
   readonly totals: Fields<circlet.control.Totals>;
   readonly density: Fields<circlet.control.Density>;
   readonly retrievals: Fields<circlet.control.Retrievals>;
+  readonly fileRequest: FieldsWithId<circlet.control.FileRequest> & { readonly operation: string };
+  readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
   readonly welcome: Fields<circlet.control.Welcome>;
   readonly prepare: Fields<circlet.control.Prepare>;
   readonly commit: Fields<circlet.control.Commit>;

@@ -17,6 +17,7 @@ import { MAX_CONTROL_FIELDS } from '../src/limits.ts';
 const text = fc.string({ unit: 'grapheme', maxLength: 20 });
 const texts = fc.array(text, { maxLength: 4 });
 const u32 = fc.nat(0xffff_ffff);
+const bytes = fc.uint8Array({ minLength: 1 }).map((values) => Buffer.from(values));
 const double = fc.double();
 const seconds = fc.array(fc.record({ phase: text, seconds: double }), { maxLength: 3 });
 const member = fc.record({ rank: u32, host: text, pid: u32, endpoints: texts });
@@ -226,6 +227,15 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   recorded: fc.record({ batches: u32, generation: u32 }),
   flightWanted: fc.constant({}),
   checkpointWanted: fc.constant({}),
+  fileRequest: fc.record({
+    ...{ id: u32, operation: text, upload: u32, isCheckpoint: fc.boolean(), step: u32, name: text },
+    ...{ offset: fc.maxSafeNat(), data: bytes, sha256: text, keepLast: u32, steps: fc.array(u32) },
+  }),
+  fileAnswer: fc.record({
+    ...{ id: u32, error: text, errorCode: text, isShared: fc.boolean(), path: text, step: u32, sha256: text },
+    ...{ sizes: fc.array(fc.maxSafeNat()), data: bytes, steps: fc.array(u32) },
+    notes: fc.array(fc.record({ level: text, text })),
+  }),
   timelineWanted: fc.record({ step: u32 }),
 };
 

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { runFolderServer } from '@circlet/checkpoint';
 import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-run.ts';
 import { keepPictures } from '../dashboard/keep-pictures.ts';
 import { liveRun } from '../dashboard/live-run.ts';
@@ -94,10 +95,11 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
     inVain: (reason, late) =>
       membership.dispatch({ kind: 'standstill', generation: state().generation, late, reason, nowMs: timeMs() }),
   });
+  const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath });
   const parts = { ...context, membership, ledger, observer, stragglers, history, live, trouble };
   context.job = {
     ...{ ...parts, ...endpoints, directory, pictures, stateFile: file, succession: failover, workers: null },
-    receive: hearing({ ...parts, send: control.send }),
+    receive: hearing({ ...parts, files, send: control.send }),
     [Symbol.dispose]: () => [live, ledger].forEach((part) => part[Symbol.dispose]()),
   };
   return context.job;

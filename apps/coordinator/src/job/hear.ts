@@ -1,3 +1,4 @@
+import type { RunFolderServer } from '@circlet/checkpoint';
 import type { OnStranger } from '@circlet/security';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../errors.ts';
@@ -27,6 +28,7 @@ export interface Hearers {
   readonly stragglers: StragglerObserver;
   readonly timeline: RunTimeline | null;
   readonly trouble: Trouble;
+  readonly files: RunFolderServer;
   readonly send: ControlServer['send'];
   /** By which membership is decided. */
   readonly timeMs: () => number;
@@ -53,6 +55,10 @@ export function hearing(hearers: Hearers): ControlHandlers['message'] {
     }
     // Said again, because the answer that it was heard was lost.
     if (sequence > 0 && sequence <= (member?.heard ?? 0)) return;
+    if (message.kind === 'fileRequest') {
+      const { id } = message.body;
+      return void hearers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
+    }
     live.message(from, message);
     if (trouble.message(from, message)) return;
     switch (message.kind) {

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
-import type { Group } from '@circlet/collective';
-import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
-import { formatRecipe, type Recipe } from '@circlet/recipe';
 import {
-  beginCheckpoint,
+  checkpointFolder,
   checkpointName,
   type CheckpointReference,
   type JsonValue,
-  pruneCheckpoints,
-  type Trainer,
-} from '@circlet/training';
+  type RunFolder,
+} from '@circlet/checkpoint';
+import type { Group } from '@circlet/collective';
+import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
+import { formatRecipe, type Recipe } from '@circlet/recipe';
+import { beginCheckpoint, type Trainer } from '@circlet/training';
 import { ofRankZero } from '../loop/from-rank-zero.ts';
 import { encodeProgress, type Progress } from '../loop/progress.ts';
 import { unlessEnded } from '../loop/unless-ended.ts';
@@ -43,7 +43,7 @@ export interface CheckpointDependencies {
   readonly group: Group;
   /** Aborted when the group's generation has ended. */
   readonly ended: AbortSignal;
-  readonly runDirectory: string;
+  readonly runFolder: RunFolder;
   readonly saves: BackgroundSaves;
   /** Resolves when the ledger has the batches before this one on the disk. */
   readonly recorded: (batches: number) => Promise<void>;
@@ -53,7 +53,7 @@ export interface SavesDependencies {
   readonly recipe: Recipe;
   readonly stepsPerEpoch: number;
   readonly progress: Progress;
-  readonly runDirectory: string;
+  readonly runFolder: RunFolder;
   readonly nowMs: () => number;
   /** How long one that is only due waits for the one before. Default: a second. */
   readonly patienceMs?: number;
@@ -67,23 +67,19 @@ export interface CheckpointNews {
   warn(text: string): void;
 }
 
-export function checkpointFolder(runDirectory: string): string {
-  return join(runDirectory, 'checkpoints');
-}
-
 /**
  * What a worker writes in all of its generations: the next one does not wait for the disk, only its first checkpoint does. Which old
  * ones stay follows the recipe.
  */
 export function checkpointSaves(dependencies: SavesDependencies): BackgroundSaves {
-  const { recipe, stepsPerEpoch, progress, runDirectory, nowMs, patienceMs = PATIENCE_MS, tell } = dependencies;
-  const folder = checkpointFolder(runDirectory);
+  const { recipe, stepsPerEpoch, progress, runFolder, nowMs, patienceMs = PATIENCE_MS, tell } = dependencies;
+  const folder = checkpointFolder(runFolder.path);
   const { isKept } = dueCheckpoints(recipe.checkpoints, stepsPerEpoch);
 
   const removeOld = async (): Promise<void> => {
     const isBest = (step: number): boolean => recipe.validation.bestCheckpoint && step === progress.best?.step;
     const retention = { keepLast: recipe.checkpoints.keep, isKept: (step: number) => isKept(step) || isBest(step) };
-    await pruneCheckpoints(folder, retention).catch((error: Error) => {
+    await runFolder.prune(retention).catch((error: Error) => {
       tell.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
     });
   };
@@ -100,9 +96,9 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 
 /** Those of one generation. */
 export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints {
-  const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runDirectory, saves, recorded } =
+  const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runFolder, saves, recorded } =
     dependencies;
-  const folder = checkpointFolder(runDirectory);
+  const folder = checkpointFolder(runFolder.path);
   const { isDue } = dueCheckpoints(recipe.checkpoints, sampler.stepsPerEpoch);
   const about = () => ({
     epoch: progress.position / sampler.stepsPerEpoch,
@@ -126,11 +122,22 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
       if ((await ofRankZero(group, 'checkpoint', own ? 1 : 0)) === 0) return;
       // On every rank: all of them go back to the best one together.
       if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
+      const upload = group.rank === 0 ? await unlessEnded(runFolder.beginCheckpoint(step), ended) : null;
       // The ledger comes first: what weights on the disk were trained on is known, whoever is killed between the two.
-      const { written } = await beginCheckpoint(trainer, group, folder, about(), () => recorded(progress.position));
-      if (group.rank !== 0) return;
+      const untilRecorded = (): Promise<void> => recorded(progress.position);
+      const { written } = await beginCheckpoint(
+        trainer,
+        group,
+        upload?.directory ?? folder,
+        about(),
+        untilRecorded,
+      ).catch(async (error: unknown) => {
+        await upload?.discard();
+        throw error;
+      });
+      if (upload === null) return;
       const isLast = occasion === 'complete' || occasion === 'stopped';
-      saves.begin(step, written as Promise<CheckpointReference>, isLast);
+      saves.begin(step, upload.finish(written as Promise<CheckpointReference>), isLast);
       if (!isLast) return;
       const failure = await unlessEnded(saves.settled(), ended);
       if (failure !== null && occasion === 'stopped') throw failure;

@@ -1,14 +1,7 @@
+import type { LocalCheckpoint } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { differingArithmetic } from '@circlet/protocol';
-import {
-  becomeWriter,
-  broadcastJson,
-  lastGoodCheckpoint,
-  listCheckpoints,
-  restoreCheckpoint,
-  type JsonValue,
-  type Trainer,
-} from '@circlet/training';
+import { type JsonValue, restoreCheckpoint, type Trainer } from '@circlet/training';
 import { OtherArithmeticError } from '../errors.ts';
 
 /** What a checkpoint says beside its tensors. */
@@ -23,21 +16,19 @@ export interface RestoredState {
 export type TellOfRestoring = (level: 'note' | 'warn', text: string) => void;
 
 /**
- * Puts all ranks where a checkpoint was written, whatever the number of ranks then.
+ * Restores all ranks from a checkpoint, whatever world size wrote it. Every rank must call it.
  *
- * @param path a checkpoint's folder, or one of checkpoints of which the last good one is taken. Only rank 0 looks there
- * @param onShare told how much of it has come, 0 to 1
- * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointNoneGoodError, CheckpointArchitectureError on rank 0
+ * @param checkpoint - Only rank 0 has it, reads it and broadcasts it.
+ * @param onProgress - Receives the restored fraction, from 0 to 1.
+ * @throws CheckpointError on rank 0
  */
 export async function restoreAll(
   trainer: Trainer,
   group: Group,
-  path: string,
-  tell: TellOfRestoring,
-  onShare?: (share: number) => void,
+  checkpoint: LocalCheckpoint | null,
+  onProgress?: (fraction: number) => void,
 ): Promise<RestoredState> {
-  const folder = group.rank === 0 ? await checkpointAt(path, tell) : path;
-  const { sampler, metadata } = await restoreCheckpoint(trainer, group, folder, onShare);
+  const { sampler, metadata } = await restoreCheckpoint(trainer, group, checkpoint?.path ?? '', onProgress);
   return { sampler, progress: metadata['progress'] ?? null, arithmetic: metadata['arithmetic'] ?? null };
 }
 
@@ -62,36 +53,4 @@ export function mustComputeAlike(
   });
   const differing = differingArithmetic(own, written, ['here', 'there']);
   if (differing.length > 0) throw new OtherArithmeticError(differing);
-}
-
-/**
- * Where a run goes on from when nobody has its state any more: its own checkpoints, which the coordinator may not have heard of, or
- * what it was begun from. What a rank 0 that was taken for lost is still writing there holds steps that the run now leaves behind:
- * it never becomes a checkpoint. Every rank must call it.
- *
- * @param own the folder of the run's checkpoints. Only rank 0 looks there
- * @param resumePath where the coordinator would go on from, or empty
- * @returns a path for `restoreAll`, or empty: the training begins anew
- */
-export async function placeToGoBackTo(
-  group: Group,
-  own: string,
-  resumePath: string,
-  tell: TellOfRestoring,
-): Promise<string> {
-  const decide = async (): Promise<string> => {
-    const unfinished = await becomeWriter(own);
-    unfinished.forEach(({ message }) => tell('warn', `stepped over: ${message}`));
-    return (await listCheckpoints(own)).length > 0 ? own : resumePath;
-  };
-  return await broadcastJson(group, 0, group.rank === 0 ? await decide() : null, 'place to go back to');
-}
-
-async function checkpointAt(path: string, tell: TellOfRestoring): Promise<string> {
-  if ((await listCheckpoints(path)).length === 0) return path;
-  const { checkpoint, steppedOver } = await lastGoodCheckpoint(path);
-  steppedOver.forEach(({ message }) => tell('warn', `stepped over: ${message}`));
-  const why = steppedOver.length === 0 ? 'the latest, whole by its checksums' : 'the last one that is whole';
-  tell('note', `going on from ${checkpoint.path}: ${why}`);
-  return checkpoint.path;
 }

@@ -26,6 +26,8 @@ export interface ControlInbox {
   onFlightWanted(listener: () => void): void;
   /** Who tells what this worker does in a step. */
   onTimelineWanted(listener: (step: number) => void): void;
+  /** Sets the listener for the coordinator's answers about the run folder. */
+  onFileAnswer(listener: (answer: ControlBodies['fileAnswer']) => void): void;
 }
 
 export interface FilledInbox extends ControlInbox {
@@ -47,6 +49,7 @@ export function controlInbox(): FilledInbox {
   let clockListener: (answer: ControlBodies['clockAnswer']) => void = () => undefined;
   let flightListener = (): void => undefined;
   let timelineListener: (step: number) => void = () => undefined;
+  let fileListener: (answer: ControlBodies['fileAnswer']) => void = () => undefined;
   let heardListener: (sequence: number) => void = () => undefined;
   let welcomeBackListener: (body: ControlBodies['welcomeBack']) => void = () => undefined;
   const end = (error: Error): void => ended.abort(error);
@@ -81,6 +84,9 @@ export function controlInbox(): FilledInbox {
         case 'clockAnswer':
           clockListener(message.body);
           break;
+        case 'fileAnswer':
+          fileListener(message.body);
+          break;
         case 'flightWanted':
           flightListener();
           break;
@@ -113,6 +119,7 @@ export function controlInbox(): FilledInbox {
     onClockAnswer: (listener) => (clockListener = listener),
     onFlightWanted: (listener) => (flightListener = listener),
     onTimelineWanted: (listener) => (timelineListener = listener),
+    onFileAnswer: (listener) => (fileListener = listener),
     onHeard: (listener) => (heardListener = listener),
     onWelcomeBack: (listener) => (welcomeBackListener = listener),
   };

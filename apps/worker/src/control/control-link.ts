@@ -22,6 +22,8 @@ export interface ControlLink extends ControlInbox, AsyncDisposable {
   setShareDone(share: number): void;
   /** Who says where this worker stands when it comes back to a coordinator. */
   onComeBack(listener: () => Omit<ControlBodies['comeBack'], 'job'>): void;
+  /** Sets the listener that is called when a lost connection is open again. Messages that are not kept may have been lost. */
+  onReconnected(listener: () => void): void;
 }
 
 const HEARTBEAT_MS = 1_000;
@@ -87,6 +89,7 @@ export async function joinCoordinator(
   let hasSaidLastWords = false;
   let position = { step: 0, phase: 'joining', shareDone: 0 };
   let whereThisIs = (): Omit<ControlBodies['comeBack'], 'job'> => ({ generation: 0, batches: 0, refused: [] });
+  let reconnected = (): void => undefined;
   const end = (error: Error): void => inbox.end(error);
   ended.addEventListener('abort', () => clearTimeout(impatient), { once: true });
   inbox.onHeard((sequence) => box.heard(sequence));
@@ -100,6 +103,7 @@ export async function joinCoordinator(
       .filter((message) => message.sequence === 0 || message.sequence > sequence)
       .forEach(({ bytes }) => connection?.send(bytes));
     backlog = [];
+    reconnected();
   });
   const plain = <K extends ControlKind>(kind: K, body: ControlBodies[K]): Uint8Array =>
     encodeControl(kind, body, { incarnation, sequence: 0 });
@@ -109,7 +113,8 @@ export async function joinCoordinator(
       const encode = (sequence: number): Uint8Array => encodeControl(kind, body, { incarnation, sequence });
       const message = isKept ? box.add(encode) : { sequence: 0, bytes: encode(0) };
       if (stage === 'open') connection?.send(message.bytes);
-      else if (stage === 'returning') backlog.push(message);
+      // A file request is repeated by its sender, in order with the earlier ones.
+      else if (stage === 'returning' && kind !== 'fileRequest') backlog.push(message);
       hasSaidLastWords ||= kind === 'failed' || kind === 'finished';
     },
     get peerTimeoutMs() {
@@ -120,6 +125,8 @@ export async function joinCoordinator(
     onClockAnswer: inbox.onClockAnswer,
     onFlightWanted: inbox.onFlightWanted,
     onTimelineWanted: inbox.onTimelineWanted,
+    onFileAnswer: inbox.onFileAnswer,
+    onReconnected: (listener) => (reconnected = listener),
     ended,
     get stopRequested() {
       return inbox.stopRequested;

@@ -42,7 +42,7 @@ export interface StandingDependencies {
    * Puts all ranks where a checkpoint was written, when nobody has the state. @returns the progress that it says, or null where
    * there is none to go back to
    */
-  readonly goBack: (resumePath: string) => Promise<{ readonly progress: JsonValue } | null>;
+  readonly goBack: () => Promise<{ readonly progress: JsonValue } | null>;
   /** Gives all ranks the weights that a training begins with, where they are not those of its seed. */
   readonly begin: () => Promise<void>;
   /** Told how much of the source's state has come, 0 to 1. */
@@ -63,7 +63,7 @@ export async function takeStanding(
   record: Prepare,
   { settle, goBack, begin, onShare }: StandingDependencies,
 ): Promise<void> {
-  const { source, receivers, resumePath } = record;
+  const { source, receivers } = record;
   if (source >= 0) {
     // Heard before the copy and taken with it: a rank whose copy breaks off still stands where its weights do.
     const progress = await broadcastJson(group, source, standing.progress, 'progress');
@@ -73,7 +73,7 @@ export async function takeStanding(
     }
     Object.assign(standing.progress, progress);
   } else {
-    const restored = await goBack(resumePath);
+    const restored = await goBack();
     if (restored !== null) {
       Object.assign(standing.progress, decodeProgress(restored.progress, trainer.step));
     } else {

@@ -29,7 +29,7 @@ export interface ReplicaCareDependencies {
   /** Tells all who want to know of a difference; of one rank, because all see the same. */
   readonly onDifference: (difference: ControlBodies['replicasDiffered']) => void;
   /** Writes what was seen into the run's folder. @returns the file's path */
-  readonly keepEvidence: (evidence: ReplicaEvidence) => string;
+  readonly keepEvidence: (evidence: ReplicaEvidence) => Promise<string>;
 }
 
 /** What a difference looked like, for whoever looks for its cause. Documented in docs/reliability.md. */
@@ -77,7 +77,7 @@ export function replicaCare(dependencies: ReplicaCareDependencies): ReplicaCare 
       if (judge(comparison).kind === 'equal') return;
       const verdict = judge(comparison, await healedLately());
       const evidence = evidenceOf(verdict, comparison);
-      if (group.rank === 0) onDifference(differenceOf(evidence, keepEvidence(evidence)));
+      if (group.rank === 0) onDifference(differenceOf(evidence, await keepEvidence(evidence)));
       if (verdict.kind === 'set aside' && verdict.ranks.includes(group.rank)) {
         throw new ReplicaUnsoundError(group.rank, trainer.step, WINDOW_STEPS);
       }

@@ -1,23 +1,20 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes, type Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck, type Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import { checkpointNews } from '../checkpoint/checkpoint-events.ts';
-import { checkpointFolder, checkpointSaves } from '../checkpoint/checkpoints.ts';
-import {
-  mustComputeAlike,
-  placeToGoBackTo,
-  restoreAll,
-  type RestoredState,
-  type TellOfRestoring,
-} from '../checkpoint/restore.ts';
+import { checkpointSaves } from '../checkpoint/checkpoints.ts';
+import { mustComputeAlike, restoreAll, type RestoredState, type TellOfRestoring } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
+import { fileRequests } from '../control/file-requests.ts';
 import { tellWhereabouts } from '../control/heartbeat-status.ts';
 import type { Strangers } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
+import { ofRankZero } from '../loop/from-rank-zero.ts';
 import { takeInitialWeights } from '../loop/pretrained-weights.ts';
 import { mustGoFurther } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
@@ -71,11 +68,16 @@ export async function takePart(
   const standing = noStanding();
   const nowMs = (): number => performance.now();
   const flight = flightRecord(nowMs);
+  // A worker that waits for the coordinator's disk or network is not hung.
+  const runFolder = runFolderClient(
+    welcome.runDirectory,
+    fileRequests(link, () => flight.moved()),
+  );
   const saves = checkpointSaves({
     recipe,
     stepsPerEpoch: data.sampler.stepsPerEpoch,
     progress: standing.progress,
-    runDirectory: welcome.runDirectory,
+    runFolder,
     nowMs,
     tell: checkpointNews(link, metrics),
   });
@@ -132,13 +134,15 @@ export async function takePart(
         const own = await worker.trainerAt({ rank, size: members.length });
         trainer = own;
         own.regroup(formed);
-        const goBack = async (resumePath: string): Promise<RestoredState | null> => {
+        const goBack = async (): Promise<RestoredState | null> => {
           // What this rank still writes is the newest.
           await unlessEnded(saves.settled(), signal);
-          const path = await placeToGoBackTo(formed, checkpointFolder(welcome.runDirectory), resumePath, tell);
-          if (path === '') return null;
+          if (record.resumePath !== '') link.setPhase(own.step, 'restoring');
+          const download = { signal, onProgress: link.setShareDone };
+          await using checkpoint = rank === 0 ? await runFolder.checkpointToResume(tell, download) : null;
+          if ((await ofRankZero(formed, 'resume', checkpoint === null ? 0 : 1)) === 0) return null;
           link.setPhase(own.step, 'restoring');
-          const restored = await restoreAll(own, formed, path, tell, link.setShareDone);
+          const restored = await restoreAll(own, formed, checkpoint, link.setShareDone);
           data.mustBeThatOf(restored.sampler);
           mustComputeAlike(restored, worker.arithmetic, recipe.precision === 'bf16');
           mustGoFurther(own.step, data.totalSteps, (text) => rank === 0 && tell('note', text));
@@ -154,7 +158,7 @@ export async function takePart(
           standing,
           ended: signal,
           onDifference: (difference) => link.send('replicasDiffered', difference),
-          keepEvidence: replicaEvidence(welcome.runDirectory),
+          keepEvidence: replicaEvidence(runFolder),
         });
         replicas = care;
         await takeStanding(standing, own, formed, record, {
@@ -195,6 +199,7 @@ export async function takePart(
           observers: { metrics, timeline: timeline ?? sampled, flight, pace },
           standing,
           saves,
+          runFolder,
           group: group as Group,
           replicas: replicas as ReplicaCare,
           wishes,

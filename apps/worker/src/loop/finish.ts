@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { LocalCheckpoint, RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import type { TrainingData } from '@circlet/inference';
-import { CheckpointWriteError, saveModel, type Trainer, verifyCheckpoint } from '@circlet/training';
+import { CheckpointWriteError, saveModel, type Trainer } from '@circlet/training';
 import { restoreAll, type TellOfRestoring } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { evaluateRawPixels, scoresMessage, skipEvaluation } from './evaluation.ts';
@@ -18,7 +19,7 @@ export interface Finish {
   readonly progress: Progress;
   /** Scores the weights as they are: on rank 0, null elsewhere and where nothing is unseen. */
   readonly evaluate: () => Promise<RetrievalScores | null>;
-  readonly runDirectory: string;
+  readonly runFolder: RunFolder;
   /** False when training was stopped: then only the weights are kept. */
   readonly complete: boolean;
   /** Whether the best validated weights are preferred to the last ones. */
@@ -52,11 +53,10 @@ export async function finishTraining(finish: Finish): Promise<string> {
   let scores = await evaluate();
   const { best } = progress;
   const isBetter = scores !== null && best !== null && best.score > Math.fround(scores.recallAt1);
-  const isThere = finish.keepsBest && isBetter && (await isWhole(best, finish.tell));
-  const goesBack = await ofRankZero(group, 'best', isThere ? 1 : 0);
-  if (goesBack === 1 && best !== null) {
+  await using checkpoint = finish.keepsBest && isBetter ? await openBest(finish, best) : null;
+  if ((await ofRankZero(group, 'best', checkpoint === null ? 0 : 1)) === 1) {
     finish.onGoingBack();
-    await restoreAll(trainer, group, best.path, finish.tell);
+    await restoreAll(trainer, group, checkpoint);
     await writeModel(finish);
     link.setPhase(trainer.step, 'evaluation');
     scores = await evaluate();
@@ -72,10 +72,13 @@ export async function finishTraining(finish: Finish): Promise<string> {
 
 /** While the model cannot be written, for example on a full disk, the weights stay in memory and the write is retried. */
 async function writeModel(finish: Finish): Promise<string> {
-  const { trainer, group, runDirectory } = finish;
-  const model = join(runDirectory, 'model.safetensors');
+  const { trainer, group, runFolder, signal } = finish;
+  const model = join(runFolder.path, 'model.safetensors');
+  const write = (path: string): Promise<void> => saveModel(trainer, group, path);
   for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
-    const failure = await saveModel(trainer, group, model).then(() => null, unlessOfDisk);
+    const saving: Promise<unknown> =
+      group.rank === 0 ? runFolder.saveFile('model.safetensors', write, signal) : write(model);
+    const failure = await saving.then(() => null, unlessOfDisk);
     if (failure !== null) await untilRetried(finish, failure, retryMs);
     if ((await ofRankZero(group, 'model', failure === null ? 1 : 0)) === 1) return model;
   }
@@ -107,12 +110,15 @@ async function untilRetried(
 }
 
 /** Its checkpoint may lie in the folder of the run before a resume, and be gone; it may have failed to be written; or be damaged. */
-async function isWhole({ path, step }: NonNullable<Progress['best']>, tell: TellOfRestoring): Promise<boolean> {
+async function openBest(
+  { runFolder, signal, tell }: Finish,
+  { step }: NonNullable<Progress['best']>,
+): Promise<LocalCheckpoint | null> {
   try {
-    await verifyCheckpoint(path, step);
-    return true;
+    return await runFolder.openCheckpoint(step, { signal });
   } catch (error) {
+    signal.throwIfAborted();
     tell('warn', `the model is that of the last step, not of the best validation: ${(error as Error).message}`);
-    return false;
+    return null;
   }
 }

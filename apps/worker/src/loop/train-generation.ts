@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { type Embedded, engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
@@ -31,6 +32,7 @@ export interface GenerationOptions {
   readonly observers: StepObservers;
   readonly standing: Standing;
   readonly saves: BackgroundSaves;
+  readonly runFolder: RunFolder;
   readonly group: Group;
   readonly replicas: ReplicaCare;
   readonly wishes: () => Wishes;
@@ -44,7 +46,8 @@ export interface GenerationOptions {
  * @returns what the worker says at the end of training; null when the generation was left for the next one
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
-  const { worker, trainer, welcome, link, observers, standing, saves, group, replicas, wishes, signal } = options;
+  const { worker, trainer, welcome, link, observers, standing, saves, runFolder, group, replicas, wishes, signal } =
+    options;
   const { data, recipe, threads, engine } = worker;
   const { progress } = standing;
   const { rank, size, generation } = group;
@@ -66,7 +69,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   const record = recordSteps({
     recipe,
-    welcome: { worldSize: size, runDirectory: welcome.runDirectory },
+    welcome: { worldSize: size },
+    runFolder,
     images,
     threads,
     engine: engine.description,
@@ -112,7 +116,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     progress,
     group,
     ended: signal,
-    runDirectory: welcome.runDirectory,
+    runFolder,
     saves,
     recorded,
   });
@@ -174,7 +178,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     progress,
     evaluate,
     complete,
-    runDirectory: welcome.runDirectory,
+    runFolder,
     keepsBest: recipe.validation.bestCheckpoint,
     onGoingBack: () => (standing.hasState = false),
     tell: (level, text) => link.send('note', { level, text }),

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { availableParallelism, cpus } from 'node:os';
 import { join } from 'node:path';
+import type { RunFolder } from '@circlet/checkpoint';
 import { type StepProfile, stepRecorder } from '@circlet/prediction';
 import type { ControlBodies } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
@@ -18,7 +19,8 @@ export interface StepRecord {
 
 export interface StepRecordOptions {
   readonly recipe: Recipe;
-  readonly welcome: Pick<ControlBodies['welcome'], 'worldSize' | 'runDirectory'>;
+  readonly welcome: Pick<ControlBodies['welcome'], 'worldSize'>;
+  readonly runFolder: RunFolder;
   /** Of this worker in a step. */
   readonly images: number;
   readonly threads: number | undefined;
@@ -26,7 +28,15 @@ export interface StepRecordOptions {
   readonly now: () => Date;
 }
 
-export function recordSteps({ recipe, welcome, images, threads, engine, now }: StepRecordOptions): StepRecord {
+export function recordSteps({
+  recipe,
+  welcome,
+  runFolder,
+  images,
+  threads,
+  engine,
+  now,
+}: StepRecordOptions): StepRecord {
   const recorder = stepRecorder();
   return {
     add({ pending, seconds }) {
@@ -54,10 +64,13 @@ export function recordSteps({ recipe, welcome, images, threads, engine, now }: S
         },
       });
       if (profile === null) return;
-      const path = join(welcome.runDirectory, 'profile.json');
-      await writeFile(path, `${JSON.stringify(profile, null, 1)}\n`).catch((error: unknown) =>
-        warn(`cannot write ${path}: ${(error as Error).message}; coordinator:predict can say nothing from this run`),
-      );
+      const path = join(runFolder.path, 'profile.json');
+      const text = `${JSON.stringify(profile, null, 1)}\n`;
+      await runFolder
+        .saveFile('profile.json', (file) => writeFile(file, text))
+        .catch((error: unknown) =>
+          warn(`cannot write ${path}: ${(error as Error).message}; coordinator:predict can say nothing from this run`),
+        );
     },
   };
 }

@@ -241,8 +241,8 @@ export function startWorker(
         trainer.end = end;
         trainer.regroup(formed);
         const isLying = plant === 'rejoin-without-state' && record.receivers.length > 0;
-        const goBack = async (resumePath: string): Promise<{ readonly progress: JsonValue } | null> => {
-          const found = rank === 0 ? newestOf(resumePath) : null;
+        const goBack = async (): Promise<{ readonly progress: JsonValue } | null> => {
+          const found = rank === 0 ? newestOf(record.resumePath) : null;
           const all = { replica: found?.replica.id ?? -1, position: found?.progress.position ?? 0 };
           const { replica, position } = await broadcastJson(formed, 0, all, 'checkpoint');
           if (replica < 0) return null;

@@ -230,5 +230,7 @@ const BODIES: ControlBodies = {
   },
   checkpointWanted: {},
   timelineWanted: { step: 9 },
+  fileRequest: { id: 1, operation: 'write', upload: 7, name: 'profile.json', offset: 0, data: Buffer.from('{}') },
+  fileAnswer: { id: 1, path: '/runs/a/checkpoints/step-000009', step: 9, sizes: [80, 80, 400] },
   flightWanted: {},
 };

@@ -1,0 +1,72 @@
+/**
+ * What a worker can ask of the run folder on the coordinator's host. A request never carries a path: it names a step and one of a few
+ * file names, and the coordinator builds the path. Every request may be repeated, as it is after a lost connection.
+ */
+export type FileOperation =
+  /** Tests whether the coordinator sees the folder `probeName(upload)`, which the worker has just created. */
+  | 'probe'
+  /** Chooses the checkpoint to resume from, and cancels checkpoints that are still being written. */
+  | 'resume'
+  /** Finds and verifies the checkpoint of `step`. */
+  | 'find'
+  /** Reads one chunk of the file `name` in the checkpoint of `step`. */
+  | 'read'
+  /** Starts the upload of the checkpoint of `step`. */
+  | 'begin'
+  /** Writes one chunk of the file `name`. */
+  | 'write'
+  /** Verifies an upload and gives it its final name. */
+  | 'commit'
+  /** Removes an upload that will not be committed. */
+  | 'discard'
+  /** Lists the steps that have a checkpoint. */
+  | 'list'
+  /** Removes all checkpoints but the newest `keepLast` and those of `steps`. */
+  | 'prune';
+
+export interface FileRequest {
+  /** A `FileOperation`. */
+  readonly operation: string;
+  /** A random number that identifies one upload. */
+  readonly upload?: number;
+  /** Whether the upload is the checkpoint of `step`. Otherwise it is the single file `name`. */
+  readonly isCheckpoint?: boolean;
+  readonly step?: number;
+  readonly name?: string;
+  readonly offset?: number;
+  readonly data?: Uint8Array;
+  /** The SHA-256 of the uploaded file. For a checkpoint it is that of state.json, which has the checksums of the other files. */
+  readonly sha256?: string;
+  readonly keepLast?: number;
+  readonly steps?: readonly number[];
+}
+
+export interface FileAnswer {
+  /** Why the request failed. Absent or empty: it succeeded. */
+  readonly error?: string;
+  readonly errorCode?: string;
+  readonly isShared?: boolean;
+  /** The checkpoint's folder on the coordinator's host. Absent or empty: there is none. */
+  readonly path?: string;
+  readonly step?: number;
+  /** The SHA-256 of the checkpoint's state.json. */
+  readonly sha256?: string;
+  /** The sizes of `CHECKPOINT_FILES`, in that order. */
+  readonly sizes?: readonly number[];
+  readonly data?: Uint8Array;
+  readonly steps?: readonly number[];
+  /** Messages for the user. */
+  readonly notes?: readonly { readonly level: string; readonly text: string }[];
+}
+
+export const CHECKPOINT_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors', 'state.json'];
+
+/**
+ * The most file content in one message. It stays under 128 KiB, because the control protocol limits a message to 65,536 fields and
+ * arbitrary bytes can look like one field for every two bytes.
+ */
+export const CHUNK_BYTES: number = 120 * 1024;
+
+export function probeName(upload: number): string {
+  return `.probe-${upload}`;
+}

@@ -1,0 +1,270 @@
+import { randomInt } from 'node:crypto';
+import { mkdir, open, rm, rmdir } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import {
+  checkpointFolder,
+  checkpointName,
+  type CheckpointReference,
+  pruneCheckpoints,
+  type RetentionOptions,
+} from '../checkpoint-folder.ts';
+import { CheckpointError, CheckpointUnreadableError, CheckpointWriteError, RemoteCheckpointError } from '../errors.ts';
+import { fileDigest } from '../file-digest.ts';
+import {
+  CHECKPOINT_FILES,
+  CHUNK_BYTES,
+  type FileAnswer,
+  type FileOperation,
+  type FileRequest,
+  probeName,
+} from './messages.ts';
+
+/**
+ * A worker's access to the run folder, which is on the coordinator's host. On a shared disk the worker reads and writes in place.
+ * Otherwise it writes into a temporary folder and uploads from there, and it downloads the checkpoints that it reads.
+ */
+export interface RunFolder {
+  /** The folder's path on the coordinator's host. */
+  readonly path: string;
+  /** Starts a checkpoint. From then on, another worker's `checkpointToResume` cancels it. */
+  beginCheckpoint(step: number): Promise<CheckpointUpload>;
+  /**
+   * Stores one file at the top of the run folder.
+   *
+   * @param write - Writes the file at the path that it is given. It is always called.
+   * @param signal - Cancels the upload.
+   * @returns The file's path on the coordinator's host.
+   * @throws CheckpointWriteError if the upload fails; whatever `write` throws
+   */
+  saveFile(name: string, write: (path: string) => Promise<void>, signal?: AbortSignal): Promise<string>;
+  /** Removes old checkpoints. */
+  prune(retention: RetentionOptions): Promise<void>;
+  /**
+   * Opens the newest intact checkpoint of the run, or else of the run that it resumed. Checkpoints that are still being written are
+   * cancelled, because they hold steps that the run now abandons.
+   *
+   * @returns Null if training starts from the beginning.
+   */
+  checkpointToResume(
+    tell: (level: 'note' | 'warn', text: string) => void,
+    options?: DownloadOptions,
+  ): Promise<LocalCheckpoint | null>;
+  /** Opens the checkpoint of a step, from this run or one that it resumed. @throws CheckpointError */
+  openCheckpoint(step: number, options?: DownloadOptions): Promise<LocalCheckpoint>;
+}
+
+export interface CheckpointUpload {
+  /** The folder of checkpoints that the worker writes into. */
+  readonly directory: string;
+  /** Waits for the write, then moves the checkpoint into the run folder. @throws CheckpointWriteError */
+  finish(written: Promise<CheckpointReference>): Promise<CheckpointReference>;
+  discard(): Promise<void>;
+}
+
+/** A checkpoint that this host can read. Disposing of it removes the downloaded copy, if there is one. */
+export interface LocalCheckpoint extends AsyncDisposable {
+  readonly path: string;
+}
+
+export interface DownloadOptions {
+  readonly signal?: AbortSignal;
+  /** Receives the downloaded fraction, from 0 to 1. */
+  readonly onProgress?: (fraction: number) => void;
+}
+
+type Ask = (operation: FileOperation, fields?: Omit<FileRequest, 'operation'>) => Promise<FileAnswer>;
+
+/** The chunks in flight. They bound the memory of a transfer, and the data that a heartbeat can queue behind, to about 1 MB. */
+const WINDOW = 8;
+
+/**
+ * @param path - The run folder's path on the coordinator's host.
+ * @param send - Delivers a request to the coordinator's `RunFolderServer`, and returns its answer.
+ */
+export function runFolderClient(path: string, send: (request: FileRequest) => Promise<FileAnswer>): RunFolder {
+  const checkpoints = checkpointFolder(path);
+  const ask: Ask = async (operation, fields = {}) => {
+    const answer = await send({ operation, ...fields });
+    const { error = '', errorCode = '' } = answer;
+    if (error === '') return answer;
+    if (errorCode.startsWith('CIRCLET_CHECKPOINT_')) throw new RemoteCheckpointError(path, errorCode, error);
+    throw Object.assign(new Error(`on the coordinator's host: ${error}`), { code: errorCode });
+  };
+  let probed: Promise<boolean> | undefined;
+  const isShared = (): Promise<boolean> => (probed ??= probe(path, ask));
+  const unreadable = (error: unknown): never => {
+    const { code = '' } = error as NodeJS.ErrnoException;
+    // Only errors of a file system, such as ENOSPC, lack an explanation.
+    throw /^E[A-Z]+$/.test(code) ? new CheckpointUnreadableError(checkpoints, error) : error;
+  };
+
+  return {
+    path,
+    async beginCheckpoint(step) {
+      if (await isShared()) {
+        return { directory: checkpoints, finish: (written) => written, discard: () => Promise.resolve() };
+      }
+      const target = { upload: randomId(), isCheckpoint: true, step };
+      const staging = await stagingFolder();
+      const begun = ask('begin', target);
+      begun.catch(() => undefined);
+      const discard = async (): Promise<void> => {
+        ask('discard', target).catch(() => undefined);
+        await staging[Symbol.asyncDispose]();
+      };
+      return {
+        directory: staging.path,
+        discard,
+        async finish(written) {
+          const name = checkpointName(step);
+          const saved = { name, step, path: join(checkpoints, name) };
+          try {
+            const local = await written;
+            await begun;
+            for (const file of CHECKPOINT_FILES) await upload(join(local.path, file), { ...target, name: file }, ask);
+            const { sha256 } = await fileDigest(join(local.path, 'state.json'), false);
+            await ask('commit', { ...target, sha256 });
+          } catch (error) {
+            await discard();
+            const isExplained = error instanceof CheckpointError && !(error instanceof RemoteCheckpointError);
+            throw isExplained ? error : new CheckpointWriteError(saved.path, error);
+          }
+          await staging[Symbol.asyncDispose]();
+          return saved;
+        },
+      };
+    },
+    async saveFile(name, write, signal) {
+      const saved = join(path, name);
+      if (await isShared()) {
+        await write(saved);
+        return saved;
+      }
+      await using staging = await stagingFolder();
+      const local = join(staging.path, name);
+      await write(local);
+      const target = { upload: randomId(), name };
+      try {
+        await upload(local, target, abortable(ask, signal));
+        await abortable(ask, signal)('commit', { ...target, sha256: (await fileDigest(local, false)).sha256 });
+      } catch (error) {
+        ask('discard', target).catch(() => undefined);
+        signal?.throwIfAborted();
+        throw new CheckpointWriteError(saved, error);
+      }
+      return saved;
+    },
+    async prune(retention) {
+      if (await isShared()) return void (await pruneCheckpoints(checkpoints, retention));
+      const { steps = [] } = await ask('list');
+      await ask('prune', { keepLast: retention.keepLast, steps: steps.filter((step) => retention.isKept?.(step)) });
+    },
+    async checkpointToResume(tell, options = {}) {
+      const found = await abortable(ask, options.signal)('resume').catch(unreadable);
+      found.notes?.forEach(({ level, text }) => tell(level === 'warn' ? 'warn' : 'note', text));
+      return (found.path ?? '') === '' ? null : await localCopy(found, ask, options).catch(unreadable);
+    },
+    openCheckpoint: (step, options = {}) =>
+      abortable(ask, options.signal)('find', { step })
+        .then((found) => localCopy(found, ask, options))
+        .catch(unreadable),
+  };
+}
+
+/** The disk is shared if the coordinator sees what this worker creates. The same path on two hosts proves nothing. */
+async function probe(runDirectory: string, ask: Ask): Promise<boolean> {
+  const id = randomId();
+  const folder = join(runDirectory, probeName(id));
+  try {
+    await mkdir(folder);
+  } catch {
+    return false;
+  }
+  try {
+    return (await ask('probe', { upload: id })).isShared === true;
+  } finally {
+    await rmdir(folder).catch(() => undefined);
+  }
+}
+
+/** Stops waiting for an answer when the signal is aborted. The coordinator may still carry out the request. */
+function abortable(ask: Ask, signal: AbortSignal | undefined): Ask {
+  if (signal === undefined) return ask;
+  return (operation, fields) =>
+    new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const abort = (): void => reject(signal.reason as Error);
+      signal.addEventListener('abort', abort, { once: true });
+      void ask(operation, fields)
+        .then(resolve, reject)
+        .finally(() => signal.removeEventListener('abort', abort));
+    });
+}
+
+function randomId(): number {
+  return randomInt(1, 2 ** 32);
+}
+
+/** If the folder cannot be created, the first write into it fails and reports why. */
+async function stagingFolder(): Promise<LocalCheckpoint> {
+  const path = join(tmpdir(), `circlet-transfer-${process.pid}-${randomId()}`);
+  await mkdir(path, { mode: 0o700 }).catch(() => undefined);
+  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
+}
+
+async function upload(path: string, target: Omit<FileRequest, 'operation'>, ask: Ask): Promise<void> {
+  const file = await open(path, 'r');
+  try {
+    await forEachChunk((await file.stat()).size, async (offset) => {
+      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
+      await ask('write', { ...target, offset, data: buffer.subarray(0, bytesRead) });
+    });
+  } finally {
+    await file.close();
+  }
+}
+
+/** Reads in place if this host has the same checkpoint at the same path, and downloads it otherwise. The reader verifies the checksums. */
+async function localCopy(
+  { path = '', step = 0, sha256, sizes = [] }: FileAnswer,
+  ask: Ask,
+  { signal, onProgress }: DownloadOptions,
+): Promise<LocalCheckpoint> {
+  const here = await fileDigest(join(path, 'state.json'), false).catch(() => null);
+  if (here !== null && here.sha256 === sha256) return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
+  const staging = await stagingFolder();
+  const totalBytes = sizes.reduce((sum, size) => sum + size, 0);
+  let doneBytes = 0;
+  try {
+    for (const [index, name] of CHECKPOINT_FILES.entries()) {
+      const file = await open(join(staging.path, name), 'wx');
+      await forEachChunk(sizes[index] ?? 0, async (offset) => {
+        const { data = new Uint8Array(0) } = await abortable(ask, signal)('read', { step, name, offset });
+        for (let done = 0; done < data.length;) {
+          done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
+        }
+        onProgress?.((doneBytes += data.length) / totalBytes);
+      }).finally(() => file.close());
+    }
+    return staging;
+  } catch (error) {
+    await staging[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+/** Runs up to `WINDOW` tasks at a time. After a failure it waits for those that are running, then throws. */
+async function forEachChunk(bytes: number, task: (offset: number) => Promise<void>): Promise<void> {
+  const failures: unknown[] = [];
+  let next = 0;
+  const lane = async (): Promise<void> => {
+    while (failures.length === 0 && next < bytes) {
+      const offset = next;
+      next += CHUNK_BYTES;
+      await task(offset).catch((error: unknown) => failures.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: WINDOW }, lane));
+  if (failures.length > 0) throw failures[0];
+}

@@ -1,0 +1,200 @@
+import { constants, existsSync } from 'node:fs';
+import { mkdir, open, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { readable } from '@circlet/common';
+import {
+  becomeWriter,
+  checkpointFolder,
+  checkpointName,
+  flushPath,
+  listCheckpoints,
+  pointLatestAt,
+  pruneCheckpoints,
+  removeLeftovers,
+} from '../checkpoint-folder.ts';
+import { CheckpointDamagedError, CheckpointMissingError } from '../errors.ts';
+import { fileDigest } from '../file-digest.ts';
+import { lastGoodCheckpoint } from '../last-good.ts';
+import { readCheckpointState } from '../read-checkpoint.ts';
+import { verifyCheckpoint } from '../verify-checkpoint.ts';
+import { publishDraft } from '../write-checkpoint.ts';
+import {
+  CHECKPOINT_FILES,
+  CHUNK_BYTES,
+  type FileAnswer,
+  type FileOperation,
+  type FileRequest,
+  probeName,
+} from './messages.ts';
+
+/** The coordinator's side of the run folder: it stores what workers upload, and serves checkpoints to them. */
+export interface RunFolderServer {
+  /** Handles requests one at a time, in order of arrival. A failure is part of the answer, so this never rejects. */
+  readonly answer: (request: FileRequest) => Promise<FileAnswer>;
+}
+
+export interface RunFolderServerOptions {
+  readonly runDirectory: string;
+  /** The checkpoint, or folder of checkpoints, that the run was resumed from. Empty: none. */
+  readonly resumePath: string;
+}
+
+/** The only files that a worker may store at the top of a run folder. */
+const RUN_FILE = /^(?:model\.safetensors|profile\.json|replicas-step-\d{6,10}\.json)$/;
+
+export function runFolderServer({ runDirectory, resumePath }: RunFolderServerOptions): RunFolderServer {
+  const checkpoints = checkpointFolder(runDirectory);
+  /** The checkpoint that was last offered for download. */
+  let offered: { readonly step: number; readonly path: string } | null = null;
+
+  const draftOf = ({ upload = 0, isCheckpoint = false, step = 0, name = '' }: FileRequest): string =>
+    isCheckpoint
+      ? join(checkpoints, `.${checkpointName(step)}.partial-${upload}`)
+      : join(runDirectory, `${allowedName(name, false)}.${upload}.partial`);
+
+  async function offer(path: string, step: number): Promise<FileAnswer> {
+    const sizes: number[] = [];
+    for (const name of CHECKPOINT_FILES) sizes.push(await sizeOf(join(path, name)));
+    offered = { step, path };
+    return { path, step, sizes, sha256: (await fileDigest(join(path, 'state.json'), false)).sha256 };
+  }
+
+  async function locate(step: number): Promise<string> {
+    const own = await listCheckpoints(checkpoints);
+    const resumed = resumePath === '' ? [] : await checkpointsOfResumed(resumePath);
+    const found = [...own, ...resumed].find((checkpoint) => checkpoint.step === step);
+    if (found === undefined) throw new CheckpointMissingError(join(checkpoints, checkpointName(step)));
+    return found.path;
+  }
+
+  const operations: Readonly<Record<FileOperation, (request: FileRequest) => Promise<FileAnswer | void>>> = {
+    probe: ({ upload = 0 }) =>
+      rmdir(join(runDirectory, probeName(upload))).then(
+        () => ({ isShared: true }),
+        () => ({ isShared: false }),
+      ),
+    async resume() {
+      const unfinished = await becomeWriter(checkpoints);
+      const notes = unfinished.map(({ message }) => ({ level: 'warn', text: `stepped over: ${message}` }));
+      const source = (await listCheckpoints(checkpoints)).length > 0 ? checkpoints : resumePath;
+      if (source === '') return { notes };
+      // The user has named one checkpoint, so no other may replace it.
+      if ((await listCheckpoints(source)).length === 0) {
+        return { ...(await offer(source, (await readCheckpointState(source)).step)), notes };
+      }
+      const { checkpoint, steppedOver } = await lastGoodCheckpoint(source);
+      notes.push(...steppedOver.map(({ message }) => ({ level: 'warn', text: `stepped over: ${message}` })));
+      const why = steppedOver.length === 0 ? 'the latest, whole by its checksums' : 'the last one that is whole';
+      notes.push({ level: 'note', text: `going on from ${checkpoint.path}: ${why}` });
+      return { ...(await offer(checkpoint.path, checkpoint.step)), notes };
+    },
+    async find({ step = 0 }) {
+      const path = await locate(step);
+      await verifyCheckpoint(path, step);
+      return await offer(path, step);
+    },
+    async read({ step = 0, name = '', offset = 0 }) {
+      // A coordinator that takes over in the middle of a download has offered nothing.
+      if (offered?.step !== step) offered = { step, path: await locate(step) };
+      const file = await open(join(offered.path, allowedName(name, true)), 'r');
+      try {
+        const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
+        return { data: buffer.subarray(0, bytesRead) };
+      } finally {
+        await file.close();
+      }
+    },
+    async begin(request) {
+      await mkdir(checkpoints, { recursive: true });
+      await removeLeftovers(checkpoints);
+      await mkdir(draftOf({ ...request, isCheckpoint: true }));
+    },
+    async write(request) {
+      const { isCheckpoint = false, name = '', offset = 0, data = new Uint8Array(0) } = request;
+      const path = isCheckpoint ? join(draftOf(request), allowedName(name, true)) : draftOf(request);
+      const file = await open(path, constants.O_WRONLY | constants.O_CREAT);
+      try {
+        for (let done = 0; done < data.length;) {
+          done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
+        }
+      } finally {
+        await file.close();
+      }
+    },
+    async commit(request) {
+      const { isCheckpoint = false, step = 0, name = '', sha256 = '' } = request;
+      const draft = draftOf(request);
+      const path = isCheckpoint ? join(checkpoints, checkpointName(step)) : join(runDirectory, name);
+      // Without a draft this is a repeated request, if the right content already has the final name.
+      const isRepeated = !existsSync(draft);
+      const source = isRepeated ? path : draft;
+      await mustHaveDigest(isCheckpoint ? join(source, 'state.json') : source, sha256);
+      if (isRepeated) {
+        if (isCheckpoint) await pointLatestAt(checkpoints, checkpointName(step));
+      } else if (isCheckpoint) {
+        for (const file of CHECKPOINT_FILES) await flushPath(join(draft, file));
+        await publishDraft(checkpoints, draft, step);
+      } else {
+        await flushPath(draft);
+        await rename(draft, path);
+      }
+    },
+    discard: (request) => rm(draftOf(request), { recursive: true, force: true }),
+    list: async () => ({ steps: (await listCheckpoints(checkpoints)).map(({ step }) => step) }),
+    async prune({ keepLast = 1, steps = [] }) {
+      await pruneCheckpoints(checkpoints, { keepLast, isKept: (step) => steps.includes(step) });
+    },
+  };
+
+  async function handle(request: FileRequest): Promise<FileAnswer> {
+    try {
+      const { operation } = request;
+      if (!Object.hasOwn(operations, operation)) throw new Error(`'${readable(operation, 40)}' is no file operation`);
+      return (await operations[operation as FileOperation](request)) ?? {};
+    } catch (error) {
+      const { code = '', message } = error as NodeJS.ErrnoException;
+      return { errorCode: String(code), error: message };
+    }
+  }
+
+  let queue: Promise<FileAnswer> = Promise.resolve({});
+  return {
+    // A worker that joins does not wait behind a checkpoint that is being verified.
+    answer: (request) =>
+      request.operation === 'probe' ? handle(request) : (queue = queue.then(() => handle(request))),
+  };
+}
+
+function allowedName(name: string, isInCheckpoint: boolean): string {
+  if (isInCheckpoint ? CHECKPOINT_FILES.includes(name) : RUN_FILE.test(name)) return name;
+  throw new Error(`'${readable(name, 100)}' is not a file of a ${isInCheckpoint ? 'checkpoint' : 'run folder'}`);
+}
+
+async function sizeOf(path: string): Promise<number> {
+  const { size } = await stat(path).catch((cause: unknown) => {
+    throw new CheckpointDamagedError(path, 'it is missing', { cause });
+  });
+  return size;
+}
+
+async function mustHaveDigest(path: string, expected: string): Promise<void> {
+  const { sha256 } = await fileDigest(path, false);
+  if (sha256 !== expected) throw new Error(`${basename(path)} arrived with SHA-256 ${sha256} instead of ${expected}`);
+}
+
+/** Lists the resumed run's checkpoints, and the best checkpoints that they refer to, which may lie in still earlier runs. */
+async function checkpointsOfResumed(resumePath: string): Promise<{ readonly step: number; readonly path: string }[]> {
+  const named = await readCheckpointState(resumePath).catch(() => null);
+  const found =
+    named === null
+      ? await listCheckpoints(resumePath)
+      : [{ step: named.step, path: resumePath }, ...(await listCheckpoints(dirname(resumePath)))];
+  const bests = [];
+  for (const { path } of found) {
+    const state = await readCheckpointState(path).catch(() => null);
+    const progress = state?.metadata['progress'] as { best?: { step?: unknown; path?: unknown } | null } | undefined;
+    const { step, path: bestPath } = progress?.best ?? {};
+    if (typeof step === 'number' && typeof bestPath === 'string') bests.push({ step, path: bestPath });
+  }
+  return [...found, ...bests];
+}

@@ -1,0 +1,53 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { auditOf } from '../e2e/support/audit.ts';
+import { temporaryPlace } from '../e2e/support/place.ts';
+import { kill, type RunningProgram } from '../e2e/support/program.ts';
+import { ENDLESS } from '../e2e/support/recipe.ts';
+import { checkpointsOf, lastJson, run, savedFrom, serve, stop, succeeded, trainsWith } from '../e2e/support/runs.ts';
+import { hasMountNamespaces, startNode } from './support/nodes.ts';
+
+const skipped = hasMountNamespaces ? '' : ' (skipped: unshare cannot create a mount namespace)';
+
+async function joinFlags(coordinator: RunningProgram): Promise<string[]> {
+  const [, flags = ''] = await coordinator.printed(/(--coordinator=[^\s"]+(?: --token-file=[^\s"]+)?)[\s"]/);
+  return flags.split(' ');
+}
+
+describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${skipped}`, () => {
+  it('keep a sharded head in the run folder through the loss of rank 0, and resume from it', async () => {
+    using place = temporaryPlace();
+    const losses = '[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
+    const recipe = place.recipe({ steps: ENDLESS, losses, more: 'head: { sharded: true }' });
+    const token = `--token-file=${join(place.path, 'join.token')}`;
+    await using first = serve(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=runs/first', token]);
+    const flags = await joinFlags(first);
+    await using rankZero = startNode(place, flags);
+    await first.logged({ event: 'worker joined' });
+    await using survivor = startNode(place, flags);
+    const saved = await first.logged(savedFrom(10));
+    expect(saved['path']).toBe(
+      join(place.path, 'runs/first/checkpoints', `step-${String(saved.step).padStart(6, '0')}`),
+    );
+
+    for (const { pid } of rankZero.program.processes()) kill(pid);
+    await using replacement = startNode(place, flags);
+    await trainsWith(first, 2);
+    const steps = await stop(first);
+    expect(checkpointsOf(place, 'runs/first').at(-1)).toBe(`step-${String(steps).padStart(6, '0')}`);
+    expect(checkpointsOf(place, 'runs/first')).toHaveLength(3);
+    const { generations } = await auditOf(place, 'runs/first');
+    expect(generations.at(-1)?.step).toBeGreaterThanOrEqual(10);
+
+    const resume = ['--resume=runs/first', '--run-dir=runs/second', '--workers=1', `--steps=${steps + 3}`];
+    await using second = serve(place, resume);
+    await using alone = startNode(place, await joinFlags(second));
+    await succeeded(second);
+    expect(place.events('runs/second').find(({ event }) => event === 'training')).toMatchObject({ firstStep: steps });
+    expect(await auditOf(place, 'runs/second')).toMatchObject({ isProven: true });
+    const scored = await run(place, ['evaluate', '--model=runs/second', '--json']);
+    expect(lastJson<{ recallAt1: number }>(scored).recallAt1).toBeGreaterThan(0);
+    for (const { disk } of [rankZero, survivor, replacement, alone]) expect(readdirSync(disk)).toEqual([]);
+  });
+});
