@@ -1,5 +1,6 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import { noCycle } from './eslint.no-cycle.js';
 
 /** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common`. */
 const mayImport = {
@@ -102,6 +103,11 @@ export default tseslint.config(
       ],
       'no-console': 'error',
     },
+  },
+  {
+    files: ['{packages,apps,tools}/*/src/**/*.ts'],
+    plugins: { circlet: { rules: { 'no-cycle': noCycle } } },
+    rules: { 'circlet/no-cycle': 'error' },
   },
   {
     // Apps parse process state once and pass options down; packages never look at it.

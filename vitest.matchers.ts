@@ -26,6 +26,16 @@ export function failure(codeOrFields: string | Readonly<Record<string, unknown>>
   return expect.objectContaining({ ...fields, ...message }) as Error;
 }
 
+/** Matches a usage error of the `circlet` program whose message mentions `values`. */
+export function usageError(...values: readonly Named[]): Error {
+  return failure('CIRCLET_COORDINATOR_USAGE', ...values);
+}
+
+/** Matches a usage error of the worker program whose message mentions `values`. */
+export function workerUsageError(...values: readonly Named[]): Error {
+  return failure('CIRCLET_WORKER_USAGE', ...values);
+}
+
 function patternOf(value: Named): string {
   if (value instanceof RegExp) return value.source;
   const text = String(value);

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 const root = join(import.meta.dirname, '../..');
@@ -65,16 +65,5 @@ describe('docs/limits.md', async () => {
     const errors = readFileSync(join(root, 'docs/errors.md'), 'utf8');
     const codes = readFileSync(join(root, 'docs/limits.md'), 'utf8').match(/CIRCLET_[A-Z_]+/g) ?? [];
     expect(codes.filter((code) => !errors.includes(`| \`${code}\``))).toEqual([]);
-  });
-});
-
-describe('readable.ts', () => {
-  it('is the same in all packages that know nothing of each other', () => {
-    const copies = readdirSync(join(root, 'packages'), { withFileTypes: true, recursive: true }).filter(
-      (entry) => entry.name === 'readable.ts' && !/node_modules|dist/.test(entry.parentPath),
-    );
-    const texts = copies.map((entry) => readFileSync(join(entry.parentPath, basename(entry.name)), 'utf8'));
-    expect(texts.length).toBeGreaterThan(5);
-    expect([...new Set(texts)]).toHaveLength(1);
   });
 });

@@ -15,7 +15,7 @@ describe('docs/metrics.md', () => {
   });
 
   it('has every total that a worker tells, under the name and with the labels that the coordinator has for it', () => {
-    const told = declaredMetrics('worker', /^tell-totals\.ts$/);
+    const told = declaredMetrics('worker', /^send-totals\.ts$/);
     const totals = [...declaredMetrics('coordinator', /^worker-totals\.ts$/)];
     expect(Object.fromEntries(told)).toEqual(Object.fromEntries(totals));
   });

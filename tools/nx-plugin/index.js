@@ -78,7 +78,7 @@ function targetsOf(root, workspaceRoot) {
       ...run('eslint . --max-warnings 0'),
       cache: true,
       // What it says of types depends on the sources of others.
-      inputs: ['default', '^production', '{workspaceRoot}/eslint.config.js'],
+      inputs: ['default', '^production', '{workspaceRoot}/eslint.*.js'],
     };
   }
   for (const file of readdirSync(join(workspaceRoot, COMMANDS))) {

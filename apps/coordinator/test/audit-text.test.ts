@@ -1,6 +1,6 @@
+import { styleFor } from '@circlet/common';
+import { auditLedger } from '@circlet/ledger';
 import { describe, expect, it } from 'vitest';
-import { styleFor } from '../../../packages/common/src/terminal-style.ts';
-import { auditLedger } from '../../../packages/ledger/src/audit.ts';
 import { Job, recipeOf, stored } from '../../../packages/ledger/test/support/ledger.ts';
 import { formatAudit } from '../src/output/audit-text.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { applyOverrides } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
+import { failure, usageError } from '../../../vitest.matchers.ts';
 import {
   changesOfOrder,
   effectiveRecipe,
@@ -12,7 +12,6 @@ import {
   shardsFor,
 } from '../src/cli/effective-recipe.ts';
 import { listenAddress, resumePoint, wholeNumber } from '../src/cli/options.ts';
-import { usageError } from './support/usage-error.ts';
 
 const quickstart = readRecipe('emoji-quickstart');
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { styleFor } from '@circlet/common';
 import { describe, expect, it } from 'vitest';
-import { styleFor } from '../../../packages/common/src/terminal-style.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import { numWorkersOf, threadsOf } from '../src/cli/derive.ts';
 import { explainEnvironment, type LaunchFacts } from '../src/launchers/explain.ts';

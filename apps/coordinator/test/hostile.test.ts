@@ -1,15 +1,13 @@
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { readTextFile, styleFor } from '@circlet/common';
+import { auditLedger, encodeRecord, NO_CHAIN, readLedger } from '@circlet/ledger';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { styleFor } from '../../../packages/common/src/terminal-style.ts';
-import { readTextFile } from '../../../packages/common/src/text-file.ts';
-import { auditLedger } from '../../../packages/ledger/src/audit.ts';
-import { encodeRecord, NO_CHAIN, readLedger } from '../../../packages/ledger/src/format.ts';
+import { usageError } from '../../../vitest.matchers.ts';
 import { readRecipe } from '../src/cli/effective-recipe.ts';
 import { scenariosOf } from '../src/commands/predict.ts';
 import { formatAudit } from '../src/output/audit-text.ts';
-import { usageError } from './support/usage-error.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-hostile-'))));

@@ -1,9 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
+import { duration, styleFor } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { duration } from '../../../packages/common/src/duration.ts';
-import { styleFor } from '../../../packages/common/src/terminal-style.ts';
 import { liveRegion } from '../src/output/live-region.ts';
 import { replicaText } from '../src/output/replica-text.ts';
 import { buildReport, formatReport, type ReportFacts } from '../src/output/report.ts';

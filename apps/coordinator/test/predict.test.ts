@@ -1,15 +1,14 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { styleFor } from '@circlet/common';
 import { predict as predictStep, type Scenario, type StepProfile } from '@circlet/prediction';
 import { afterAll, describe, expect, it } from 'vitest';
-import { styleFor } from '../../../packages/common/src/terminal-style.ts';
-import { failure } from '../../../vitest.matchers.ts';
+import { failure, usageError } from '../../../vitest.matchers.ts';
 import { link, rate, share } from '../src/cli/quantity.ts';
 import { command, predict, type PredictFlags, scenariosOf } from '../src/commands/predict.ts';
 import { exitCodeOf } from '../src/errors.ts';
 import { formatPredictions } from '../src/output/prediction-table.ts';
-import { usageError } from './support/usage-error.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-predict-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

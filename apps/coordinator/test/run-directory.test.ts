@@ -10,10 +10,10 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { UsageError } from '@circlet/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { UsageError } from '../../../packages/common/src/errors.ts';
+import { usageError } from '../../../vitest.matchers.ts';
 import { createRunDirectory } from '../src/job/run-directory.ts';
-import { usageError } from './support/usage-error.ts';
 
 let base = '';
 beforeEach(() => (base = mkdtempSync(join(tmpdir(), 'circlet-runs-'))));

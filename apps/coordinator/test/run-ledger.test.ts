@@ -1,9 +1,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { auditLedger, ledgerOf } from '@circlet/ledger';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { auditLedger } from '../../../packages/ledger/src/audit.ts';
-import { ledgerOf } from '../../../packages/ledger/src/ledger-file.ts';
 import { planned, recipeOf } from '../../../packages/ledger/test/support/ledger.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import { type RunLedger, runLedger } from '../src/job/run-ledger.ts';

@@ -2,9 +2,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
+import { naming, usageError } from '../../../vitest.matchers.ts';
 import { keepTokenFile } from '../src/security/token-file.ts';
-import { usageError } from './support/usage-error.ts';
 
 let folder = '';
 beforeEach(() => {

@@ -5,11 +5,10 @@ import { type NamedTensor, readSafetensors, writeSafetensors } from '@circlet/ch
 import { parseRecipe } from '@circlet/recipe';
 import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
+import { failure, usageError } from '../../../vitest.matchers.ts';
 import { exportModel } from '../src/commands/export.ts';
 import { importWeights } from '../src/commands/import.ts';
 import { exitCodeOf } from '../src/errors.ts';
-import { usageError } from './support/usage-error.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-models-'));
 const printed = vi.spyOn(process.stdout, 'write').mockReturnValue(true);

@@ -1,10 +1,8 @@
 import type { ImageBatch, ImageDataset, Item } from '@circlet/data';
+import { embedItems, engineSimilarity, scoreUnseen } from '@circlet/inference';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { embedItems } from '../../../packages/inference/src/data/embed-items.ts';
-import { scoreUnseen } from '../../../packages/inference/src/evaluate/score-held-out.ts';
-import { engineSimilarity } from '../../../packages/inference/src/evaluate/similarity.ts';
 import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { WorkerUsageError } from '../../../packages/inference/src/errors.ts';
+import { WorkerUsageError } from '@circlet/inference/errors';
 import { naming } from '../../../vitest.matchers.ts';
 import { failureOf } from '../src/control/failure.ts';
 

@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeJoinToken, newKeyPair } from '@circlet/security';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { usageError } from '../../../packages/inference/test/support/usage-error.ts';
-import { failure, naming } from '../../../vitest.matchers.ts';
+import { failure, naming, workerUsageError } from '../../../vitest.matchers.ts';
 import { joinKeys, readJoinToken } from '../src/control/join-keys.ts';
 
 const token = {
@@ -43,7 +42,9 @@ describe('a worker’s join token', () => {
   });
 
   it('is said to be missing or damaged, and never repeated', () => {
-    expect(() => read(join(folder, 'missing'))).toThrow(usageError('--token-file', join(folder, 'missing'), 'ENOENT'));
+    expect(() => read(join(folder, 'missing'))).toThrow(
+      workerUsageError('--token-file', join(folder, 'missing'), 'ENOENT'),
+    );
     const damaged = text.slice(0, -3);
     expect(() => read(undefined, { CIRCLET_TOKEN: damaged })).toThrow(failure('CIRCLET_SECURITY_JOIN_TOKEN'));
     expect(() => read(undefined, { CIRCLET_TOKEN: damaged })).not.toThrow(damaged);

@@ -1,5 +1,5 @@
+import type { TrainingData } from '@circlet/inference';
 import { describe, expect, it } from 'vitest';
-import type { TrainingData } from '../../../packages/inference/src/data/training-data.ts';
 import { failure } from '../../../vitest.matchers.ts';
 import { NotFiniteError } from '../src/errors.ts';
 import { stepPhases } from '../src/loop/phases.ts';

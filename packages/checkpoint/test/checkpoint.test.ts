@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { appendFile, cp, mkdir, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { temporaryFolder } from '../../training/test/support/temporary-folder.ts';
 import {
   latestCheckpoint,
   listCheckpoints,

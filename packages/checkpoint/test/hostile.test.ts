@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { mkdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { temporaryFolder } from '../../training/test/support/temporary-folder.ts';
 import { latestCheckpoint, readCheckpoint, readSafetensors, writeCheckpoint } from '../src/index.ts';
 import { contentOf } from './support/checkpoint-content.ts';
 

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../training/test/support/temporary-folder.ts';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { lastGoodCheckpoint, readCheckpoint, writeCheckpoint } from '../src/index.ts';
 import { contentOf } from './support/checkpoint-content.ts';
 import { drawn, SEED, writeAndDie } from './support/killed-writer.ts';

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { outputOf, startChild } from '../../training/test/support/child.ts';
-import { temporaryFolder } from '../../training/test/support/temporary-folder.ts';
+import { temporaryFolder } from '../../../vitest.folders.ts';
+import { outputOf, startChild } from './support/child.ts';
 import { lastGoodCheckpoint, latestCheckpoint, readCheckpoint, writeCheckpoint } from '../src/index.ts';
 import { contentOf } from './support/checkpoint-content.ts';
 import { drawn, writeAndDie } from './support/killed-writer.ts';

@@ -3,8 +3,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { temporaryFolder } from '../../training/test/support/temporary-folder.ts';
 import { readSafetensors, type TensorMap, writeSafetensors } from '../src/index.ts';
 import { tensor } from './support/checkpoint-content.ts';
 

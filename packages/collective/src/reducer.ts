@@ -1,5 +1,4 @@
 import { packBfloat16, unpackBfloat16 } from './bfloat16.ts';
-import { wasmReducer } from './wasm-reducer.ts';
 
 /**
  * Adds received values to one's own, and makes bfloat16 of float32 and back (`packed`, as long as its values). Injected, so that a
@@ -53,11 +52,6 @@ function accumulate(target: Float32Array, left: Float32Array, right: Float32Arra
   for (let index = 0; index < target.length; index++) {
     target[index] = (left[index] as number) + (right[index] as number);
   }
-}
-
-/** WebAssembly SIMD where the runtime has it, else plain JavaScript; the same bits either way (both round each sum once). */
-export function defaultReducer(): Reducer {
-  return wasmReducer() ?? scalarReducer;
 }
 
 /** In place; each product is rounded to float32. */

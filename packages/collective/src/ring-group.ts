@@ -8,13 +8,14 @@ import type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './
 import { type CollectiveReport, LaneOrder } from './lane-order.ts';
 import { Parts } from './parts.ts';
 import { choiceFor, type CollectivePlan, fixedPlan, type PlanOverrides } from './plan/plan.ts';
-import { defaultReducer, type Reducer } from './reducer.ts';
+import type { Reducer } from './reducer.ts';
 import { OPERATION, ringAllGather, ringBarrier, ringBroadcast, ringReduceScatter } from './ring.ts';
 import { segmentsOf } from './segments.ts';
 import type { SharedMemory } from './shared-memory/shared-memory.ts';
 import { type Hosts, oneHost } from './topology.ts';
 import { treeAllReduce } from './tree/all-reduce.ts';
 import type { Wait } from './waits.ts';
+import { defaultReducer } from './wasm-reducer.ts';
 
 export interface RingGroupOptions extends PlanOverrides {
   readonly generation: number;

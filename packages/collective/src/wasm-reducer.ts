@@ -1,4 +1,4 @@
-import type { Reducer } from './reducer.ts';
+import { type Reducer, scalarReducer } from './reducer.ts';
 import { FLOATS, MODULE, PAGE_LENGTH, type ReducerExports, TERMS } from './wasm-module.ts';
 
 /** What is used of the WebAssembly namespace, which Node's type declarations of the lowest supported version lack. */
@@ -78,4 +78,9 @@ function forEachPage(length: number, work: (begin: number, end: number) => void)
   for (let begin = 0; begin < length; begin += PAGE_LENGTH) {
     work(begin, Math.min(begin + PAGE_LENGTH, length));
   }
+}
+
+/** WebAssembly SIMD where the runtime has it, else plain JavaScript; the same bits either way (both round each sum once). */
+export function defaultReducer(): Reducer {
+  return wasmReducer() ?? scalarReducer;
 }

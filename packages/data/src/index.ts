@@ -1,3 +1,4 @@
+export type { PrepareOptions, PrepareProgress } from './formats/prepared/preparation.ts';
 export { FACE_TEMPLATE, faceTemplate, fiveOf68 } from './transforms/align/landmarks.ts';
 export { similarityTransform } from './transforms/align/similarity.ts';
 export type { SimilarityTransform } from './transforms/warp.ts';
@@ -32,7 +33,7 @@ export { type PictureSheet, pictureSheet, type PictureSheetOptions } from './ima
 export { type ImageLoader, imageLoader, type LoaderDependencies, type LoaderOptions } from './loader/image-loader.ts';
 export { type Manifest as PreparedManifest } from './formats/prepared/manifest.ts';
 export { fingerprintOfPrepared } from './formats/prepared/open-prepared.ts';
-export { prepareDataset, type PrepareOptions, type PrepareProgress } from './formats/prepared/prepare.ts';
+export { prepareDataset } from './formats/prepared/prepare.ts';
 export { keyedRandom, randomUse, type RandomStream } from './random.ts';
 export { pkSampler } from './samplers/pk.ts';
 export type { PkPlan, PlannedSampler, SamplerPlan, ShuffledPlan } from './samplers/plan.ts';

@@ -5,12 +5,11 @@ import { gzipSync } from 'node:zlib';
 import type { ImageDataset } from '@circlet/data';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
+import { failure, naming, workerUsageError } from '../../../vitest.matchers.ts';
 import type { Embedded } from '../src/data/embed-items.ts';
 import { distractorsProtocol } from '../src/evaluate/distractors-protocol.ts';
 import { type DistractorShare, distractorShareOf } from '../src/evaluate/protocol-flags.ts';
 import { testRuntime } from './support/runtime.ts';
-import { usageError } from './support/usage-error.ts';
 
 /** Two of each of three persons, and distractors for three blocks of 4,096. */
 const NUM_PROBES = 6;
@@ -91,8 +90,8 @@ describe('distractors that several processes count', () => {
   it('are refused where they are of other data or by another model', async () => {
     const share: DistractorShare = { kind: 'merge', files };
     const other = { ...dataset, fingerprint: 'f2' };
-    await expect(run(share, { of: other })).rejects.toThrow(usageError('--merge', files[0], dataset.name));
-    await expect(run(share, { model: 'm2' })).rejects.toThrow(usageError('--merge', files[0], '--flip'));
+    await expect(run(share, { of: other })).rejects.toThrow(workerUsageError('--merge', files[0], dataset.name));
+    await expect(run(share, { model: 'm2' })).rejects.toThrow(workerUsageError('--merge', files[0], '--flip'));
   });
 
   it('are refused in one sentence where a file is damaged', async () => {
@@ -120,7 +119,9 @@ describe('distractors that several processes count', () => {
 
   it('are not begun with where their counts cannot be written', async () => {
     const counts = join(folder, 'none', 'x');
-    await expect(run({ kind: 'part', part: 1, numParts: 3, counts })).rejects.toThrow(usageError('--counts', counts));
+    await expect(run({ kind: 'part', part: 1, numParts: 3, counts })).rejects.toThrow(
+      workerUsageError('--counts', counts),
+    );
   });
 });
 
@@ -140,12 +141,12 @@ describe('--part, --counts and --merge', () => {
   });
 
   it.each([
-    [{ part: '2/4' }, usageError('--part', '--counts', /^(?!.*--merge)/)],
-    [{ counts: 'c' }, usageError('--part', '--counts', /^(?!.*--merge)/)],
-    [{ merge: 'a', part: '2/4' }, usageError('--merge', '--part')],
-    [{ part: '5/4', counts: 'c' }, usageError('--part', '5/4')],
-    [{ part: '0/4', counts: 'c' }, usageError('--part', '0/4')],
-    [{ part: 'two', counts: 'c' }, usageError('--part', 'two')],
+    [{ part: '2/4' }, workerUsageError('--part', '--counts', /^(?!.*--merge)/)],
+    [{ counts: 'c' }, workerUsageError('--part', '--counts', /^(?!.*--merge)/)],
+    [{ merge: 'a', part: '2/4' }, workerUsageError('--merge', '--part')],
+    [{ part: '5/4', counts: 'c' }, workerUsageError('--part', '5/4')],
+    [{ part: '0/4', counts: 'c' }, workerUsageError('--part', '0/4')],
+    [{ part: 'two', counts: 'c' }, workerUsageError('--part', 'two')],
   ])('refuse %j', (flags, error) => {
     expect(() => distractorShareOf({ ...none, ...flags })).toThrow(error);
   });

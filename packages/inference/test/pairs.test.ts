@@ -3,10 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ImageDataset, openDataset } from '@circlet/data';
 import { afterAll, describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
+import { failure, workerUsageError } from '../../../vitest.matchers.ts';
 import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';
 import { NO_OPTIONS } from './support/protocol-options.ts';
-import { usageError } from './support/usage-error.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-pairs-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -69,7 +68,7 @@ describe('a verification set of InsightFace', () => {
   it('is not scored without one of its images', async () => {
     await using dataset = await open();
     expect(() => score(dataset, {}, (item) => (item === 5 ? null : 0))).toThrow(
-      usageError(dataset.items.at(5)?.id ?? 'no id', dataset.name),
+      workerUsageError(dataset.items.at(5)?.id ?? 'no id', dataset.name),
     );
   });
 });

@@ -5,6 +5,7 @@ import type { ImageDataset, Part } from '@circlet/data';
 import { rocOfScores } from '@circlet/evaluation';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
+import { workerUsageError } from '../../../vitest.matchers.ts';
 import { mirrorImages } from '../src/data/mirror-images.ts';
 import { writeCurve } from '../src/evaluate/curve-file.ts';
 import { itemsOfPart, measuredItems, queriesAndGallery } from '../src/evaluate/measured-items.ts';
@@ -13,36 +14,35 @@ import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';
 import { scoreLines } from '../src/evaluate/score-lines.ts';
 import { NO_OPTIONS } from './support/protocol-options.ts';
 import { testRuntime } from './support/runtime.ts';
-import { usageError } from './support/usage-error.ts';
 
 const setOf = (parts: (Part | undefined)[], name = 'set'): ImageDataset =>
   ({ name, items: parts.map((part, index) => ({ id: `i${index}`, classIndex: 0, ...(part && { part }) })) }) as never;
 
 describe('what evaluate is asked for', () => {
   it.each<[string, Partial<ProtocolOptions>, Error]>([
-    ['a protocol that is none', { protocol: 'lfw' }, usageError('--protocol', 'lfw', 'megaface')],
-    ['pairs for retrieval', { pairs: 'p', protocol: 'retrieval' }, usageError('--pairs', 'retrieval')],
-    ['re-ranking of no re-identification', { reRanking: {} }, usageError('--re-rank', 're-identification')],
+    ['a protocol that is none', { protocol: 'lfw' }, workerUsageError('--protocol', 'lfw', 'megaface')],
+    ['pairs for retrieval', { pairs: 'p', protocol: 'retrieval' }, workerUsageError('--pairs', 'retrieval')],
+    ['re-ranking of no re-identification', { reRanking: {} }, workerUsageError('--re-rank', 're-identification')],
     [
       'one image of each person in retrieval',
       { singleShot: true, protocol: 'retrieval' },
-      usageError('--single-shot', 'retrieval'),
+      workerUsageError('--single-shot', 'retrieval'),
     ],
-    ['K of templates', { ks: [1], protocol: 'templates' }, usageError('--ks', 'templates')],
+    ['K of templates', { ks: [1], protocol: 'templates' }, workerUsageError('--ks', 'templates')],
     [
       'parts of retrieval',
       { share: { kind: 'merge', files: [] }, protocol: 'retrieval' },
-      usageError('--merge', 'retrieval'),
+      workerUsageError('--merge', 'retrieval'),
     ],
     [
       'the curve of a part',
       { share: { kind: 'part', part: 1, numParts: 2, counts: 'c' }, protocol: 'megaface', curve: 'c' },
-      usageError('--curve', '--merge'),
+      workerUsageError('--curve', '--merge'),
     ],
     [
       'the curve of retrieval',
       { curve: 'c', protocol: 'retrieval' },
-      usageError('--curve', 'verification', 'retrieval'),
+      workerUsageError('--curve', 'verification', 'retrieval'),
     ],
   ])('refuses %s', (_name, options, error) => {
     expect(() => protocolOf({ ...NO_OPTIONS, ...options })).toThrow(error);
@@ -50,20 +50,20 @@ describe('what evaluate is asked for', () => {
 
   it('refuses data without what a protocol needs, before anything is embedded', () => {
     const of = (protocol: string) => () => protocolOf({ ...NO_OPTIONS, protocol })(setOf(['query', 'query'], 'probes'));
-    expect(of('megaface')).toThrow(usageError('--protocol=megaface', 'probes', 2, 0));
-    expect(of('templates')).toThrow(usageError('--protocol=templates', 'loose_crop', 'probes'));
+    expect(of('megaface')).toThrow(workerUsageError('--protocol=megaface', 'probes', 2, 0));
+    expect(of('templates')).toThrow(workerUsageError('--protocol=templates', 'loose_crop', 'probes'));
     const prepared = { ...setOf(['test'], 'IJB-C'), lists: [] };
     expect(() => protocolOf({ ...NO_OPTIONS, protocol: 'templates', data: 'old' })(prepared)).toThrow(
-      usageError('--protocol=templates', 'IJB-C', 'old'),
+      workerUsageError('--protocol=templates', 'IJB-C', 'old'),
     );
-    expect(of('identification')).toThrow(usageError('--protocol=identification', 'loose_crop', 'probes'));
+    expect(of('identification')).toThrow(workerUsageError('--protocol=identification', 'loose_crop', 'probes'));
   });
 
   it('has the curve of pairs that come with the data, without being told the protocol', () => {
     const protocol = protocolOf({ ...NO_OPTIONS, curve: 'c' });
     const faces = { ...setOf([undefined, undefined]), pairs: { items: Int32Array.of(0, 1), same: [true] } } as never;
     expect([...protocol(faces).items]).toEqual([0, 1]);
-    expect(() => protocol(setOf([undefined]))).toThrow(usageError('--curve', 'verification', 'retrieval'));
+    expect(() => protocol(setOf([undefined]))).toThrow(workerUsageError('--curve', 'verification', 'retrieval'));
   });
 
   it('embeds what is measured: nothing that is trained on', () => {
@@ -83,10 +83,10 @@ describe('what evaluate is asked for', () => {
 
   it('reads K and the numbers of re-ranking, or says what it expected', () => {
     expect(kList('1,10,100')).toEqual([1, 10, 100]);
-    expect(() => kList('1,ten')).toThrow(usageError('--ks', '1,ten'));
+    expect(() => kList('1,ten')).toThrow(workerUsageError('--ks', '1,ten'));
     expect(reRankingOf('20,6,0.3')).toEqual({ k1: 20, k2: 6, lambda: 0.3 });
     for (const text of ['20', '20,6,2', '20,30,0.3', '0,1,0.3', ',,']) {
-      expect(() => reRankingOf(text)).toThrow(usageError('--re-rank', `'${text}'`));
+      expect(() => reRankingOf(text)).toThrow(workerUsageError('--re-rank', `'${text}'`));
     }
   });
 });
@@ -138,7 +138,7 @@ describe('what is written', () => {
     writeCurve(path, rocOfScores([2, 1], [true, false]));
     expect(readFileSync(path, 'utf8')).toBe('threshold,falseAccept,trueAccept,falseReject\n2,0,1,0\n1,1,1,0\n');
     rmSync(folder, { recursive: true });
-    expect(() => writeCurve(path, undefined)).toThrow(usageError('--curve', path));
+    expect(() => writeCurve(path, undefined)).toThrow(workerUsageError('--curve', path));
   });
 
   it('shares by K, once each, and identification by size', () => {

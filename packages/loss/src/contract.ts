@@ -1,5 +1,4 @@
 import type { Scalar, Tensor1D, Tensor2D, Tensor3D } from '@tensorflow/tfjs-core';
-import type { EmbeddingMemory } from './memory.ts';
 
 // Shapes: B = anchors in the batch, D = embedding dimension, C = classes.
 
@@ -105,3 +104,16 @@ export interface ShardableLoss extends ClassLevelLoss {
 
 /** `weights_CD`: one row per class, as torch.nn.Linear keeps them. */
 export type ClassLogits = (embeddings_BD: Tensor2D, weights_CD: Tensor2D) => Tensor2D;
+
+/**
+ * Embeddings of past batches, the newest first: cross-batch memory (Wang et al., CVPR 2020). Embeddings drift slowly once the
+ * learning rate has fallen, so those of some hundred steps ago still are partners worth comparing with.
+ *
+ * Two tensors of fixed shape, so a compiled step can take and return them. Places that nothing was put in yet hold zeros, which have
+ * no direction and are left out as every such vector is.
+ */
+export interface EmbeddingMemory {
+  readonly embeddings_MD: Tensor2D;
+  /** int32. */
+  readonly labels_M: Tensor1D;
+}

@@ -11,6 +11,7 @@ export type {
   ClassLevelLoss,
   ClassLogits,
   ClassShard,
+  EmbeddingMemory,
   Labels,
   LossResult,
   LossStatistics,
@@ -23,7 +24,7 @@ export { LossInputError, LossOptionsError } from './errors.ts';
 export { assertLabels } from './inputs.ts';
 export { layersLoss, layersTargets } from './layers.ts';
 export { liftedStructureLoss, type LiftedStructureOptions } from './lifted-structure-loss.ts';
-export { emptyMemory, remember, type EmbeddingMemory } from './memory.ts';
+export { emptyMemory, remember } from './memory.ts';
 export type { PairMining } from './mining.ts';
 export { multiSimilarityLoss, type MultiSimilarityOptions } from './multi-similarity-loss.ts';
 export { nPairLoss, type NPairOptions } from './n-pair-loss.ts';

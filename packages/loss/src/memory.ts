@@ -1,23 +1,10 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { Labels } from './contract.ts';
+import type { EmbeddingMemory, Labels } from './contract.ts';
 import { checkedLabels } from './inputs.ts';
 import { LossInputError, LossOptionsError } from './errors.ts';
 import { unitRows } from './unit-vectors.ts';
 
 // Shapes: B = samples of the batch, M = places of the memory, D = embedding dimension.
-
-/**
- * Embeddings of past batches, the newest first: cross-batch memory (Wang et al., CVPR 2020). Embeddings drift slowly once the
- * learning rate has fallen, so those of some hundred steps ago still are partners worth comparing with.
- *
- * Two tensors of fixed shape, so a compiled step can take and return them. Places that nothing was put in yet hold zeros, which have
- * no direction and are left out as every such vector is.
- */
-export interface EmbeddingMemory {
-  readonly embeddings_MD: tf.Tensor2D;
-  /** int32. */
-  readonly labels_M: tf.Tensor1D;
-}
 
 /** @throws LossOptionsError */
 export function emptyMemory(capacity: number, dimension: number): EmbeddingMemory {

@@ -1,8 +1,7 @@
 import type { Tensor1D, Tensor2D } from '@tensorflow/tfjs-core';
 import { callable } from './callable.ts';
-import type { Labels, LossResult, MemoryLoss } from './contract.ts';
+import type { EmbeddingMemory, Labels, LossResult, MemoryLoss } from './contract.ts';
 import { checkedLabels } from './inputs.ts';
-import type { EmbeddingMemory } from './memory.ts';
 import { tidyResult } from './result.ts';
 
 /** Makes a pair-level loss of a formula: it checks the inputs, turns the labels into a tensor and disposes of intermediates. */

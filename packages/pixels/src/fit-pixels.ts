@@ -2,7 +2,8 @@ import { toChannels } from './channels.ts';
 import type { Pixels } from './pixels.ts';
 import { resample, type ResampleFilter } from './resample.ts';
 import { shrunkSide } from './vips-axis.ts';
-import { type VipsKernel, vipsResize } from './vips-resize.ts';
+import { vipsResize } from './vips-resize.ts';
+import type { VipsKernel } from './vips-weights.ts';
 
 export type ResizeKernel = VipsKernel | `pil-${ResampleFilter}`;
 

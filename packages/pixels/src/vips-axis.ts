@@ -1,6 +1,5 @@
 import type { Pixels } from './pixels.ts';
-import type { VipsKernel } from './vips-resize.ts';
-import { PLACES, SHIFT, vipsWeights } from './vips-weights.ts';
+import { PLACES, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
 
 /** A box does the work as long as this is left for the kernel. */
 const GAP = 2;

@@ -1,6 +1,5 @@
 import type { Pixels } from './pixels.ts';
-import type { VipsKernel } from './vips-resize.ts';
-import { PLACES, SHIFT } from './vips-weights.ts';
+import { PLACES, SHIFT, type VipsKernel } from './vips-weights.ts';
 
 const SCALE = 2 ** SHIFT;
 

@@ -1,8 +1,7 @@
 import type { Pixels } from './pixels.ts';
 import { alongColumns, alongRows } from './vips-axis.ts';
 import { enlarge } from './vips-enlarge.ts';
-
-export type VipsKernel = 'linear' | 'cubic' | 'lanczos3';
+import type { VipsKernel } from './vips-weights.ts';
 
 /** Where the part begins that is wanted of a result. libvips makes no more than that, and rounds as it goes along. */
 export interface Corner {

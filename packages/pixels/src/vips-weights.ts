@@ -1,5 +1,3 @@
-import type { VipsKernel } from './vips-resize.ts';
-
 /** Weights are whole numbers of 2^−12. */
 export const SHIFT = 12;
 /** Places between two pixels for which there are weights. */
@@ -68,3 +66,5 @@ function roundedToEven(value: number): number {
   const rounded = Math.round(value);
   return rounded - value === 0.5 && rounded % 2 !== 0 ? rounded - 1 : rounded;
 }
+
+export type VipsKernel = 'linear' | 'cubic' | 'lanczos3';

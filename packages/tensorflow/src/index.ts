@@ -1,5 +1,6 @@
 export { arithmeticOf } from './arithmetic.ts';
-export { registerTfjsBackend, type TfjsBackend } from './backend/tfjs-backend.ts';
+export type { TfjsBackend } from './backend/backend-contract.ts';
+export { registerTfjsBackend } from './backend/tfjs-backend.ts';
 export { compilationNote, type CudaFacts, cudaFacts } from './cuda.ts';
 export { eagerEngine } from './eager-engine.ts';
 export type * from './engine.ts';

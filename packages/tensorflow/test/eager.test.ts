@@ -1,7 +1,8 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import { registerTfjsBackend, type TfjsBackend } from '../src/backend/tfjs-backend.ts';
+import type { TfjsBackend } from '../src/backend/backend-contract.ts';
+import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
 import { DT } from '../src/dtypes.ts';
 import { HandleTable } from '../src/eager/handle-table.ts';
 import { startRuntime, type Runtime } from '../src/runtime.ts';

@@ -2,11 +2,11 @@ import type { OverrideValue } from '@circlet/recipe';
 import type { Variable } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { copyState, latestCheckpoint, restoreCheckpoint, saveCheckpoint, type TrainerState } from '../src/index.ts';
 import { LOSS_SCALING, lossScaling } from '../src/step/loss-scaling.ts';
 import { type Cluster, cluster, largestDifference } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
-import { temporaryFolder } from './support/temporary-folder.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 type Overrides = Readonly<Record<string, OverrideValue>>;

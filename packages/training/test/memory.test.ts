@@ -3,10 +3,10 @@ import * as tf from '@tensorflow/tfjs-core';
 import '@tensorflow/tfjs-backend-cpu';
 import { describe, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { copyState, latestCheckpoint, restoreCheckpoint, saveCheckpoint, type TrainerState } from '../src/index.ts';
 import { type Cluster, cluster } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
-import { temporaryFolder } from './support/temporary-folder.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const ABOUT = { epoch: 1, recipe: 'name: tiny\n', sampler: null, random: null, metadata: {} };

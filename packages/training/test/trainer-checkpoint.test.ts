@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { memoryGroups } from '@circlet/collective';
 import { describe, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import {
   beginCheckpoint,
@@ -18,7 +19,6 @@ import {
 import { rowsOfAllRanks, takeOwn, wholeShape } from '../src/state/sharded-rows.ts';
 import { type Cluster, cluster, type ClusterOptions } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
-import { temporaryFolder } from './support/temporary-folder.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const NUM_CLASSES = 11;

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 export const root: string = join(import.meta.dirname, '../../..');
 
@@ -23,8 +23,8 @@ export function declaredMetrics(
   files: RegExp = /^(.*metrics|worker-totals)\.ts$/,
 ): Map<string, string[]> {
   const folder = join(root, 'apps', app, 'src');
-  const declared = readdirSync(folder)
-    .filter((name) => files.test(name))
+  const declared = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => files.test(basename(name)))
     .map((name) => readFileSync(join(folder, name), 'utf8'))
     .flatMap((text) => {
       const names = [...text.matchAll(/'(circlet_[a-z_]+)'|^ +(circlet_[a-z_]+): \{/gm)];

@@ -2,6 +2,7 @@ import { existsSync, linkSync, readdirSync, readFileSync, rmSync, statSync } fro
 import { dirname, join } from 'node:path';
 import { syncFolder, UsageError, writeDurably, writePartial } from '@circlet/common';
 import { StateDamagedError, SupersededError } from '../errors.ts';
+import { STATE_FILE_NAME } from '../job/run-directory.ts';
 import type { DurableState } from './durable-state.ts';
 import { MAX_COORDINATOR_STATE_BYTES } from './limits.ts';
 import { decodeState, encodeState } from './state-format.ts';
@@ -18,9 +19,6 @@ export interface StateFile {
   /** The run has ended: there is nothing to be taken over. */
   remove(): void;
 }
-
-/** In a run's folder. Each coordinator has a file of its own, so that one that was taken for dead writes into nobody else's. */
-const NAME = /^coordinator-(\d+)\.state$/;
 
 /**
  * The first coordinator's, or that of one which has taken over.
@@ -105,10 +103,6 @@ export function claimIncarnation(folder: string, incarnation: number, state: Dur
     .forEach((number) => rmSync(pathOf(folder, number), { force: true }));
 }
 
-export function isStateFile(name: string): boolean {
-  return NAME.test(name);
-}
-
 function pathOf(folder: string, incarnation: number): string {
   return join(folder, `coordinator-${incarnation}.state`);
 }
@@ -116,7 +110,7 @@ function pathOf(folder: string, incarnation: number): string {
 function numbersIn(folder: string): number[] {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
   return readdirSync(folder).flatMap((name) => {
-    const [, number] = NAME.exec(name) ?? [];
+    const [, number] = STATE_FILE_NAME.exec(name) ?? [];
     return number === undefined ? [] : [Number(number)];
   });
 }

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
 import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
-import { isStateFile, readState } from '../failover/state-file.ts';
+import { readState } from '../failover/state-file.ts';
 import { hostProcessTree } from '../job/process-tree.ts';
+import { STATE_FILE_NAME } from '../job/run-directory.ts';
 import { readStoredReport } from '../report/run-files-format.ts';
 
 /** `kept`: it has been trained to its end. `begun`: it was not. `training`: it still is, by a command that was killed say. */
@@ -37,7 +38,7 @@ export function standingOf(folder: string, recipe: Recipe): Standing {
 
 /** Whether workers of it are there: its coordinator's state is kept until it ends. */
 function isTraining(folder: string): boolean {
-  if (!readdirSync(folder).some(isStateFile)) return false;
+  if (!readdirSync(folder).some((name) => STATE_FILE_NAME.test(name))) return false;
   const { state } = readState(folder, CIRCLET_VERSION);
   const tree = hostProcessTree(process.platform);
   return state.processes.some((worker) => tree.isAlive({ ...worker, name: 'worker' }));

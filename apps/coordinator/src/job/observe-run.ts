@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+import { readTextFile } from '@circlet/common';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
@@ -5,10 +7,10 @@ import { agreedBy, goneBetween, hasCommitted, isInGeneration, type MembershipSta
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';
 import type { Progress, Reporter, RunShape } from '../output/reporter.ts';
+import { MAX_REPORT_BYTES } from '../report/limits.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { refusedBatches } from './refused-batches.ts';
 import type { RunDirectory } from './run-directory.ts';
-import { recordDevices } from './run-files.ts';
 import { describeDevices, deviceWarnings, type WorkerDevice, workerDevices } from './worker-devices.ts';
 
 /** Tells what happens to the user, the metrics and the run's log; decides nothing. */
@@ -224,4 +226,11 @@ export function observeRun(
       reporter.failed(error);
     },
   };
+}
+
+/** Adds what the workers report of their devices to run.json. @throws UsageError, SyntaxError */
+function recordDevices(directory: RunDirectory, devices: readonly WorkerDevice[]): void {
+  const text = readTextFile('the beginning of a run', join(directory.path, 'run.json'), MAX_REPORT_BYTES);
+  const gpus = [...new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const]))).values()];
+  directory.write('run.json', `${JSON.stringify({ ...(JSON.parse(text) as object), gpus, devices }, null, 2)}\n`);
 }

@@ -15,8 +15,10 @@ import { UsageError } from '@circlet/common';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { PICTURES_FILE } from '../dashboard/pictures-format.ts';
 import { KEYS_FILE } from '../failover/keys-file.ts';
-import { isStateFile } from '../failover/state-file.ts';
 import { HISTORY_FILE } from '../telemetry/history/history-format.ts';
+
+/** Each coordinator has its own state file in the run folder, so one that was presumed dead overwrites no other's. */
+export const STATE_FILE_NAME: RegExp = /^coordinator-(\d+)\.state$/;
 
 /** A run's folder. */
 export interface RunDirectory {
@@ -154,7 +156,7 @@ function holdsResults(directory: string, ofRun: 'ended' | 'stopped'): boolean {
     (entry) =>
       entry.isFile() &&
       !always.includes(entry.name) &&
-      !isStateFile(entry.name) &&
+      !STATE_FILE_NAME.test(entry.name) &&
       !entry.parentPath.includes('.partial') &&
       !(ofRun === 'stopped' && entry.name.startsWith('flight-record-')),
   );

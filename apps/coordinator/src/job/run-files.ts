@@ -1,12 +1,9 @@
-import { join } from 'node:path';
-import { readTextFile, removePartials } from '@circlet/common';
+import { removePartials } from '@circlet/common';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
-import { MAX_REPORT_BYTES } from '../report/limits.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { createRunDirectory, type RunDirectory, runDirectoryAt } from './run-directory.ts';
-import type { WorkerDevice } from './worker-devices.ts';
 
 // What a run has on the disk beside what it trains: its folder, what it was begun with, and what lets another coordinator take over.
 
@@ -40,13 +37,6 @@ export function describeRun(options: JobOptions, directory: RunDirectory): void 
     startedAt: new Date().toISOString(),
   };
   directory.write('run.json', `${JSON.stringify(facts, null, 2)}\n`);
-}
-
-/** Adds what the workers report of their devices to run.json. @throws UsageError, SyntaxError */
-export function recordDevices(directory: RunDirectory, devices: readonly WorkerDevice[]): void {
-  const text = readTextFile('the beginning of a run', join(directory.path, 'run.json'), MAX_REPORT_BYTES);
-  const gpus = [...new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const]))).values()];
-  directory.write('run.json', `${JSON.stringify({ ...(JSON.parse(text) as object), gpus, devices }, null, 2)}\n`);
 }
 
 /** The run has ended: nobody is to take over, and its keys open nothing any more. */

@@ -1,13 +1,6 @@
 import { type ControlBodies, differingArithmetic } from '@circlet/protocol';
 import { type Decision, log, type MembershipState, type MemberState, withoutMember } from './state.ts';
 
-/** How the workers of a run compute, where all must do it alike: what the first of them said. */
-export interface Arithmetic {
-  readonly host: string;
-  /** `what: value`. */
-  readonly lines: readonly string[];
-}
-
 /**
  * Takes note of how a worker computes. In the deterministic mode, where workers say it, one that does it otherwise than the first
  * has no place in the run: its sums would differ in the last bit.

@@ -1,5 +1,4 @@
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
-import type { Arithmetic } from './arithmetic.ts';
 import type { Health } from './health.ts';
 
 /** One connected worker, from its Join on. */
@@ -336,4 +335,11 @@ export function andThen(first: Decision, next: (state: MembershipState) => Decis
   if (first.state.phase === 'ended') return first;
   const second = next(first.state);
   return { state: second.state, effects: [...first.effects, ...second.effects] };
+}
+
+/** How the workers of a run compute, where all must do it alike: what the first of them said. */
+export interface Arithmetic {
+  readonly host: string;
+  /** `what: value`. */
+  readonly lines: readonly string[];
 }

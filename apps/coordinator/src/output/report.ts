@@ -1,6 +1,6 @@
 import { duration, type Style } from '@circlet/common';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
-import type { ReportedStraggler } from '../health/stragglers/observe-stragglers.ts';
+import type { Cause } from '../health/stragglers/judge.ts';
 import { describeDevices, type WorkerDevice } from '../job/worker-devices.ts';
 
 /** What report.json holds. Scores are shares from 0 to 1. */
@@ -204,4 +204,14 @@ function row(label: string, cells: readonly string[]): string {
 
 function scoresOf(evaluation: ControlBodies['evaluation'] | null): Readonly<Record<string, number>> | null {
   return evaluation === null ? null : Object.fromEntries(evaluation.scores.map(({ name, value }) => [name, value]));
+}
+
+/** A straggler as the report has it. */
+export interface ReportedStraggler {
+  readonly rank: number;
+  readonly cause: Cause;
+  readonly text: string;
+  readonly firstStep: number;
+  /** Null: until the end. */
+  readonly lastStep: number | null;
 }

@@ -1,8 +1,7 @@
+import { styleFor } from '@circlet/common';
+import { brokenPromises, formatTrial } from '@circlet/diagnostics';
 import { describe, expect, it } from 'vitest';
-import { styleFor } from '../../../../packages/common/src/terminal-style.ts';
-import { formatTrial } from '../../../../packages/diagnostics/src/chaos/chaos-text.ts';
 import { growthOf } from '../../../../packages/diagnostics/src/chaos/growth.ts';
-import { brokenPromises } from '../../../../packages/diagnostics/src/chaos/promises.ts';
 import type { TrialResult } from '../../../../packages/diagnostics/src/chaos/trial.ts';
 import type { Vitals } from '../../../../packages/diagnostics/src/chaos/vitals.ts';
 import { naming } from '../../../../vitest.matchers.ts';

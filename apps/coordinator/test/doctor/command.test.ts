@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, expect, it } from 'vitest';
+import { usageError } from '../../../../vitest.matchers.ts';
 import { doctor, type DoctorFlags } from '../../src/commands/doctor.ts';
-import { usageError } from '../support/usage-error.ts';
 
 const usual: DoctorFlags = { hosts: '2', patience: '60', runs: 'runs' };
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { newJobKeys } from '@circlet/security';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
+import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import type { DurableState } from '../../src/failover/durable-state.ts';
 import { readKeys, removeKeys, writeKeys } from '../../src/failover/keys-file.ts';
 import { claimIncarnation, readState, stateFile } from '../../src/failover/state-file.ts';
@@ -13,7 +13,6 @@ import { runDirectoryAt } from '../../src/job/run-directory.ts';
 import { forget } from '../../src/job/run-files.ts';
 import { initialState } from '../../src/membership/state.ts';
 import { settingsOf } from '../support/scenario.ts';
-import { usageError } from '../support/usage-error.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-state-'))));

@@ -1,6 +1,6 @@
+import { auditLedger } from '@circlet/ledger';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { auditLedger } from '../../../../packages/ledger/src/audit.ts';
 import { stored } from '../../../../packages/ledger/test/support/ledger.ts';
 import { type Incident, KillableRun, recipe, STEPS } from '../support/killable-run.ts';
 

@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CIRCLET_VERSION } from '@circlet/common';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { CIRCLET_VERSION } from '../../../../packages/common/src/version.ts';
+import { usageError } from '../../../../vitest.matchers.ts';
 import { type FigureFlags, figures } from '../../src/commands/figures.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import type { DurableState } from '../../src/failover/durable-state.ts';
@@ -17,7 +18,6 @@ import { figureProgress } from '../../src/output/figure-progress.ts';
 import { readRun } from '../../src/report/read-run.ts';
 import { settingsOf } from '../support/scenario.ts';
 import { trainedRun, type TrainedRunOptions } from '../support/trained-run.ts';
-import { usageError } from '../support/usage-error.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));
 const flags: FigureFlags = { out: '', level: 'pair', gammas: '80,256', margins: '0.4', workers: '1' };

@@ -2,13 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { naming } from '../../../../vitest.matchers.ts';
+import { naming, usageError } from '../../../../vitest.matchers.ts';
 import { HISTORY_FILE, parseHistory } from '../../src/telemetry/history/history-format.ts';
 import { keepHistory } from '../../src/telemetry/history/keep-history.ts';
 import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from '../../src/telemetry/history/limits.ts';
 import { initialState } from '../../src/membership/state.ts';
 import { step as decide } from '../../src/membership/step.ts';
-import { usageError } from '../support/usage-error.ts';
 import { emptyProgress, settingsOf, untilTraining } from '../support/scenario.ts';
 import { trainedRun } from '../support/trained-run.ts';
 

@@ -2,13 +2,12 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFil
 import { dirname, join } from 'node:path';
 import { presetText } from '@circlet/recipe';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
+import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { report } from '../../src/commands/report.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import { readRun } from '../../src/report/read-run.ts';
 import { HISTORY_FILE } from '../../src/telemetry/history/history-format.ts';
 import { trainedRun } from '../support/trained-run.ts';
-import { usageError } from '../support/usage-error.ts';
 
 const NAMES = ['gradient-norm', 'learning-rate', 'loss', 'recall', 'similarities', 'speed'];
 const FILES = ['index.html', ...NAMES.flatMap((name) => [`${name}.png`, `${name}.svg`])];

@@ -1,5 +1,5 @@
+import { keepLedger, type LedgerKeeper } from '@circlet/ledger';
 import type { ControlBodies } from '@circlet/protocol';
-import { keepLedger, type LedgerKeeper } from '../../../../packages/ledger/src/keep-ledger.ts';
 import { memoryStore, planned, recipeOf, stored } from '../../../../packages/ledger/test/support/ledger.ts';
 import type { DurableState } from '../../src/failover/durable-state.ts';
 import { decodeState, encodeState } from '../../src/failover/state-format.ts';

@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, copyState, type JsonValue, type Trainer } from '@circlet/training';
 import { decodeProgress, freshProgress, type Progress } from '../loop/progress.ts';
-import type { RefusedBatch } from '../loop/train.ts';
+import type { RefusedBatch } from '../loop/step-facts.ts';
 
 type Prepare = ControlBodies['prepare'];
 

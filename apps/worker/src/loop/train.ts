@@ -1,4 +1,3 @@
-import type { ImageBatch } from '@circlet/data';
 import type { TrainingData } from '@circlet/inference';
 import type { StepBallot, Trainer, Vote } from '@circlet/training';
 import type { Checkpoints } from '../checkpoint/checkpoints.ts';
@@ -6,6 +5,7 @@ import type { ReplicaCare } from '../elastic/replica-check.ts';
 import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';
 import type { Phases } from './phases.ts';
 import type { Progress } from './progress.ts';
+import type { RefusedBatch, StepFacts } from './step-facts.ts';
 import { unlessEnded } from './unless-ended.ts';
 import type { Validation } from './validation.ts';
 
@@ -36,23 +36,8 @@ export interface TrainingLoop {
   readonly evidence: () => Promise<string>;
 }
 
-export interface StepFacts {
-  /** Its number, from 0. */
-  readonly step: number;
-  /** The number of its batch in the global order: larger once a batch was refused. */
-  readonly batch: number;
-  readonly pending: Awaited<ReturnType<Trainer['gradients']>>;
-  readonly seconds: Readonly<Record<string, number>>;
-}
-
 /** Votes in a row at which replicas differed that are equal when all of them is compared. */
 const MAX_DIFFERED = 5;
-
-/** A batch that no rank applied. */
-export interface RefusedBatch extends Pick<StepFacts, 'step' | 'batch' | 'pending'> {
-  /** This rank's. */
-  readonly shards: readonly ImageBatch[];
-}
 
 /** How training ends, in this generation or for good. */
 export type Ending =

@@ -5,7 +5,7 @@ import type { RunFolder } from '@circlet/checkpoint';
 import { type StepProfile, stepRecorder } from '@circlet/prediction';
 import type { ControlBodies } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
-import type { StepFacts } from '../loop/train.ts';
+import type { StepFacts } from '../loop/step-facts.ts';
 
 /** What `circlet predict` starts from: written beside the report, by the rank that writes. */
 export interface StepRecord {

@@ -1,4 +1,4 @@
-import { outputOf, startChild } from '../../../training/test/support/child.ts';
+import { outputOf, startChild } from './child.ts';
 
 /**
  * Where a writer is to be killed: right after its n-th call of the file system, from 1, or in the middle of a write, so many bytes in.
@@ -85,7 +85,7 @@ const PROGRAM = `
   handles.sync = async function () { await sync.call(this); done('sync ' + names.get(this)); };
   handles.close = async function () { await close.call(this); done('close ' + names.get(this)); };
   syncBuiltinESMExports();
-  const { writeCheckpoint } = await import('../../../training/test/support/checkpoint/index.js');
+  const { writeCheckpoint } = await import('./checkpoint/index.js');
   const values = new Float32Array(300_000).fill(plan.first);
   const tensor = { shape: [values.length], values };
   await writeCheckpoint(plan.directory, {

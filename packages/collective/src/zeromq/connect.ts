@@ -3,10 +3,10 @@ import { CollectiveArgumentError } from '../errors.ts';
 import type { Group } from '../group.ts';
 import { calibrate } from '../plan/calibrate.ts';
 import { choosePlan, type CollectivePlan, fixedPlan, mustBeOverrides, type PlanOverrides } from '../plan/plan.ts';
-import { defaultReducer } from '../reducer.ts';
 import { ringGroup, type RingGroupOptions } from '../ring-group.ts';
 import { SharedMemory } from '../shared-memory/shared-memory.ts';
 import { directPeers, hostsOf, neighbourhood } from '../topology.ts';
+import { defaultReducer } from '../wasm-reducer.ts';
 import { type BoundLanes, REGION_AT } from './lane-sockets.ts';
 import { zeromqTransport, type ZeromqTransportOptions } from './transport.ts';
 

@@ -1,10 +1,9 @@
 import { closeSync, openSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { crc32, inflateRaw } from 'node:zlib';
-import type { Pixels } from '@circlet/pixels';
 import type { ImageShape } from '../contract.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
-import { preparedImage } from '../formats/prepared/record.ts';
+import { preparedImage, type StoredImage } from '../formats/prepared/record.ts';
 import { imageOf } from '../formats/recordio/image-record.ts';
 import { readRecord } from '../formats/recordio/read-record.ts';
 import { quarterTurned } from '../transforms/quarter-turn.ts';
@@ -17,10 +16,6 @@ const inflate = promisify(inflateRaw);
 
 /** Containers kept open, those used last: a data set of a thousand shards would have a thousand. */
 const MOST_OPEN = 64;
-
-/** What stands at a place: a file of an image format, or pixels without one. */
-export type StoredImage =
-  { readonly kind: 'encoded'; readonly bytes: Buffer } | { readonly kind: 'pixels'; readonly pixels: Pixels };
 
 /**
  * Reads images of one or more containers by random access; keeps the containers used last open. They are read synchronously:

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { usageError } from '../../../../apps/coordinator/test/support/usage-error.ts';
+import { usageError } from '../../../../vitest.matchers.ts';
 import { parseSchedule, RANDOM_KINDS } from '../../src/chaos/parse-schedule.ts';
 import { planFaults } from '../../src/chaos/plan-faults.ts';
 import { describeFault } from '../../src/chaos/schedule.ts';

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { WORKER_PIPES } from '@circlet/common';
 import { expect, it, onTestFinished } from 'vitest';
-import { WORKER_PIPES } from '../../../common/src/programs.ts';
 import { growthOf } from '../../src/chaos/growth.ts';
 import { takeVitals, type Vitals } from '../../src/chaos/vitals.ts';
 

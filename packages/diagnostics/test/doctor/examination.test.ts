@@ -1,6 +1,6 @@
+import { styleFor } from '@circlet/common';
 import { expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { styleFor } from '../../../common/src/terminal-style.ts';
 import { formatFindings } from '../../src/doctor/findings-text.ts';
 import { loopbackFinding } from '../../src/doctor/machine/examine.ts';
 import { beGuest } from '../../src/doctor/network/guest.ts';

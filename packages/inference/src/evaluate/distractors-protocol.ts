@@ -15,7 +15,7 @@ import { readCounts, writeCounts } from './distractor-counts-file.ts';
 import { itemsOfPart } from './measured-items.ts';
 import { mustBeWritable } from './output-file.ts';
 import type { CountedShare, DistractorShare } from './protocol-flags.ts';
-import type { Printable, Protocol, ProtocolInput, Scoring } from './protocols.ts';
+import type { CountedPart, Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
 /** As the challenge has it. InsightFace's list names some 27,000 more, which would make the headline another's. */
@@ -26,15 +26,6 @@ const BLOCK = 4096;
 
 /** InsightFace's remove_noises.py fills the places of noisy probes; its noisy distractors are too far from all to matter. */
 const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
-
-/** What is told of a part: its scores are those of all. */
-export interface CountedPart {
-  readonly protocol: 'megaface-part';
-  readonly numProbes: number;
-  /** Of this part, less broken ones. */
-  readonly numDistractors: number;
-  readonly conventions: Readonly<Record<string, string>>;
-}
 
 /**
  * MegaFace's challenge 1: images of the part `query` are probes, the first million of `gallery` distractors. They go by in blocks; however

@@ -10,7 +10,7 @@ import {
   parsePairList,
 } from '@circlet/evaluation';
 import { WorkerUsageError } from '../errors.ts';
-import type { Protocol, Scoring } from './protocols.ts';
+import type { Protocol, Scoring } from './scoring.ts';
 import { videoPairs } from './video-pairs.ts';
 
 /**

@@ -1,60 +1,21 @@
 import type { ImageDataset } from '@circlet/data';
 import {
   type CameraEmbeddings,
-  type DistractorScores,
   evaluateReIdentification,
   evaluateVerification,
-  type IdentificationScores,
-  type ListedPairsScores,
   type ReIdentificationScores,
   type ReRanking,
-  type RetrievalScores,
-  type TemplateVerificationScores,
-  type VerificationScores,
 } from '@circlet/evaluation';
 import { type Embedded, labelled } from '../data/embed-items.ts';
 import { WorkerUsageError } from '../errors.ts';
-import { type CountedPart, distractorsProtocol } from './distractors-protocol.ts';
+import { distractorsProtocol } from './distractors-protocol.ts';
 import { maybeCamerasOf, measuredItems, queriesAndGallery } from './measured-items.ts';
 import { ownPairs, pairsProtocol } from './pairs.ts';
 import type { DistractorShare } from './protocol-flags.ts';
 import { scoreUnseen } from './score-held-out.ts';
+import type { Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 import { identificationProtocol, templatesProtocol } from './templates-protocol.ts';
-
-export interface ProtocolInput extends Embedded {
-  readonly dimension: number;
-  readonly dataset: ImageDataset;
-  /** Embeds further images of it. */
-  readonly embed: (items: Int32Array) => Promise<Embedded>;
-  /** Tells what embeds: its embeddings can be compared with others of the same. */
-  readonly model: string;
-}
-
-type AnyScores =
-  | RetrievalScores
-  | VerificationScores
-  | ReIdentificationScores
-  | ListedPairsScores
-  | DistractorScores
-  | CountedPart
-  | IdentificationScores
-  | TemplateVerificationScores;
-
-/** Written as an object literal, so that its entries can be printed one by one. */
-export type Printable<S> = S & Readonly<Record<string, unknown>>;
-
-/** What is to be embedded of a data set, and how it is scored then. */
-export interface Scoring<S = AnyScores> {
-  readonly items: Int32Array;
-  /** Images that `score` embeds besides. Default: 0. */
-  readonly numFurther?: number;
-  /** Beside the scores there may be `curve`, and `numBrokenElsewhere`: images that other processes could not decode. */
-  score(input: ProtocolInput): Promise<Printable<S>>;
-}
-
-/** Throws where the data set lacks what it needs, before anything is embedded. */
-export type Protocol<S = AnyScores> = (dataset: ImageDataset) => Scoring<S>;
 
 /** What the command line says of scoring. */
 export interface ProtocolOptions {

@@ -11,7 +11,7 @@ import {
 } from '@circlet/evaluation';
 import { rowsAt } from '../data/rows-at.ts';
 import { WorkerUsageError } from '../errors.ts';
-import type { Printable, Protocol, ProtocolInput } from './protocols.ts';
+import type { Printable, Protocol, ProtocolInput } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
 /**

@@ -7,7 +7,7 @@ import {
   PairListError,
   templateEmbeddings,
 } from '@circlet/evaluation';
-import type { Scoring } from './protocols.ts';
+import type { Scoring } from './scoring.ts';
 
 /**
  * Verification of listed pairs of videos, as YTF's: each is the mean of its frames. A broken frame is left out of it.

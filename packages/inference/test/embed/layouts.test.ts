@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readSafetensors } from '@circlet/training';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { workerUsageError } from '../../../../vitest.matchers.ts';
 import { type LayoutName, layoutOf } from '../../src/embed/layout.ts';
 import { npyHeader } from '../../src/embed/npy.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';
-import { usageError } from '../support/usage-error.ts';
 import { allValues, blocksFrom, DIMENSION, settingsOf } from './support/blocks.ts';
 
 let folder = '';
@@ -87,6 +87,6 @@ describe('a file of embeddings', () => {
 
   it('is called by its layout', () => {
     expect(layoutOf('a/b.c.npy')).toBe('npy');
-    expect(() => layoutOf('a.npz')).toThrow(usageError('--output', 'a.npz', '.npy'));
+    expect(() => layoutOf('a.npz')).toThrow(workerUsageError('--output', 'a.npz', '.npy'));
   });
 });

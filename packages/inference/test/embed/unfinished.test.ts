@@ -13,11 +13,10 @@ import {
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
+import { failure, naming, workerUsageError } from '../../../../vitest.matchers.ts';
 import { differenceOf } from '../../src/embed/about.ts';
 import type { LayoutName } from '../../src/embed/layout.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';
-import { usageError } from '../support/usage-error.ts';
 import { blocksFrom, settingsOf } from './support/blocks.ts';
 
 let folder = '';
@@ -116,10 +115,10 @@ describe('a file of embeddings in the making', () => {
     const other = () => openEmbeddings(output, settingsOf('npy', changes));
     await killedAfter(2, output, 'npy');
     const before = filesIn(folder);
-    await expect(other()).rejects.toThrow(usageError(`${output}.unfinished`, ...named));
+    await expect(other()).rejects.toThrow(workerUsageError(`${output}.unfinished`, ...named));
     expect(filesIn(folder)).toEqual(before);
     await finished(output, 'npy');
-    await expect(other()).rejects.toThrow(usageError(output, ...named));
+    await expect(other()).rejects.toThrow(workerUsageError(output, ...named));
   });
 
   it('tells a different model from different data when it refuses', () => {
@@ -132,12 +131,12 @@ describe('a file of embeddings in the making', () => {
   it('touches no file that is not its own, and none that was changed', async () => {
     const output = join(folder, 'e.npy');
     writeFileSync(output, 'mine');
-    await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(usageError('--output', output));
+    await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(workerUsageError('--output', output));
     expect(filesIn(folder)).toEqual({ 'e.npy': 'mine' });
     rmSync(output);
     await finished(output, 'npy');
     appendFileSync(output, 'x');
-    await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(usageError(output, 356, 357));
+    await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(workerUsageError(output, 356, 357));
   });
 
   it('names what is damaged in what was left', async () => {
@@ -166,7 +165,7 @@ describe('a file of embeddings in the making', () => {
     const writtenBy = (process: number, began: string | null): void =>
       writeFileSync(path, JSON.stringify({ ...progress, owner: { host: hostname(), process, began } }));
     writtenBy(process.ppid, null);
-    await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(usageError(output, process.ppid));
+    await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(workerUsageError(output, process.ppid));
     writtenBy(process.ppid, 'at another time, under the same number');
     expect(await killedAfter(0, output, 'npy')).toBe(8);
     writtenBy(2 ** 30, null);

@@ -2,14 +2,13 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, type Named, naming } from '../../../../vitest.matchers.ts';
+import { failure, type Named, naming, workerUsageError } from '../../../../vitest.matchers.ts';
 import { jsonLines } from '../../src/embed/json-lines.ts';
 import type { LayoutName } from '../../src/embed/layout.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';
 import { MAX_EMBEDDING_LINE_BYTES } from '../../src/limits.ts';
 import { openIndex } from '../../src/search/embedding-index.ts';
 import { allValues, blocksFrom, DIMENSION, settingsOf } from '../embed/support/blocks.ts';
-import { usageError } from '../support/usage-error.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-index-'))));
@@ -79,9 +78,9 @@ describe.each(LAYOUTS)('an index of .%s', (layout) => {
     writeFileSync(`${path}.json`, '{"rows":');
     expect(() => openIndex(path)).toThrow(damaged(`${path}.json`, 'JSON'));
     rmSync(`${path}.json`);
-    expect(() => openIndex(path)).toThrow(usageError('--index', `${path}.json`));
+    expect(() => openIndex(path)).toThrow(workerUsageError('--index', `${path}.json`));
     rmSync(path);
-    expect(() => openIndex(path)).toThrow(usageError('--index', path));
+    expect(() => openIndex(path)).toThrow(workerUsageError('--index', path));
   });
 });
 

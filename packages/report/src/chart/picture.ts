@@ -1,6 +1,5 @@
 import type { Markup } from '../markup.ts';
 import type { Palette } from '../palette.ts';
-import type { SheetDefinition } from './tiles.ts';
 
 /** A drawing of the report: in the page, and as files of its own. */
 export interface Picture {
@@ -27,4 +26,10 @@ export const CHART_WIDTH = 640;
 /** Two digits behind the point: a hundredth of a pixel. */
 export function at(value: number): string {
   return String(Math.round(100 * value) / 100);
+}
+
+/** A sheet that drawings take pictures from: stated once in a page, and in every file that needs it. */
+export interface SheetDefinition {
+  readonly id: string;
+  readonly content: Markup;
 }

@@ -1,12 +1,6 @@
 import { markup, type Markup } from '../markup.ts';
 import type { Sheet } from '../model-summary.ts';
-import { at } from './picture.ts';
-
-/** A sheet that drawings take pictures from: stated once in a page, and in every file that needs it. */
-export interface SheetDefinition {
-  readonly id: string;
-  readonly content: Markup;
-}
+import { at, type SheetDefinition } from './picture.ts';
 
 /** @param id of this sheet within a page @param numTiles that are in it */
 export function sheetDefinition(id: string, { jpeg, tile, columns }: Sheet, numTiles: number): SheetDefinition {

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import type { KernelBackend } from './tfjs-backend.ts';
+import type { KernelBackend } from './backend-contract.ts';
 import { restoreRemovedUtilFunctions } from './node-compatibility.ts';
 
 /** tfjs-node's backend class: it takes its native binding as an argument, which is how ours gets in. */

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { TfjsBackend } from '../backend/tfjs-backend.ts';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
 import type { Collectives, HostArray, Program, ProgramDefinition, RunOptions, TensorSpec } from '../engine.ts';
 import { checkedInput } from '../checked-input.ts';

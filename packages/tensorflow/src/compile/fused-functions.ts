@@ -1,5 +1,5 @@
 import type * as tf from '@tensorflow/tfjs-core';
-import type { TfjsBackend } from '../backend/tfjs-backend.ts';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { DT } from '../dtypes.ts';
 import type { Runtime } from '../runtime.ts';
 import { addFunction } from './add-function.ts';

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { TfjsBackend } from '../backend/tfjs-backend.ts';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT } from '../dtypes.ts';
 import type { ElementType, ProgramDefinition, ProgramScope, TensorSpec } from '../engine.ts';

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { KernelBackend } from '../backend/tfjs-backend.ts';
+import type { KernelBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT } from '../dtypes.ts';
 import type { AdamUpdate, MomentumUpdate, ProgramDefinition } from '../engine.ts';

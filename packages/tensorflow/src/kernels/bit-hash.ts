@@ -1,6 +1,6 @@
 import { BIT_HASH_ROW, bitHashMultipliers, bitHashOf } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import type { TfjsBackend } from '../backend/tfjs-backend.ts';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { boolAttribute, type GraphNode, typeAttribute } from '../compile/graph.ts';
 import { DT, numElements } from '../dtypes.ts';
 import type { Kernel } from './kernel.ts';

@@ -1,6 +1,6 @@
 import { mustBeGroupOfOne } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import type { KernelBackend, TfjsBackend } from '../backend/tfjs-backend.ts';
+import type { KernelBackend, TfjsBackend } from '../backend/backend-contract.ts';
 import type { GraphNode } from '../compile/graph.ts';
 import type { PortGraph, PortRequest } from '../compile/port-graph.ts';
 import { numElements } from '../dtypes.ts';

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { KernelBackend } from '../backend/tfjs-backend.ts';
+import type { KernelBackend } from '../backend/backend-contract.ts';
 import { kernelFunction, type Kernel } from './kernel.ts';
 
 /** Cells before and after each axis of a BHWC tensor. */

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { KernelBackend } from '../backend/tfjs-backend.ts';
+import type { KernelBackend } from '../backend/backend-contract.ts';
 import { DT } from '../dtypes.ts';
 
 /** A kernel of the backend `tensorflow`. What it makes on the way is disposed; its results stay. */

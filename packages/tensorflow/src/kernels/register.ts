@@ -1,6 +1,6 @@
 import { registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { BACKEND_NAME, type TfjsBackend } from '../backend/tfjs-backend.ts';
+import { BACKEND_NAME, type TfjsBackend } from '../backend/backend-contract.ts';
 import { intAttribute, stringAttribute, typeAttribute } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
 import { batchNormKernels } from './batch-norm.ts';

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { TfjsBackend } from '../backend/tfjs-backend.ts';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { type GraphNode, operationOf, typeAttribute } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { BACKEND_NAME, type TfjsBackend } from '../backend/tfjs-backend.ts';
+import { BACKEND_NAME, type TfjsBackend } from '../backend/backend-contract.ts';
 import { FusedFunctions } from '../compile/fused-functions.ts';
 import type { GraphNode } from '../compile/graph.ts';
 import type { Trace } from '../compile/trace.ts';

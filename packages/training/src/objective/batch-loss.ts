@@ -18,12 +18,6 @@ export interface BatchLossInputs {
   readonly memory: EmbeddingMemory | undefined;
 }
 
-/** The inputs of losses that are computed over the embeddings of the global batch. */
-export function batchLossInputs({ losses, head }: Pick<TrainingPlan, 'losses' | 'head'>): LossInput[] {
-  const weighted = [...losses.pairLevel, ...(head?.sharded === true ? losses.classLevel : [])];
-  return [...new Set(weighted.map(({ input }) => input))];
-}
-
 /**
  * Losses over the global batch: pair-level ones, and class-level ones whose class weights are spread over ranks. Every rank
  * computes the same value, and has the whole gradient of the embeddings.

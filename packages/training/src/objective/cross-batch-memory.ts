@@ -11,9 +11,6 @@ const EMBEDDINGS = 'memory/embeddings';
 /** [M], as float32 like every variable. */
 const LABELS = 'memory/labels';
 
-/** float32 has every whole number up to here. */
-export const MAX_REMEMBERED_CLASSES: number = 2 ** 24;
-
 /** The memory's variables, which checkpoints, resizes and replica audits treat as all others. */
 export function memorySpecs(
   { size }: MemoryRecipe,

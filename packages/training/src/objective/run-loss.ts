@@ -1,9 +1,9 @@
 import { allGather, fp32 } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { HEAD } from '../plan/model.ts';
-import type { TrainingPlan } from '../plan/training-plan.ts';
+import { batchLossInputs, type TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingForward } from '../step/forward.ts';
-import { batchLossInputs, batchObjective } from './batch-loss.ts';
+import { batchObjective } from './batch-loss.ts';
 import { memoryIn } from './cross-batch-memory.ts';
 import type { LossInput } from './losses.ts';
 import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from './objective.ts';

@@ -4,9 +4,7 @@ import type { Group } from '@circlet/collective';
 import { memoryOf, type MemoryRecipe, type Recipe } from '@circlet/recipe';
 import type { Engine, Program } from '@circlet/tensorflow';
 import { TrainingPlanError } from '../errors.ts';
-import { batchLossInputs } from '../objective/batch-loss.ts';
-import { MAX_REMEMBERED_CLASSES } from '../objective/cross-batch-memory.ts';
-import { buildLosses, type Losses } from '../objective/losses.ts';
+import { buildLosses, type Losses, type LossInput } from '../objective/losses.ts';
 import { type AnchorShard, shardsAnchors } from '../objective/sharded-anchors.ts';
 import { buildNetwork } from './build-network.ts';
 import { type HeadPlan, planHead } from './head-plan.ts';
@@ -163,3 +161,12 @@ export function planHash({ recipe, numShards, model, head }: TrainingPlan, lastO
     .update(JSON.stringify({ recipe, numShards, numClasses, parameters, ports }))
     .digest('hex');
 }
+
+/** The inputs of losses that are computed over the embeddings of the global batch. */
+export function batchLossInputs({ losses, head }: Pick<TrainingPlan, 'losses' | 'head'>): LossInput[] {
+  const weighted = [...losses.pairLevel, ...(head?.sharded === true ? losses.classLevel : [])];
+  return [...new Set(weighted.map(({ input }) => input))];
+}
+
+/** float32 has every whole number up to here. */
+const MAX_REMEMBERED_CLASSES: number = 2 ** 24;

@@ -1,6 +1,5 @@
 import type * as tf from '@tensorflow/tfjs-core';
 import type { Constant, Elementwise, GraphOp, GraphValue, Padding, Sides } from './graph.ts';
-import type { Recorder } from './recorder-backend.ts';
 
 /** A kernel's arguments: tensors by name, attributes. */
 interface Call {
@@ -201,4 +200,11 @@ function missingSide(shape: readonly number[], wanted: readonly number[]): numbe
 
 function withoutOnes(shape: readonly number[]): string {
   return shape.filter((side) => side !== 1).join();
+}
+
+/** What tfjs holds of a tensor: here what it stands for in the graph. */
+export interface Recorder {
+  /** A tensor that stands for a value; its shape may differ from the value's by sides of 1. */
+  tensorOf(value: GraphValue, shape: readonly number[]): tf.TensorInfo;
+  valueFor(tensor: tf.TensorInfo): GraphValue;
 }

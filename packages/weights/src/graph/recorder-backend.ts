@@ -1,15 +1,8 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { recordedKernels } from './recorded-kernels.ts';
+import { recordedKernels, type Recorder } from './recorded-kernels.ts';
 import type { Constant, GraphValue } from './graph.ts';
 
 const BACKEND = 'circlet-recorder';
-
-/** What tfjs holds of a tensor: here what it stands for in the graph. */
-export interface Recorder {
-  /** A tensor that stands for a value; its shape may differ from the value's by sides of 1. */
-  tensorOf(value: GraphValue, shape: readonly number[]): tf.TensorInfo;
-  valueFor(tensor: tf.TensorInfo): GraphValue;
-}
 
 /**
  * Runs a body whose tfjs ops go into a graph and are not computed. Constants are made with `constant`, whatever else the body makes

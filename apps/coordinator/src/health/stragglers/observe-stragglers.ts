@@ -1,19 +1,9 @@
 import type { RunDirectory } from '../../job/run-directory.ts';
+import type { ReportedStraggler } from '../../output/report.ts';
 import type { Reporter } from '../../output/reporter.ts';
 import type { CoordinatorMetrics } from '../../telemetry/metrics.ts';
-import type { Cause } from './judge.ts';
 import type { Pace } from './rank-pace.ts';
 import { hearPace, type Member, QUIET, type Standing } from './watch.ts';
-
-/** A straggler as the report has it. */
-export interface ReportedStraggler {
-  readonly rank: number;
-  readonly cause: Cause;
-  readonly text: string;
-  readonly firstStep: number;
-  /** Null: until the end. */
-  readonly lastStep: number | null;
-}
 
 /** Tells the user, the metrics, the run's log and its report who holds the others up. */
 export interface StragglerObserver {

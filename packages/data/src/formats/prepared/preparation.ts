@@ -3,10 +3,11 @@ import { createReadStream, existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import type { Item } from '../../contract.ts';
+import type { ImageShape, Item } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { DataError, PrepareError, PrepareWriteError } from '../../errors.ts';
+import type { ResizeOptions } from '../../image/decode.ts';
 import { isAlive } from '../../is-alive.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
 import { findDuplicates } from './duplicates.ts';
@@ -21,7 +22,6 @@ import {
   type PreparedList,
   readManifest,
 } from './manifest.ts';
-import type { PrepareOptions } from './prepare.ts';
 import { brokenSoFar, recordsSoFar } from './progress-so-far.ts';
 import { maybeRecordHeader, type RecordHeader } from './record.ts';
 import { shardWriter } from './shard-writer.ts';
@@ -268,4 +268,30 @@ async function digestOf(path: string): Promise<string> {
 function asWriteError(folder: string, error: unknown): Error {
   if (error instanceof DataError) return error;
   return new PrepareWriteError(folder, (error as Error).message, { cause: error });
+}
+
+export interface PrepareOptions {
+  /** Where the set is to be: a folder of its own, which is made. */
+  readonly folder: string;
+  /** Stores pixels of this size instead of images as they are encoded. Default: as encoded. */
+  readonly pixels?: ImageShape;
+  /** How images become that size. */
+  readonly resize?: ResizeOptions;
+  /** About the size of a shard. Default: 1 GiB. */
+  readonly shardBytes?: number;
+  /** Images read and decoded at once. Default: 8. */
+  readonly atOnce?: number;
+  /** Ends it after the images in work; the same call goes on from there. */
+  readonly signal?: AbortSignal;
+  readonly onProgress?: (progress: PrepareProgress) => void;
+}
+
+export interface PrepareProgress {
+  /** Images dealt with, of all in the source. */
+  readonly numDone: number;
+  readonly numItems: number;
+  readonly numBroken: number;
+  readonly numDuplicates: number;
+  /** Of them, those that an earlier call had dealt with. */
+  readonly numBefore: number;
 }

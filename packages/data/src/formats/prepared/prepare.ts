@@ -2,39 +2,13 @@ import type { ImageShape, Item } from '../../contract.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels, fitPixels, type ResizeOptions } from '../../image/decode.ts';
-import { imageReader, type ImageReader, type StoredImage } from '../../image/read-image.ts';
+import { type ImageReader, imageReader } from '../../image/read-image.ts';
 import { checkOptions } from '../../options.ts';
 import { alignFace } from '../../transforms/align/align-face.ts';
 import { asDataError } from '../folder.ts';
 import type { Manifest } from './manifest.ts';
-import { openPreparation, type Preparation } from './preparation.ts';
-import { encodeRecord, NO_SOURCE } from './record.ts';
-
-export interface PrepareOptions {
-  /** Where the set is to be: a folder of its own, which is made. */
-  readonly folder: string;
-  /** Stores pixels of this size instead of images as they are encoded. Default: as encoded. */
-  readonly pixels?: ImageShape;
-  /** How images become that size. */
-  readonly resize?: ResizeOptions;
-  /** About the size of a shard. Default: 1 GiB. */
-  readonly shardBytes?: number;
-  /** Images read and decoded at once. Default: 8. */
-  readonly atOnce?: number;
-  /** Ends it after the images in work; the same call goes on from there. */
-  readonly signal?: AbortSignal;
-  readonly onProgress?: (progress: PrepareProgress) => void;
-}
-
-export interface PrepareProgress {
-  /** Images dealt with, of all in the source. */
-  readonly numDone: number;
-  readonly numItems: number;
-  readonly numBroken: number;
-  readonly numDuplicates: number;
-  /** Of them, those that an earlier call had dealt with. */
-  readonly numBefore: number;
-}
+import { openPreparation, type Preparation, type PrepareOptions } from './preparation.ts';
+import { encodeRecord, NO_SOURCE, type StoredImage } from './record.ts';
 
 /** Images dealt with between two looks at the signal. */
 const BATCH = 64;

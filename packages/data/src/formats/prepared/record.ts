@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
+import type { Pixels } from '@circlet/pixels';
 import type { Part } from '../../contract.ts';
-import type { StoredImage } from '../../image/read-image.ts';
 import { MAX_PREPARED_NAME_BYTES } from '../../limits.ts';
 
 // A record of a prepared set, little-endian, beginning at a multiple of 8 (docs/formats.md, "Prepared sets"):
@@ -121,3 +121,7 @@ export function preparedImage(record: Buffer): StoredImage {
   }
   return { kind: 'pixels', pixels: { height, width, channels, values: bytes } };
 }
+
+/** What stands at a place: a file of an image format, or pixels without one. */
+export type StoredImage =
+  { readonly kind: 'encoded'; readonly bytes: Buffer } | { readonly kind: 'pixels'; readonly pixels: Pixels };

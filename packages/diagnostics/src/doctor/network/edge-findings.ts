@@ -1,8 +1,7 @@
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import { few } from './few.ts';
-import type { Edge } from './network-findings.ts';
-import type { Attempt, Obstacle } from './try-edge.ts';
+import type { Attempt, Edge, Obstacle } from './try-edge.ts';
 
 const reach = check('reachability');
 

@@ -6,10 +6,10 @@ import { MAX_GUEST_BYTES } from '../limits.ts';
 import { type OwnAddress, ownAddress } from './address.ts';
 import { startEcho } from './echo.ts';
 import { decodeMessage, type DoctorMessage, encodeMessage, type HostCard } from './messages.ts';
-import { type Edge, networkFindings } from './network-findings.ts';
+import { networkFindings } from './network-findings.ts';
 import { type Guest, guestOf, type Place } from './place.ts';
 import { roundsOf } from './rounds.ts';
-import { tryEdge } from './try-edge.ts';
+import { type Edge, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
 
 export interface LeadOptions {

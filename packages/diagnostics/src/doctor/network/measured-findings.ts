@@ -2,8 +2,7 @@ import { formatBytes } from '@circlet/common';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import { few } from './few.ts';
-import type { Edge } from './network-findings.ts';
-import type { Measured } from './try-edge.ts';
+import type { Edge, Measured } from './try-edge.ts';
 
 /** Beyond this the hops of a step's last bucket are felt. */
 const MOST_ROUND_TRIP_MS = 5;

@@ -5,15 +5,7 @@ import { edgeFindings } from './edge-findings.ts';
 import { few } from './few.ts';
 import { measuredFindings } from './measured-findings.ts';
 import type { HostCard } from './messages.ts';
-import type { Attempt } from './try-edge.ts';
-
-/** One direction between two hosts, by their places in the list of cards. */
-export interface Edge {
-  readonly from: number;
-  readonly to: number;
-  /** Null: the host at `from` fell silent while it tried. */
-  readonly attempt: Attempt | null;
-}
+import type { Edge } from './try-edge.ts';
 
 /** Judges what hosts say of themselves and what they found of each other. Pure; every pair is tried both ways in `edges`. */
 export function networkFindings(cards: readonly HostCard[], edges: readonly Edge[], numExpected: number): Finding[] {

@@ -146,3 +146,11 @@ const OBSTACLES: Readonly<Record<string, Obstacle>> = {
   ENOTFOUND: 'no name',
   EAI_AGAIN: 'no name',
 };
+
+/** One direction between two hosts, by their places in the list of cards. */
+export interface Edge {
+  readonly from: number;
+  readonly to: number;
+  /** Null: the host at `from` fell silent while it tried. */
+  readonly attempt: Attempt | null;
+}

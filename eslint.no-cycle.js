@@ -1,0 +1,44 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, relative, resolve } from 'node:path';
+import ts from 'typescript';
+
+/** Maps the text of a file to its imports, so that an edited file is scanned again and no other is. */
+const scanned = new Map();
+
+/** Returns the relative imports and re-exports of a file. Type-only and dynamic ones count. */
+function importsOf(file, text) {
+  if (!scanned.has(text)) scanned.set(text, ts.preProcessFile(text).importedFiles);
+  return scanned
+    .get(text)
+    .filter(({ fileName }) => fileName.startsWith('.') && fileName.endsWith('.ts'))
+    .map(({ fileName, pos }) => ({ target: resolve(dirname(file), fileName), pos }));
+}
+
+/** Returns a chain of imports from `file` to `goal`, or null. */
+function chainTo(goal, file, visited) {
+  if (file === goal) return [file];
+  if (visited.has(file) || !existsSync(file)) return null;
+  visited.add(file);
+  for (const { target } of importsOf(file, readFileSync(file, 'utf8'))) {
+    const rest = chainTo(goal, target, visited);
+    if (rest !== null) return [file, ...rest];
+  }
+  return null;
+}
+
+/** An ESLint rule against import cycles within a project. Knip's check of cycles skips type-only imports. */
+export const noCycle = {
+  meta: { type: 'problem', schema: [], messages: { cycle: 'This import closes a cycle: {{chain}}.' } },
+  create: (context) => ({
+    Program() {
+      const { filename, sourceCode } = context;
+      const visited = new Set();
+      for (const { target, pos } of importsOf(filename, sourceCode.text)) {
+        const files = chainTo(filename, target, visited);
+        if (files === null) continue;
+        const chain = files.map((file) => relative(dirname(filename), file)).join(' → ');
+        context.report({ loc: sourceCode.getLocFromIndex(pos), messageId: 'cycle', data: { chain } });
+      }
+    },
+  }),
+};

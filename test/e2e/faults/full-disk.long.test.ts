@@ -1,0 +1,78 @@
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { temporaryPlace } from '../support/place.ts';
+import { entries, start } from '../support/program.ts';
+import { ENDLESS } from '../support/recipe.ts';
+import { JSON_LOG, modelOf, reportOf, stop, succeeded } from '../support/runs.ts';
+
+// A real file system of a few megabytes, in a mount namespace of its own.
+
+const NAMESPACE = ['--user', '--map-root-user', '--mount'];
+const canMount = spawnSync('unshare', [...NAMESPACE, 'mount', '-t', 'tmpfs', 'tmpfs', '/tmp']).status === 0;
+
+/**
+ * Mounts it at `small`, fills it up, and goes on as it is told by files that appear in the working directory. It cannot become read-only while a
+ * checkpoint is being written there.
+ */
+const SMALL_DISK = `
+  mkdir small && mount -t tmpfs -o size=24m tmpfs small || exit 9
+  head -c $((24 * 1024 * 1024 - 131072)) /dev/zero > small/filler
+  kept=small/run/checkpoints
+  when() { until [ -e "$1" ]; do sleep 0.1; done; }
+  (when free; rm small/filler; 
+   when read-only; mount --bind $kept $kept; until mount -o remount,bind,ro $kept 2>/dev/null; do :; done; when writable; umount -l $kept) &
+  exec "$@"
+`;
+
+describe.skipIf(!canMount)('a disk that is full, then read-only', () => {
+  it('ends no training: there is a warning, and checkpoints go on when it is well again', async () => {
+    using place = temporaryPlace();
+    const say = (word: string): void => writeFileSync(join(place.path, word), '');
+    const launch = [
+      process.execPath,
+      entries.circlet,
+      'launch',
+      '--workers=2',
+      '--threads=1',
+      '--run-dir=small/run',
+      JSON_LOG,
+    ];
+    const recipe = place.recipe({ steps: ENDLESS });
+    const inside = ['bash', '-c', SMALL_DISK, 'bash', ...launch, `--recipe=${recipe}`];
+    await using program = start('unshare', [...NAMESPACE, ...inside], { cwd: place.path });
+    const failsAndTrainsOn = async (): Promise<void> => {
+      const { reason } = await program.logged({ event: 'checkpoint failed' });
+      await program.logged({ event: 'step' });
+      expect(program.log).toContainEqual(expect.objectContaining({ event: 'warning', text: reason }));
+    };
+    await failsAndTrainsOn();
+    say('free');
+    await program.logged({ event: 'checkpoint saved' });
+    say('read-only');
+    await failsAndTrainsOn();
+    say('writable');
+    await program.logged({ event: 'checkpoint saved' });
+    await stop(program);
+    const { failed } = reportOf(program)?.['checkpoints'] as { failed: readonly { reason: string }[] };
+    expect(failed[0]?.reason).toMatch(/full|ENOSPC/);
+    expect(failed.at(-1)?.reason).toMatch(/read-only|EROFS/);
+  });
+});
+
+describe('a limit on the size of files', () => {
+  it('ends no training either: the weights are kept until they can be written', async () => {
+    using place = temporaryPlace();
+    // The first checkpoint is tried and fails, and the last one; the model file is what the run cannot do without.
+    const recipe = place.recipe({ steps: 12, checkpointEvery: 4 });
+    const launch = [process.execPath, entries.circlet, 'launch', `--recipe=${recipe}`, '--run-dir=limited', JSON_LOG];
+    await using program = start('bash', ['-c', 'ulimit -S -f 200; exec "$@"', 'bash', ...launch], { cwd: place.path });
+    await program.logged(({ event, text = '' }) => event === 'warning' && text.includes('limited/model.safetensors'));
+    for (const { pid } of program.processes()) spawnSync('prlimit', ['--pid', String(pid), '--fsize=unlimited:']);
+    await succeeded(program);
+    const failed = place.events('limited').filter(({ event }) => event === 'checkpoint failed');
+    expect(failed.map(({ step }) => step)).toEqual(expect.arrayContaining([4, 12]));
+    expect(modelOf(place, 'limited').length).toBeGreaterThan(200 * 1024);
+  });
+});

@@ -1,0 +1,69 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { until } from '../support/deadline.ts';
+import { writeModel } from '../support/model.ts';
+import { type Place, temporaryPlace } from '../support/place.ts';
+import { circlet, type RunningProgram, untilAllGone, worker } from '../support/program.ts';
+
+/** Of 8 images each: just enough for a report with everything. */
+const STEPS = 125;
+
+function launch(place: Place): RunningProgram {
+  const args = [`--recipe=${place.recipe({ steps: STEPS })}`, '--workers=1', '--threads=1', '--run-dir=run'];
+  return circlet(['launch', ...args], { cwd: place.path });
+}
+
+describe.concurrent('the report at the end of a run', () => {
+  it('has what the model makes of images that it never saw, without another command', async () => {
+    using place = temporaryPlace();
+    await using program = launch(place);
+    expect(await program.ended).toMatchObject({ code: 0, stderr: '' });
+    const files = readdirSync(join(place.path, 'run/report'));
+    for (const name of ['loss', 'roc', 'cmc', 'distributions', 'pca', 'umap', 'best']) {
+      expect(files).toEqual(expect.arrayContaining([`${name}.svg`, `${name}.png`]));
+    }
+    expect(JSON.parse(readFileSync(join(place.path, 'run/summary.json'), 'utf8'))).toHaveProperty('untrained.cmc');
+    expect(readFileSync(join(place.path, 'run/report/index.html'), 'utf8')).toContain('before training');
+    await untilAllGone(program);
+  });
+
+  it('is there without that at the first Ctrl-C, with everything else', async () => {
+    using place = temporaryPlace();
+    await using program = launch(place);
+    await until('the process that embeds images for the report', program.processes, (all) => {
+      expect(program.child.exitCode, program.output).toBeNull();
+      return all.some(({ command }) => command.includes('main.js summarise'));
+    });
+    program.child.kill('SIGINT');
+    expect((await program.ended).code).toBe(0);
+    expect(JSON.parse(readFileSync(join(place.path, 'run/report.json'), 'utf8'))).toMatchObject({
+      complete: true,
+      steps: STEPS,
+    });
+    const files = readdirSync(join(place.path, 'run/report'));
+    expect(files).toEqual(expect.arrayContaining(['index.html', 'loss.png']));
+    expect(files).not.toContain('roc.svg');
+    expect(existsSync(join(place.path, 'run/summary.json'))).toBe(false);
+    await untilAllGone(program);
+  });
+});
+
+it('what there was before training is the same network with the weights that it began with', async () => {
+  using place = temporaryPlace();
+  const summaryOf = async (run: string): Promise<{ readonly scores: unknown; readonly untrained: unknown }> => {
+    const args = ['summarise', `--model=${run}`, '--out=summary.json', '--threads=1'];
+    await using program = worker(args, { cwd: place.path });
+    expect(await program.ended).toMatchObject({ code: 0, stderr: '' });
+    return JSON.parse(readFileSync(join(place.path, 'summary.json'), 'utf8')) as Awaited<ReturnType<typeof summaryOf>>;
+  };
+  // Models that were never trained: with the weights of the recipe's seed, of another one, and of a file that the recipe names.
+  const [ofSeed, another] = [join(place.path, 'of-seed'), join(place.path, 'another')];
+  await writeModel(ofSeed, place.recipe({ steps: 1, more: 'seed: 5' }), 5);
+  await writeModel(another, place.recipe({ steps: 1, more: 'seed: 5' }), 6);
+  const own = await summaryOf('of-seed');
+  expect(own.untrained).toEqual(own.scores);
+  const other = await summaryOf('another');
+  expect(other.untrained).toEqual(own.scores);
+  expect(other.scores).not.toEqual(own.scores);
+});
