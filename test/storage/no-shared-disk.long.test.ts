@@ -8,6 +8,7 @@ import { ENDLESS } from '../e2e/support/recipe.ts';
 import { checkpointsOf, lastJson, run, savedFrom, serve, stop, succeeded, trainsWith } from '../e2e/support/runs.ts';
 import { hasMountNamespaces, startNode } from './support/nodes.ts';
 
+const LOSSES = '[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
 const skipped = hasMountNamespaces ? '' : ' (skipped: unshare cannot create a mount namespace)';
 
 async function joinFlags(coordinator: RunningProgram): Promise<string[]> {
@@ -18,8 +19,7 @@ async function joinFlags(coordinator: RunningProgram): Promise<string[]> {
 describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${skipped}`, () => {
   it('keep a sharded head in the run folder through the loss of rank 0, and resume from it', async () => {
     using place = temporaryPlace();
-    const losses = '[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
-    const recipe = place.recipe({ steps: ENDLESS, losses, more: 'head: { sharded: true }' });
+    const recipe = place.recipe({ steps: ENDLESS, losses: LOSSES, more: 'head: { sharded: true }' });
     const token = `--token-file=${join(place.path, 'join.token')}`;
     await using first = serve(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=runs/first', token]);
     const flags = await joinFlags(first);
@@ -49,5 +49,30 @@ describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${sk
     const scored = await run(place, ['evaluate', '--model=runs/second', '--json']);
     expect(lastJson<{ recallAt1: number }>(scored).recallAt1).toBeGreaterThan(0);
     for (const { disk } of [rankZero, survivor, replacement, alone]) expect(readdirSync(disk)).toEqual([]);
+  });
+
+  it('re-shard the head when no replacement comes, and the ledger proves the whole run', async () => {
+    using place = temporaryPlace();
+    const recipe = place.recipe({ steps: ENDLESS, losses: LOSSES, more: 'head: { sharded: true }' });
+    const sizes = ['--workers=3', '--set=batch.global=12', '--set=data.sampler.K=3', '--worker-wait=1'];
+    await using first = serve(place, [`--recipe=${recipe}`, '--run-dir=runs/first', ...sizes]);
+    const flags = await joinFlags(first);
+    await using rankZero = startNode(place, flags);
+    await first.logged({ event: 'worker joined' });
+    await using _second = startNode(place, flags);
+    await using _third = startNode(place, flags);
+    await first.logged(savedFrom(10));
+
+    for (const { pid } of rankZero.program.processes()) kill(pid);
+    await first.logged({ event: 'head resharded', workers: 2 });
+    const { step: restored = 0 } = await first.logged({ event: 'generation committed', workers: 2 });
+    expect(restored).toBeGreaterThanOrEqual(10);
+    await first.logged({ event: 'step' });
+    const steps = await stop(first);
+
+    await run(place, ['launch', '--resume=runs/first', '--run-dir=runs/second', '--workers=1', `--steps=${steps + 1}`]);
+    const audit = await auditOf(place, 'runs/second');
+    expect(audit).toMatchObject({ isProven: true });
+    expect(audit.generations.map(({ workers }) => workers)).toEqual([3, 2, 1]);
   });
 });

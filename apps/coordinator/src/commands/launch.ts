@@ -108,7 +108,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'min-workers',
         value: 'N',
-        help: 'Fewest workers that training continues with; default: 1, or all with a sharded head',
+        help: 'Fewest workers that training continues with; default: 1',
       },
       {
         name: 'max-workers',
@@ -124,7 +124,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'worker-wait',
         value: 'SECONDS',
-        help: 'Time to wait for replacements before a run with too few workers ends',
+        help: 'Time to wait for replacements before a sharded head is re-sharded, or a run with too few workers ends',
         default: '60',
       },
       {
@@ -267,7 +267,7 @@ function localWorkers(
 }
 
 /**
- * Tells whether `head.sharded: auto` may shard the head of such a run. A sharded head fixes the number of workers. Under gradient
+ * Tells whether `head.sharded: auto` may shard the head of such a run. A sharded head keeps a run from growing. Under gradient
  * accumulation it also needs a second forward pass and the logits of the whole global batch at once.
  */
 function suitsShardedHead({ minWorkers, maxWorkers }: LaunchFlags, numWorkers: number, numShards: number): boolean {
@@ -282,19 +282,17 @@ function membershipOptions(
   numWorkers: number,
   numShards: number,
 ): JobOptions['membership'] {
-  // With a sharded head each worker has class weights that no other has; one alone has them all, and others cannot share them.
-  const isFixed = recipe.head.sharded;
   const minWorkers = wholeNumber('--min-workers', flags.minWorkers ?? '1', 1, numWorkers);
   const maxWorkers =
     flags.maxWorkers === undefined ? numShards : wholeNumber('--max-workers', flags.maxWorkers, numWorkers, numShards);
   return {
-    minWorkers: isFixed ? numWorkers : minWorkers,
-    maxWorkers: isFixed ? numWorkers : maxWorkers,
+    minWorkers,
+    maxWorkers,
     dwellMs: 1000 * wholeNumber('--min-dwell', flags.minDwell, 0),
     waitMs: 1000 * wholeNumber('--worker-wait', flags.workerWait, 0),
     coordinatorWaitMs: 1000 * wholeNumber('--coordinator-wait', flags.coordinatorWait, 0, MOST_WAIT_SECONDS),
     mostFailures: wholeNumber('--max-failures', flags.maxFailures, 0),
-    isFixed,
+    isFixed: recipe.head.sharded,
   };
 }
 

@@ -25,6 +25,11 @@ const WORDS: Readonly<Record<string, (fields: Fields) => Some>> = {
   'head sharded': ({ workers }) => ({
     text: `The head is large, so it is sharded over ${said(workers)} workers.`,
   }),
+  'head resharded': ({ workers, reason }) => ({
+    kind: 'warning',
+    text: 'The head is re-sharded over the remaining workers, which resume from the last checkpoint.',
+    reason: workers === undefined ? said(reason) : `${said(workers)} left: ${said(reason)}`,
+  }),
   'worker came back': ({ rank, host }) => ({
     kind: 'good',
     text: `${who(rank)} on ${said(host)} came back to this coordinator.`,
@@ -61,7 +66,8 @@ const WORDS: Readonly<Record<string, (fields: Fields) => Some>> = {
     kind: 'warning',
     text: `The run waits for workers${seconds === undefined ? '' : `, ${said(seconds)} s at most`}.`,
     reason: required === undefined ? '' : `${said(alive)} of at least ${said(required)} are here`,
-    advice: 'Start more workers, or the run ends at the last checkpoint when the time is up.',
+    advice:
+      'Start more workers. When the time is up, a sharded head is re-sharded if --min-workers are left; any other run ends.',
   }),
   'set aside': ({ place, seconds, reason }) => ({
     kind: 'warning',

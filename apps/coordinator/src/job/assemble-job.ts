@@ -7,7 +7,8 @@ import { stateFile } from '../failover/state-file.ts';
 import { succession } from '../failover/succession.ts';
 import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
 import { watchForTrouble } from '../health/trouble.ts';
-import { initialState, type MembershipState } from '../membership/state.ts';
+import { withFixedSize } from '../membership/sharded-head.ts';
+import { initialState, type MembershipSettings, type MembershipState } from '../membership/state.ts';
 import { silenceTimeouts } from '../membership/timeouts.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
 import { hearing } from './hear.ts';
@@ -114,7 +115,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
   const { numWorkers, local, membership, circletVersion, resumePath, numShards, trace } = options;
   const { device = 'auto', isPrecisionOpen = false } = options;
   const recipeIn = (precision: 'bf16' | 'fp32'): string => formatJobRecipe(options, precision);
-  return initialState({
+  const settings: MembershipSettings = {
     numWorkers,
     ...membership,
     restartsWorkers: local !== null,
@@ -128,5 +129,6 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     numShards,
     trace: trace !== null,
     ...timeouts,
-  });
+  };
+  return initialState(settings.isFixed ? withFixedSize(settings, numWorkers) : settings);
 }

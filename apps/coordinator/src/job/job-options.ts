@@ -44,7 +44,7 @@ export interface MembershipOptions {
   readonly coordinatorWaitMs: number;
   /** Failures of one host or slot that set it aside; 0: none do. */
   readonly mostFailures: number;
-  /** Whether each worker holds what no other has: as many train always, and all go back to a checkpoint when one is lost. */
+  /** Whether the head is sharded. The run then does not grow, and all workers go back to a checkpoint when one is lost. */
   readonly isFixed: boolean;
 }
 

@@ -97,7 +97,9 @@ export function released(state: MembershipState, leaving: readonly MemberState[]
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
   const { isFixed, numWorkers } = state.settings;
   const generation = state.generation + 1;
-  const chosen = isFixed ? placed(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
+  // After re-sharding, the ranks of the last generation no longer fit.
+  const keepsRanks = isFixed && (state.prepared?.members.length ?? numWorkers) === numWorkers;
+  const chosen = keepsRanks ? placed(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
   const receivers = behind(chosen);
   // Nobody has a copy of another's class weights.
   const source = isFixed && receivers.length > 0 ? -1 : sourceOf(chosen);

@@ -7,6 +7,7 @@ import { candidatesOf, formIfPossible, released } from './forming.ts';
 import { placeOf } from './health.ts';
 import { abandon, lose } from './losing.ts';
 import { placed } from './places.ts';
+import { withFixedSize } from './sharded-head.ts';
 import {
   type Decision,
   type Effect,
@@ -151,7 +152,7 @@ function fixIfSharded(state: MembershipState, { shardedHead }: ControlBodies['av
   if (shardedHead !== true || settings.isFixed || state.generation > 0) return { state, effects: [] };
   const { numWorkers } = settings;
   return {
-    state: { ...state, settings: { ...settings, isFixed: true, minWorkers: numWorkers, maxWorkers: numWorkers } },
+    state: { ...state, settings: withFixedSize(settings, numWorkers) },
     effects: [log('head sharded', { workers: numWorkers })],
   };
 }

@@ -115,10 +115,12 @@ export interface MembershipSettings {
   /** Failures of one host or slot within ten minutes that set it aside for five; 0: none do. Default 3. */
   readonly mostFailures?: number;
   /**
-   * Whether each rank holds what no other has (a sharded head): all generations have the same size, whoever stays keeps its rank, and
-   * when one is lost all go back to the last checkpoint.
+   * Whether each rank holds what no other has (a sharded head). Whoever stays keeps its rank, and when one is lost all go back to the
+   * last checkpoint. The size changes only by re-sharding, when no replacement has come within `waitMs`.
    */
   readonly isFixed: boolean;
+  /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
+  readonly minReshardWorkers?: number;
   /** Whether the coordinator started the workers with slots and starts them again. */
   readonly restartsWorkers: boolean;
   readonly circletVersion: string;

@@ -6,6 +6,7 @@ import { fail, failureWith, onStop } from './ending.ts';
 import { expectedWorkers } from './enough.ts';
 import { candidatesOf, formIfPossible } from './forming.ts';
 import { lose } from './losing.ts';
+import { canReshard, reshard } from './sharded-head.ts';
 import {
   type Decision,
   isInGeneration,
@@ -66,7 +67,7 @@ function restart(state: MembershipState, nowMs: number): Decision {
 
 /**
  * Ends the run when there have been too few workers for too long. Whoever still builds, or is to be started, counts. Those that are
- * left save first what they have trained since the last checkpoint.
+ * left save first what they have trained since the last checkpoint. A sharded head is re-sharded instead, if enough workers are left.
  */
 function waitForEnough(state: MembershipState, nowMs: number): Decision {
   const { settings, hasTrained, tooFewSinceMs } = state;
@@ -80,6 +81,7 @@ function waitForEnough(state: MembershipState, nowMs: number): Decision {
     const wait = { alive: numHere, required: settings.minWorkers, seconds: Math.round(settings.waitMs / 1000) };
     return { state: waited, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
   }
+  if (canReshard(state, numHere)) return andThen(reshard(state, numHere), (next) => formIfPossible(next, nowMs));
   // Without the class weights of one that is lost there is nothing whole to save.
   const canSave = !settings.isFixed && candidatesOf(state, nowMs).some(({ standing }) => standing.hasState);
   // Whoever is left is about to save, or does.

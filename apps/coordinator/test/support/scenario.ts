@@ -1,5 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { ALL_CUT_MS } from '../../src/membership/away.ts';
+import { withFixedSize } from '../../src/membership/sharded-head.ts';
 import {
   andThen,
   type Effect,
@@ -33,7 +34,8 @@ export function runScenario(text: string): string {
     const [verb = '', ...words] = command.split(' ');
     if (verb === 'workers') {
       const numWorkers = Number(words[0]);
-      state = initialState({ ...settingsOf(numWorkers), ...moreSettings(numWorkers, words.slice(1)) });
+      const settings = { ...settingsOf(numWorkers), ...moreSettings(words.slice(1)) };
+      state = initialState(words.includes('fixed') ? withFixedSize(settings, numWorkers) : settings);
       return [...comments, command].join('\n');
     }
     if (verb === 'wait') {
@@ -82,7 +84,7 @@ export function settingsOf(numWorkers: number): MembershipSettings {
 }
 
 /** `min=2 max=3 dwell=5000 failures=0 fixed`. */
-function moreSettings(numWorkers: number, words: readonly string[]): Partial<MembershipSettings> {
+function moreSettings(words: readonly string[]): Partial<MembershipSettings> {
   const { min, max, dwell, resume, failures } = namedWords(words);
   return {
     ...(min === undefined ? {} : { minWorkers: Number(min) }),
@@ -90,7 +92,6 @@ function moreSettings(numWorkers: number, words: readonly string[]): Partial<Mem
     ...(dwell === undefined ? {} : { dwellMs: Number(dwell) }),
     ...(resume === undefined ? {} : { resumePath: resume }),
     ...(failures === undefined ? {} : { mostFailures: Number(failures) }),
-    ...(words.includes('fixed') ? { isFixed: true, minWorkers: numWorkers, maxWorkers: numWorkers } : {}),
   };
 }
 

@@ -131,6 +131,11 @@ export async function takePart(
         const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
         group = formed;
         await selfCheck.run(formed, signal);
+        if (recipe.head.sharded && record.source < 0) {
+          // Re-sharding replaces the trainer, whose tensors a checkpoint in progress still reads.
+          await unlessEnded(saves.settled(), signal);
+          standing.hasState = false;
+        }
         const own = await worker.trainerAt({ rank, size: members.length });
         trainer = own;
         own.regroup(formed);
