@@ -57,6 +57,7 @@ const mayImport = {
     'ledger',
     'diagnostics',
   ],
+  circlet: ['coordinator', 'worker', 'recipe', 'backbone', 'loss', 'data', 'ops', 'training'],
 };
 
 export default tseslint.config(

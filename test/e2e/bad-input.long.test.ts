@@ -123,10 +123,10 @@ const images: readonly BadInput[] = [
 
 const models: readonly BadInput[] = [
   {
-    what: 'no TensorFlow to score with',
+    what: 'neither pip nor TensorFlow to score with',
     prepare: (place) => () =>
-      circlet(['evaluate', `--model=${trained}`], options(place, { XDG_CACHE_HOME: place.path })),
-    names: ['tensorflow:install'],
+      circlet(['evaluate', `--model=${trained}`], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path })),
+    names: ['pip'],
   },
   {
     what: 'truncated checkpoint',

@@ -184,17 +184,18 @@ const host: readonly BadInput[] = [
     names: ['--coordinator', 'there'],
   },
   {
-    what: 'no TensorFlow',
+    what: 'neither pip nor TensorFlow',
     prepare: (place) => {
       const recipe = place.recipe({ steps: 3 });
-      return () => circlet(['launch', `--recipe=${recipe}`], options(place, { XDG_CACHE_HOME: place.path }));
+      return () =>
+        circlet(['launch', `--recipe=${recipe}`], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path }));
     },
-    names: ['tensorflow:install'],
+    names: ['pip'],
   },
   {
-    what: 'no TensorFlow, for the quick start: before its images are drawn',
-    prepare: (place) => () => circlet(['launch'], options(place, { XDG_CACHE_HOME: place.path })),
-    names: ['tensorflow:install'],
+    what: 'neither pip nor TensorFlow, for the quick start: before its images are drawn',
+    prepare: (place) => () => circlet(['launch'], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path })),
+    names: ['pip'],
   },
   {
     what: 'no pip',

@@ -220,7 +220,11 @@ program
   .hook('preAction', useDevice)
   .action(async (flags: EmbedFlags) => {
     const { embedImages } = await import('@circlet/inference/embed');
-    await embedImages(flags, { print: (line) => process.stdout.write(`${line}\n`), stream: process.stderr });
+    await embedImages(flags, {
+      print: (line) => process.stdout.write(`${line}\n`),
+      stream: process.stderr,
+      onProgress: (progress) => process.send?.(progress),
+    });
   });
 program
   .command('search')
@@ -263,7 +267,9 @@ async function main(): Promise<void> {
       return;
     }
     const isUsers = isUserError(error);
-    const { message, stack } = error as Error;
+    const { name, code, message, stack } = error as Error & { readonly code?: string };
+    // A library caller gets the error with its code.
+    if (process.connected) await new Promise((sent) => process.send?.({ error: { name, code, message } }, sent));
     process.stderr.write(`${isUsers ? message : (stack ?? message)}\n`);
     process.exitCode = isUsers ? 2 : 1;
   }

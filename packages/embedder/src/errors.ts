@@ -14,7 +14,7 @@ export class EmbedderModelError extends EmbedderError {
 
   constructor(place: string, problem: string, remedy: string, options?: ErrorOptions) {
     super(
-      `expected what coordinator:export --format=tfjs writes at ${readable(place, MOST_CHARACTERS)}, got ${readable(problem, MOST_CHARACTERS)}; ${remedy}`,
+      `expected what circlet export --format=tfjs writes at ${readable(place, MOST_CHARACTERS)}, got ${readable(problem, MOST_CHARACTERS)}; ${remedy}`,
       options,
     );
     this.name = 'EmbedderModelError';

@@ -33,7 +33,7 @@ export interface Embedder {
 }
 
 /**
- * Loads what `coordinator:export --format=tfjs` has written, for the backend of tfjs that is in use. Images are resized and normalised as
+ * Loads what `circlet export --format=tfjs` has written, for the backend of tfjs that is in use. Images are resized and normalised as
  * in training.
  *
  * @throws EmbedderModelError

@@ -9,7 +9,7 @@ import { PageNotBuiltError, PageWriteError } from './errors.ts';
 const PART_BYTES = 3 * 2 ** 20;
 
 export interface PageOptions {
-  /** The folder that `coordinator:export --format=tfjs` has written. */
+  /** The folder that `circlet export --format=tfjs` has written. */
   readonly folder: string;
   /** What the page calls the model. */
   readonly name: string;

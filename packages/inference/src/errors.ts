@@ -46,7 +46,7 @@ export class EmbeddingsDamagedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_EMBEDDINGS_DAMAGED';
 
   constructor(path: string, problem: string, options?: ErrorOptions) {
-    super(`${path} is not as coordinator:embed wrote it: ${problem}; remove it and embed the images again`, options);
+    super(`${path} is not as circlet embed wrote it: ${problem}; remove it and embed the images again`, options);
     this.name = 'EmbeddingsDamagedError';
   }
 }

@@ -1,4 +1,4 @@
-import { readable } from '@circlet/common';
+import { commandLine, readable } from '@circlet/common';
 
 /** What every failure of this package has: a stable code to match on (docs/errors.md has what to do for each). */
 export abstract class TensorFlowError extends Error {
@@ -11,7 +11,7 @@ export class RuntimeLoadError extends TensorFlowError {
   readonly directory: string;
 
   constructor(directory: string, reason: string, options?: ErrorOptions) {
-    super(`TensorFlow cannot be loaded from ${directory}: ${reason}; run 'npx nx run tensorflow:install'`, options);
+    super(`TensorFlow cannot be loaded from ${directory}: ${reason}; run '${commandLine('install')}'`, options);
     this.name = 'RuntimeLoadError';
     this.directory = directory;
   }
@@ -186,7 +186,7 @@ export class RuntimeMissingError extends TensorFlowError {
 
   constructor(
     problem: string,
-    whatToDo = "run 'npx nx run tensorflow:install', or name a folder with the libraries in CIRCLET_TENSORFLOW_DIR",
+    whatToDo = `run '${commandLine('install')}', or name a folder with the libraries in CIRCLET_TENSORFLOW_DIR`,
   ) {
     super(`${problem}; ${whatToDo}`);
     this.name = 'RuntimeMissingError';

@@ -1,3 +1,5 @@
+import { commandLine } from '@circlet/common';
+
 /** What every failure of this package (outside checkpoint/) has; docs/errors.md has what to do for each code. */
 export abstract class TrainingError extends Error {
   abstract readonly code: `CIRCLET_TRAINING_${string}`;
@@ -77,7 +79,7 @@ export class AllReduceCheckError extends TrainingError {
     super(
       `the all-reduce self-check failed with ${engine} and a world size of ${worldSize}: element ${index} came back as ${got} ` +
         `instead of ${expected}. Gradients would be wrong too, so this worker does not train. Run ` +
-        `'npx nx run coordinator:doctor' on each node (with --gpus if it has GPUs) to find the faulty device.`,
+        `'${commandLine('doctor')}' on each node (with --gpus if it has GPUs) to find the faulty device.`,
     );
     this.name = 'AllReduceCheckError';
   }

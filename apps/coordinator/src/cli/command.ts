@@ -32,7 +32,17 @@ export interface Command<Flags = never> {
   /** Command lines without the program's name. A line that begins with `#` is a comment. */
   readonly examples: readonly string[];
   /** Runs the command with its flags in camel case, and returns the exit code. */
-  run(flags: Flags, args: readonly string[]): Promise<number>;
+  run(flags: Flags, args: readonly string[], caller?: Caller): Promise<number>;
+}
+
+/** A program that runs a command through the library. The command then prints nothing and throws its errors. */
+export interface Caller {
+  /** Stops the command. */
+  readonly signal: AbortSignal;
+  /** Whether Ctrl-C and SIGTERM stop a training too, as they do on the command line. */
+  readonly handlesSignals: boolean;
+  /** Receives what `--log-format=json` would print, and the result. */
+  emit(event: string, fields: object): void;
 }
 
 /** Puts flags under a heading of the help. */

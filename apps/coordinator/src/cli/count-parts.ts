@@ -50,6 +50,7 @@ export async function countParts(
   await Promise.all(
     children.map(async (child, index) => {
       child.on('message', (progress) => {
+        if ('error' in (progress as object)) return;
         told[index] = progress as PartProgress;
         const all = told.filter((one) => one !== undefined);
         if (all.length === files.length)

@@ -2,26 +2,29 @@ import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { EXIT, POOL_THREADS, programPath, UsageError } from '@circlet/common';
 import { RunFailedError } from '../errors.ts';
+import type { Caller } from './command.ts';
 import { ensureTensorflow } from './ensure-tensorflow.ts';
 
-type FlagValue = string | boolean | undefined;
+type FlagValue = string | number | boolean | undefined;
 
 /** What ends this program, and what it has started with it. */
 export const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Has a worker process do what needs TensorFlow, which this program never loads. What it prints comes out here. A signal ends both at
- * once: nothing of it must be saved.
+ * Runs a command that needs TensorFlow, which this program never loads, in a worker process. Its output appears here, or reaches the
+ * caller as events. A signal ends it at once, because it has nothing to save.
  *
- * @param flags as commander has them; they go on under the names that they have there
- * @param what it does, for the sentence about its end: `scores`
- * @returns its exit code
- * @throws RunFailedError when it crashed
+ * @param flags - The command's flags in camel case.
+ * @param what - A verb for the message about a crash, such as `scores`.
+ * @returns The exit code.
+ * @throws RunFailedError when the process crashed
  */
-export async function runInWorker(command: string, flags: object, what: string): Promise<number> {
-  await ensureTensorflow((flags as { readonly device?: string }).device);
+export async function runInWorker(command: string, flags: object, what: string, caller?: Caller): Promise<number> {
+  await ensureTensorflow((flags as { readonly device?: string }).device, caller);
+  if (caller !== undefined) return runForCaller(command, flags, caller);
   const child = spawnWorker(command, flags, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
   let isInterrupted = false;
   const onSignal = (): void => {
@@ -29,16 +32,39 @@ export async function runInWorker(command: string, flags: object, what: string):
     child.kill('SIGKILL');
   };
   SIGNALS.forEach((signal) => process.on(signal, onSignal));
-  return new Promise((resolve, reject) => {
-    child.on('exit', (code, signal) => {
-      SIGNALS.forEach((name) => process.off(name, onSignal));
-      // A terminal tells both of them, and the worker may be first.
-      const isAsked = isInterrupted || SIGNALS.some((name) => name === signal);
-      if (code !== null) resolve(code);
-      else if (isAsked) resolve(EXIT.INTERRUPTED);
-      else reject(new RunFailedError(`the process that ${what} was killed by ${signal}; is memory exhausted?`));
-    });
+  const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
+  SIGNALS.forEach((name) => process.off(name, onSignal));
+  if (code !== null) return code;
+  // A terminal signals both processes, and the worker may be first.
+  if (isInterrupted || SIGNALS.some((name) => name === signal)) return EXIT.INTERRUPTED;
+  throw new RunFailedError(`the process that ${what} was killed by ${signal}; is memory exhausted?`);
+}
+
+/** A worker process sends its progress, and the error that ends it, over the IPC channel. */
+type WorkerMessage =
+  { readonly numDone: number } | { readonly error: { readonly code?: string; readonly message: string } };
+
+async function runForCaller(command: string, flags: object, { signal, emit }: Caller): Promise<number> {
+  signal.throwIfAborted();
+  const child = spawnWorker(command, { ...flags, json: true }, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
+  const abort = (): boolean => child.kill('SIGKILL');
+  signal.addEventListener('abort', abort);
+  let failure: Error | undefined;
+  child.on('message', (message: WorkerMessage) => {
+    if ('error' in message) failure = Object.assign(new Error(), message.error);
+    else emit('progress', message);
   });
+  try {
+    const [output] = await Promise.all([text(child.stdout as Readable), mustEndWell(child)]);
+    const lines = output.trimEnd().split('\n');
+    emit('result', { ...(JSON.parse(lines.pop() ?? '') as object), notes: lines });
+    return EXIT.OK;
+  } catch (error) {
+    signal.throwIfAborted();
+    throw failure ?? error;
+  } finally {
+    signal.removeEventListener('abort', abort);
+  }
 }
 
 /** Starts the worker's program with a command. @param env beside this program's own */
@@ -65,11 +91,11 @@ export async function mustEndWell(child: ChildProcess): Promise<void> {
   if (code !== EXIT.OK) throw new RunFailedError(lastWords);
 }
 
-/** `{ maxBroken: '3', json: true }` → `--max-broken=3 --json`. */
-function argumentsOf(flags: object): string[] {
-  return Object.entries(flags as Readonly<Record<string, FlagValue>>).flatMap(([name, value]) => {
+/** Spells flags as arguments: `{ maxBroken: 3, json: true }` becomes `--max-broken=3 --json`. An array repeats its flag. */
+export function argumentsOf(flags: object): string[] {
+  return Object.entries(flags as Readonly<Record<string, FlagValue | FlagValue[]>>).flatMap(([name, values]) => {
     const flag = `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-    if (value === undefined || value === false) return [];
-    return [value === true ? flag : `${flag}=${value}`];
+    const given = [values].flat().filter((value) => value !== undefined && value !== false);
+    return given.map((value) => (value === true ? flag : `${flag}=${value}`));
   });
 }

@@ -1,5 +1,5 @@
 import { EXIT } from '@circlet/common';
-import type { Command } from '../cli/command.ts';
+import type { Caller, Command } from '../cli/command.ts';
 import { DEVICE, FLIP, KIND, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 
@@ -50,12 +50,12 @@ export const command: Command<EmbedFlags> = {
     DEVICE,
   ],
   examples: ['embed --model=runs/latest --images=photos --output=photos.npy'],
-  run: (flags) => embed(flags),
+  run: (flags, _args, caller) => embed(flags, caller),
 };
 
 /** Writes embeddings into a file. Returns the exit code. @throws RunFailedError when that crashed */
-export async function embed(flags: EmbedFlags): Promise<number> {
-  const code = await runInWorker('embed', flags, 'embeds');
+async function embed(flags: EmbedFlags, caller?: Caller): Promise<number> {
+  const code = await runInWorker('embed', flags, 'embeds', caller);
   if (code === EXIT.INTERRUPTED)
     process.stdout.write('interrupted; give the same command again: it goes on from here\n');
   return code;

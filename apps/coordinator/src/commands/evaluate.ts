@@ -2,7 +2,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
-import type { Command } from '../cli/command.ts';
+import type { Caller, Command } from '../cli/command.ts';
 import { countParts } from '../cli/count-parts.ts';
 import { threadsOf } from '../cli/derive.ts';
 import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
@@ -91,23 +91,25 @@ export const command: Command<EvaluateFlags> = {
     '# With images such as lfw/NAME/NAME_0001.jpg:',
     'evaluate --model=runs/latest --data=lfw --pairs=lfw/pairs.txt',
   ],
-  run: (flags) => evaluate(flags),
+  run: (flags, _args, caller) => evaluate(flags, caller),
 };
 
 /** Scores a model. Returns the exit code. @throws UsageError, RunFailedError when a process crashed */
-export async function evaluate({ workers, ...flags }: EvaluateFlags): Promise<number> {
+export async function evaluate({ workers, ...flags }: EvaluateFlags, caller?: Caller): Promise<number> {
   const numWorkers = wholeNumber('--workers', workers, 1, MOST_WORKERS);
-  if (numWorkers === 1) return runInWorker('evaluate', flags, 'scores');
+  if (numWorkers === 1) return runInWorker('evaluate', flags, 'scores', caller);
   mustHaveParts(flags);
   const { curve, ...flagsOfParts } = flags;
   if (curve !== undefined) mustBeWritable(curve);
-  await ensureTensorflow(flags.device);
+  await ensureTensorflow(flags.device, caller);
   const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
   try {
     const files = Array.from({ length: numWorkers }, (_, index) => join(folder, `${index + 1}.counts`));
     const threads = flags.threads ?? String(threadsOf(null, undefined, numWorkers).value);
     const code = await countParts({ ...flagsOfParts, threads }, files);
-    return code === EXIT.OK ? await runInWorker('evaluate', { ...flags, merge: files.join(',') }, 'scores') : code;
+    return code === EXIT.OK
+      ? await runInWorker('evaluate', { ...flags, merge: files.join(',') }, 'scores', caller)
+      : code;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

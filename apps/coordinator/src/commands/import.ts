@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { EXIT, UsageError } from '@circlet/common';
+import { commandLine, EXIT, UsageError } from '@circlet/common';
 import { formatRecipe, type ModelRecipe } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
 import { overriddenRecipe, readRecipe } from '../cli/effective-recipe.ts';
@@ -68,7 +68,7 @@ export async function importWeights(flags: ImportFlags): Promise<number> {
     `${describeMatch(file, matched)}\n${describeChoices(recipe.model)}${warnOfNewLayer(recipe.model, matched.initial)}`,
   );
   process.stdout.write(`${model} and its recipe are written; score it:\n`);
-  process.stdout.write(`  npx nx run coordinator:evaluate --model=${flags.out} --data=PATH\n`);
+  process.stdout.write(`  ${commandLine('evaluate')} --model=${flags.out} --data=PATH\n`);
   return EXIT.OK;
 }
 

@@ -4,7 +4,7 @@ import { CIRCLET_VERSION, styleFor, UsageError } from '@circlet/common';
 import { isHeadLayoutOpen, missingWeights, presetNames, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
-import { type Command, section } from '../cli/command.ts';
+import { type Caller, type Command, section } from '../cli/command.ts';
 import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
 import {
   changesOfOrder,
@@ -21,7 +21,7 @@ import { DEVICE, OUTPUT_FLAGS, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import { formatJobRecipe, type JobOptions, type LocalWorkers } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
-import { jsonReporter } from '../output/json-reporter.ts';
+import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { textReporter } from '../output/text-reporter.ts';
 import { type AccessFlags, accessOptions, accessWarning } from '../security/access-flags.ts';
@@ -181,7 +181,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
     '# With very many classes, shard the class weights over the workers and sample a tenth of them in each step:',
     'launch --recipe=face-r100 --data=PATH --workers=8 --set=head.sharded=true --set=head.sampleRate=0.1',
   ],
-  run: (flags) => launch(flags, 'launch'),
+  run: (flags, _args, caller) => launch(flags, 'launch', caller),
 };
 
 export const DEFAULT_RECIPE = 'emoji-quickstart';
@@ -192,7 +192,7 @@ const EMULATED =
   'no bf16 arithmetic here: operands are rounded to bf16 and computed in fp32; --precision=fp32 is faster';
 
 /** Starts local workers and trains; with `serve`, waits for workers that come on their own. Returns the exit code. */
-export async function launch(flags: LaunchFlags, command: 'launch' | 'serve'): Promise<number> {
+export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
   // Everything that can be wrong is found out before anything is started or written.
   const resume = flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs);
   const device = deviceChoice(flags.device);
@@ -226,12 +226,12 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve'): P
     skipEmbeddings: flags.skipEmbeddings === true,
     circletVersion: CIRCLET_VERSION,
   };
-  using reporter = reporterOf(flags);
+  using reporter = caller === undefined ? reporterOf(flags) : eventReporter(caller.emit, Date.now);
   if (flags.check === true) {
     process.stdout.write(formatJobRecipe(options, isPrecisionOpen ? 'auto' : recipe.precision));
     return 0;
   }
-  await ensureTensorflow(device);
+  await ensureTensorflow(device, caller);
   introduce(options, reporter);
   if (resume?.shards != null && resume.shards !== numShards) {
     reporter.note(
@@ -250,7 +250,7 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve'): P
   }
   if (options.local !== null && recipe.precision === 'bf16' && !hasNativeBf16(gpus.slice(0, numWorkers)))
     reporter.warn(EMULATED);
-  return await runJob(options, reporter);
+  return await runJob(options, reporter, null, caller);
 }
 
 function localWorkers(

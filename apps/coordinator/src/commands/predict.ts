@@ -1,6 +1,6 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { readTextFile, styleFor, UsageError } from '@circlet/common';
+import { commandLine, readTextFile, styleFor, UsageError } from '@circlet/common';
 import {
   type Algorithm,
   ALGORITHMS,
@@ -145,7 +145,7 @@ function profileOf({ run, profile }: PredictFlags): StepProfile {
   if (!existsSync(file) || !statSync(file).isFile()) {
     throw new UsageError(
       profile === undefined
-        ? `--run: expected a run's folder with a ${PROFILE_FILE}, found none in ${run}; train some steps with two workers or more: npx nx run coordinator:launch --steps=30`
+        ? `--run: expected a run's folder with a ${PROFILE_FILE}, found none in ${run}; train some steps with two workers or more: ${commandLine('launch')} --steps=30`
         : `--profile: expected a file that a run has written, found none at ${profile}`,
     );
   }

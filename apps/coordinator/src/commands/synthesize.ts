@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import { EXIT, UsageError } from '@circlet/common';
+import { commandLine, EXIT, UsageError } from '@circlet/common';
 import type { SyntheticKind, SyntheticSize } from '@circlet/data';
 import { paperNames, type Recipe } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
@@ -47,7 +47,7 @@ export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promis
   const kind = paperNames().includes(name) ? DATA_SETS.find(([names]) => names.test(name))?.[1] : undefined;
   if (kind === undefined) {
     throw new UsageError(
-      `--recipe: expected one of the paper's tables, which --recipe=paper of coordinator:launch names, got '${name}'`,
+      `--recipe: expected one of the paper's tables, which --recipe=paper of circlet launch names, got '${name}'`,
     );
   }
   if (existsSync(out) && (!statSync(out).isDirectory() || readdirSync(out).length > 0)) {
@@ -58,7 +58,7 @@ export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promis
   await writeSynthetic(out, kind, size);
   process.stdout.write(
     `${size.train} classes to train with ${size.imagesPerClass} images each, made up, in ${out}\n` +
-      `npx nx run coordinator:launch --recipe=${name} --data=${out} --steps=3\n`,
+      `${commandLine('launch')} --recipe=${name} --data=${out} --steps=3\n`,
   );
   return EXIT.OK;
 }

@@ -1,3 +1,4 @@
+import { commandLine } from '@circlet/common';
 import type { RunEvent } from '@circlet/dashboard';
 import { workers } from '../membership/describe.ts';
 
@@ -73,7 +74,7 @@ const WORDS: Readonly<Record<string, (fields: Fields) => Some>> = {
     kind: 'warning',
     text: `${said(place)} is set aside for ${said(seconds)} s.`,
     reason: said(reason),
-    advice: 'Run the doctor on that host: npx nx run coordinator:doctor.',
+    advice: `Run the doctor on that host: ${commandLine('doctor')}.`,
   }),
   'generation abandoned': ({ generation, reason }) => ({
     kind: 'warning',

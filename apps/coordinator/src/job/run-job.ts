@@ -1,5 +1,7 @@
-import { EXIT, hostForOthers } from '@circlet/common';
+import { addAbortListener } from 'node:events';
+import { commandLine, EXIT, hostForOthers } from '@circlet/common';
 import { hostAndPort, tcpAddress } from '@circlet/protocol';
+import type { Caller } from '../cli/command.ts';
 import { pageToken } from '../dashboard/page-token.ts';
 import { SupersededError } from '../errors.ts';
 import { aliveSlots, type Predecessor } from '../failover/predecessor.ts';
@@ -21,12 +23,14 @@ const TICKS_PER_SECOND = 2;
  * Runs one job from membership to report, and returns the exit code.
  *
  * @param predecessor - The dead coordinator that this one replaces, or null for a new run.
+ * @param caller - The program that runs the job through the library, and can stop it.
  * @throws UsageError, PortInUseError, LedgerVersionError, RunFailedError, SupersededError
  */
 export async function runJob(
   options: JobOptions,
   reporter: Reporter,
   predecessor: Predecessor | null = null,
+  caller?: Caller,
 ): Promise<number> {
   const context = createJobContext(options, reporter, predecessor);
   using security = await openSecurity(context);
@@ -36,7 +40,7 @@ export async function runJob(
   using job = assembleJob(context, { security, control, origin: page.origin, pageTokenFile: buttons.file });
   const ticking = startTicking(job);
   const reporting = new AbortController();
-  const stopListening = listenForStop(job, reporting);
+  const stopListening = listenForStop(job, reporting, caller);
   const workersGone = async (): Promise<void> => {
     clearInterval(ticking);
     await leave(job.workers);
@@ -82,7 +86,7 @@ function startTicking(job: Job): NodeJS.Timeout {
 }
 
 /** The first request stops the run after a checkpoint, or aborts `reporting` if it has ended. The second exits at once. */
-function listenForStop(job: Job, reporting: AbortController): () => void {
+function listenForStop(job: Job, reporting: AbortController, caller?: Caller): () => void {
   const { membership, reporter, directory, tree } = job;
   const first = (reason: string): void => {
     if (membership.state.phase === 'ended') return reporting.abort(reason);
@@ -97,7 +101,13 @@ function listenForStop(job: Job, reporting: AbortController): () => void {
     reporter[Symbol.dispose]();
     process.exit(EXIT.INTERRUPTED);
   };
-  return onStopRequests({ first, second }, { process, tree, nowMs: () => performance.now(), intervalMs: 1_000 });
+  const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => first('aborted'));
+  const sources = { process, tree, nowMs: () => performance.now(), intervalMs: 1_000 };
+  const stopListening = caller?.handlesSignals === false ? undefined : onStopRequests({ first, second }, sources);
+  return () => {
+    aborting?.[Symbol.dispose]();
+    stopListening?.();
+  };
 }
 
 /** Writes the token file, if workers need one, and prints the command that joins the run. @throws UsageError */
@@ -113,7 +123,7 @@ function inviteWorkers({ options, predecessor, security, control, reporter, warn
     const { host, port } = hostAndPort(control.address);
     const withToken = tokenFile === null ? '' : ` --token-file=${tokenFile.path}`;
     const flags = `--coordinator=${tcpAddress(hostForOthers(host), port)}${withToken}`;
-    reporter.note(`waiting for ${options.numWorkers} workers: npx nx run worker:join ${flags}`);
+    reporter.note(`waiting for ${options.numWorkers} workers: ${commandLine('join')} ${flags}`);
   }
   return tokenFile;
 }

@@ -1,28 +1,36 @@
 import { pino } from 'pino';
 import { rateMeter, type Reporter } from './reporter.ts';
 
-/** One JSON object per line on standard output, for machines. */
+/** Prints one JSON object on each line of standard output, for machines. */
 export function jsonReporter(nowMs: () => number): Reporter {
-  // Synchronous: a line must not be lost when the process ends right after it.
+  // The log is synchronous, so that no line is lost when the process ends right after it.
   const log = pino(
     { base: null, messageKey: 'event', timestamp: pino.stdTimeFunctions.isoTime },
     pino.destination({ dest: 1, sync: true }),
   );
+  return eventReporter((event, fields, level = 'info') => log[level](fields, event), nowMs);
+}
+
+/** Turns everything that a run reports into named events with plain fields. */
+export function eventReporter(
+  emit: (event: string, fields: object, level?: 'info' | 'warn' | 'error') => void,
+  nowMs: () => number,
+): Reporter {
   const rateOf = rateMeter();
   return {
-    event: (event, fields = {}) => log.info(fields, event),
-    note: (text) => log.info({ text }, 'note'),
-    warn: (text) => log.warn({ text }, 'warning'),
+    event: (event, fields = {}) => emit(event, fields),
+    note: (text) => emit('note', { text }),
+    warn: (text) => emit('warning', { text }, 'warn'),
     progress({ seconds, ...progress }, run) {
       const phases = Object.fromEntries(seconds.map((entry) => [entry.phase, entry.seconds]));
       const rate = rateOf({ seconds, ...progress }, run, nowMs());
-      log.info({ ...progress, totalSteps: run.totalSteps, ...rate, seconds: phases }, 'step');
+      emit('step', { ...progress, totalSteps: run.totalSteps, ...rate, seconds: phases });
     },
     workers: () => undefined,
     evaluation: ({ scores, ...rest }) =>
-      log.info({ ...rest, scores: Object.fromEntries(scores.map(({ name, value }) => [name, value])) }, 'evaluation'),
-    report: (report, directory, page) => log.info({ ...report, directory, page }, 'report'),
-    failed: ({ name, message }) => log.error({ name, text: message }, 'failed'),
+      emit('evaluation', { ...rest, scores: Object.fromEntries(scores.map(({ name, value }) => [name, value])) }),
+    report: (report, directory, page) => emit('report', { ...report, directory, page }),
+    failed: ({ name, message }) => emit('failed', { name, text: message }, 'error'),
     [Symbol.dispose]: () => undefined,
   };
 }

@@ -1,4 +1,4 @@
-import { duration, type Style } from '@circlet/common';
+import { commandLine, duration, type Style } from '@circlet/common';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import type { Cause } from '../health/stragglers/judge.ts';
 import { describeDevices, type WorkerDevice } from '../job/worker-devices.ts';
@@ -154,8 +154,8 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   );
   lines.push(
     report.complete
-      ? `Score it again:  npx nx run coordinator:evaluate --model=${report.model}`
-      : `Go on with it:  npx nx run coordinator:launch --resume=${directory}`,
+      ? `Score it again:  ${commandLine('evaluate')} --model=${report.model}`
+      : `Go on with it:  ${commandLine('launch')} --resume=${directory}`,
   );
   return lines.join('\n');
 }

@@ -69,7 +69,7 @@ async function summarise(
       onLine: (text) => reporter.note(text),
     });
   } catch (error) {
-    const without = 'the report goes without what the model makes of images, which coordinator:report adds';
+    const without = 'the report goes without what the model makes of images, which circlet report adds';
     if (stop.aborted) return reporter.note(`${String(stop.reason)}: ${without}`);
     const why = limit.aborted ? `it took more than ${duration(limitSeconds)}` : (error as Error).message;
     reporter.warn(`${without}: ${why}`);

@@ -135,7 +135,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     const numEvents = await page.locator('#events li').count();
     await first.goesAway();
     await until(page, '#link', 'connection lost');
-    await until(page, '#rescue', 'coordinator:take-over runs/20261127-emoji-quickstart');
+    await until(page, '#rescue', 'circlet take-over runs/20261127-emoji-quickstart');
     await using second = await serveLiveRun({ port: Number(new URL(first.origin).port) });
     second.trains(0);
     second.trains(1);

@@ -166,7 +166,7 @@ describe('probes', () => {
   });
 
   it('TensorFlow that crashes', () => {
-    expect(said([{ gpu: null, probed: { failed } }])).toEqual([naming(/^error: /, 'SIGILL', 'tensorflow:install')]);
+    expect(said([{ gpu: null, probed: { failed } }])).toEqual([naming(/^error: /, 'SIGILL', 'circlet install')]);
   });
 
   it('workers that cannot share memory, or not even meet', () => {

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { programPath } from '@circlet/common';
+import { commandLine, programPath } from '@circlet/common';
 import { readable } from '@circlet/protocol';
 import {
   gpusOf,
@@ -101,17 +101,17 @@ function remedyFor(log: string): string {
     return "Repair or update NVIDIA's driver (a container needs NVIDIA_DRIVER_CAPABILITIES=compute,utility)";
   }
   if (/dynamic library|dlopen/.test(log)) {
-    return "Put the missing library on LD_LIBRARY_PATH, or delete that TensorFlow installation and run 'npx nx run tensorflow:install --flavour=gpu'";
+    return `Put the missing library on LD_LIBRARY_PATH, or delete that TensorFlow installation and run '${commandLine('install')} --flavour=gpu'`;
   }
   return /memory|busy|unavailable/i.test(log)
     ? 'Stop the programs that nvidia-smi shows on this GPU, or choose another one with CUDA_VISIBLE_DEVICES'
-    : "Run 'npx nx run coordinator:doctor', or choose another GPU with CUDA_VISIBLE_DEVICES";
+    : `Run '${commandLine('doctor')}', or choose another GPU with CUDA_VISIBLE_DEVICES`;
 }
 
 function gpuBuildRemedy(): string {
   if (process.arch !== 'x64') {
-    return `TensorFlow publishes no GPU build for ${process.arch}. Select one that was built with CUDA by 'npx nx run tensorflow:install --dir=FOLDER' or '--from-python'`;
+    return `TensorFlow publishes no GPU build for ${process.arch}. Select one that was built with CUDA by '${commandLine('install')} --dir=FOLDER' or '--from-python'`;
   }
   const unset = locateTensorflow().source === 'named' ? 'Unset CIRCLET_TENSORFLOW_DIR and run' : 'Run';
-  return `${unset} 'npx nx run tensorflow:install --flavour=gpu' (it also works on a login node without a GPU)`;
+  return `${unset} '${commandLine('install')} --flavour=gpu' (it also works on a login node without a GPU)`;
 }

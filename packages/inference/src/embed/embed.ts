@@ -9,7 +9,7 @@ import { type EmbeddedBlock, embedDataset } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, placeOf } from './open-images.ts';
-import { count, type ProgressStream, rateText } from './progress-line.ts';
+import { count, type EmbedProgress, type ProgressStream, rateText } from './progress-line.ts';
 import { toldBlocks } from './told-blocks.ts';
 import { openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
 
@@ -31,6 +31,7 @@ export interface EmbedFlags extends LinkFlags {
 export interface EmbedDependencies {
   readonly print: (line: string) => void;
   readonly stream: ProgressStream;
+  readonly onProgress?: (progress: EmbedProgress) => void;
 }
 
 /** Broken images in a message; their file has all. */
@@ -40,7 +41,8 @@ const MOST_NAMED = 10;
  * Embeds all images of a data set, in its order, into one file. Killed at any time, the same command goes on.
  * @throws WorkerUsageError, EmbeddingsWriteError, and whatever data and model have to object
  */
-export async function embedImages(flags: EmbedFlags, { print, stream }: EmbedDependencies): Promise<void> {
+export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<void> {
+  const { print } = dependencies;
   const layout = layoutOf(flags.output);
   const kind = dataKind(flags.kind);
   const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
@@ -70,7 +72,7 @@ export async function embedImages(flags: EmbedFlags, { print, stream }: EmbedDep
     const maxBroken = Math.max(0, (mostBroken ?? recipe.data.maxBroken) - output.broken);
     const { mirrored, unitLength } = settings;
     const blocks = embedDataset(dataset, { recipe, trainer, first: before, mirrored, unitLength, maxBroken });
-    work = await takeAll(blocks, output, dataset.items.length, stream);
+    work = await takeAll(blocks, output, dataset.items.length, dependencies);
   }
   const about = await output.finish();
   const done = about.data.images - before;
@@ -99,12 +101,12 @@ async function takeAll(
   blocks: AsyncIterable<EmbeddedBlock>,
   output: UnfinishedEmbeddings,
   numImages: number,
-  stream: ProgressStream,
+  { stream, onProgress }: EmbedDependencies,
 ): Promise<Work> {
   const beganMs = performance.now();
   const before = { numImages, numBefore: output.next, numBroken: output.broken };
   let numZero = 0;
-  for await (const block of toldBlocks(blocks, stream, before)) {
+  for await (const block of toldBlocks(blocks, stream, before, onProgress)) {
     await output.append(block);
     numZero += block.numZero;
   }

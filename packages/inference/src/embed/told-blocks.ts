@@ -6,6 +6,7 @@ export async function* toldBlocks(
   blocks: AsyncIterable<EmbeddedBlock>,
   stream: ProgressStream,
   before: Omit<EmbedProgress, 'numDone'>,
+  onProgress?: (progress: EmbedProgress) => void,
 ): AsyncGenerator<EmbeddedBlock> {
   const progress = progressTeller(stream, () => performance.now());
   let { numBroken } = before;
@@ -13,7 +14,9 @@ export async function* toldBlocks(
     for await (const block of blocks) {
       yield block;
       numBroken += block.broken.length;
-      progress.tell({ ...before, numDone: block.next, numBroken });
+      const done = { ...before, numDone: block.next, numBroken };
+      progress.tell(done);
+      onProgress?.(done);
     }
   } finally {
     progress.end();

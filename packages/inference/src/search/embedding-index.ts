@@ -33,7 +33,7 @@ const BLOCK_VALUES = 2 ** 23;
 export function openIndex(path: string, blockValues: number = BLOCK_VALUES): StoredIndex {
   const files = embeddingFiles(path);
   if (!existsSync(path)) {
-    throw new WorkerUsageError(`--index: expected a file that coordinator:embed has made, found nothing at ${path}`);
+    throw new WorkerUsageError(`--index: expected a file that circlet embed has made, found nothing at ${path}`);
   }
   if (!existsSync(files.about)) {
     throw new WorkerUsageError(

@@ -82,7 +82,7 @@ async function searchImages(wanted: Search): Promise<void> {
   const { flags, print, stream } = wanted;
   if (flags.model === undefined) {
     throw new WorkerUsageError(
-      `--model: expected the model that is to embed the images of ${flags.index}, got none; name it, or a file that coordinator:embed has made by --index`,
+      `--model: expected the model that is to embed the images of ${flags.index}, got none; name it, or a file that circlet embed has made by --index`,
     );
   }
   const model = findModel(flags.model);

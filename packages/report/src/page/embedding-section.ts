@@ -9,7 +9,7 @@ export function embeddingSection(runs: readonly RunFacts[]): Markup {
   const known = runs.flatMap(({ name, summary }) => (summary === null ? [] : [{ name, summary }]));
   const [first] = known;
   if (first === undefined) {
-    return markup`<section class="card"><h2>Images that the model never saw</h2><p class="aside">ROC, CMC, distributions, maps and retrievals are worked out by <code>npx nx run coordinator:report</code>, from the model of a run.</p></section>`;
+    return markup`<section class="card"><h2>Images that the model never saw</h2><p class="aside">ROC, CMC, distributions, maps and retrievals are worked out by <code>circlet report</code>, from the model of a run.</p></section>`;
   }
   const columns = [
     ...known.map(({ name, summary }) => ({ name: runs.length === 1 ? 'this model' : name, scores: summary.scores })),

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { commandLine } from '@circlet/common';
 import { RuntimeMissingError } from '../errors.ts';
 
 /** The TensorFlow release whose libraries are installed. */
@@ -8,7 +9,7 @@ export const TENSORFLOW_VERSION = '2.21.0';
 
 export type Flavour = 'cpu' | 'gpu';
 
-/** What a user has chosen with `tensorflow:install`, for all clones: the libraries in a folder, or which ones to download. */
+/** What a user has chosen with `circlet install`, for all clones: the libraries in a folder, or which ones to download. */
 export type Choice = { readonly directory: string } | { readonly flavour: Flavour };
 
 /** Circlet's folder in the user's cache, shared by all clones: `$XDG_CACHE_HOME/circlet`, by default `~/.cache/circlet`. */
@@ -47,7 +48,7 @@ export interface RuntimeLocation {
 
 /**
  * Where TensorFlow's libraries are: the folder in CIRCLET_TENSORFLOW_DIR, else what was chosen with
- * `tensorflow:install`, else the GPU or CPU installation in the cache.
+ * `circlet install`, else the GPU or CPU installation in the cache.
  *
  * @param options - `forCpu` says that no GPU will be used. The CPU build is preferred then, and either build will do.
  * @throws RuntimeMissingError when there is none, or the named or chosen folder has no libraries
@@ -63,9 +64,8 @@ export function locateRuntime(
   }
   const choice = readChoice(cache);
   if (choice !== null && 'directory' in choice) {
-    const wayOut =
-      "choose another with --dir, or go back to the downloaded ones: 'npx nx run tensorflow:install --download'";
-    return { directory: mustHaveLibraries(choice.directory, 'tensorflow:install --dir', wayOut), source: 'chosen' };
+    const wayOut = `choose another with --dir, or go back to the downloaded ones: '${commandLine('install')} --download'`;
+    return { directory: mustHaveLibraries(choice.directory, 'circlet install --dir', wayOut), source: 'chosen' };
   }
   const flavours: readonly Flavour[] = forCpu ? ['cpu', 'gpu'] : choice === null ? ['gpu', 'cpu'] : [choice.flavour];
   const installation = flavours.map((flavour) => installDirectory(flavour, cache)).find(isInstalled);
@@ -75,7 +75,7 @@ export function locateRuntime(
   return { directory: libraryDirectory(installation), source: 'installed' };
 }
 
-/** Whether a folder of libraries is the CPU build that `tensorflow:install` downloads. */
+/** Whether a folder of libraries is the CPU build that `circlet install` downloads. */
 export function isCpuBuild(directory: string, cache: string = cacheDirectory()): boolean {
   return resolve(directory) === resolve(libraryDirectory(installDirectory('cpu', cache)));
 }

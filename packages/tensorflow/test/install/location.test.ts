@@ -39,7 +39,7 @@ function putInstallation(flavour: 'cpu' | 'gpu'): string {
 }
 
 it('says how to install what is not there', () => {
-  expect(() => locateRuntime(cache)).toThrow(failure('CIRCLET_TENSORFLOW_MISSING', cache, 'tensorflow:install'));
+  expect(() => locateRuntime(cache)).toThrow(failure('CIRCLET_TENSORFLOW_MISSING', cache, 'circlet install'));
 });
 
 it('takes no unfinished installation', () => {

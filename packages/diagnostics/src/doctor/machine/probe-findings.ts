@@ -1,4 +1,4 @@
-import { formatBytes } from '@circlet/common';
+import { commandLine, formatBytes } from '@circlet/common';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import type { MemoryProbe, Probed, TensorflowProbe } from './worker-probe.ts';
@@ -44,11 +44,11 @@ function obstacleOf(gpu: string | null, probed: Probed<TensorflowProbe>, othersC
     const { code, message } = probed.failed;
     // These say themselves what to do.
     if (code.startsWith('CIRCLET_')) return oneSentence(message);
-    return `TensorFlow does not compute: ${oneSentence(message)}; ${remedy('install it again with npx nx run tensorflow:install')}`;
+    return `TensorFlow does not compute: ${oneSentence(message)}; ${remedy(`install it again with ${commandLine('install')}`)}`;
   }
   return isUsed(gpu, probed.found)
     ? null
-    : `TensorFlow does not see what nvidia-smi shows; ${remedy('install the libraries for GPUs with npx nx run tensorflow:install --flavour=gpu')}`;
+    : `TensorFlow does not see what nvidia-smi shows; ${remedy(`install the libraries for GPUs with ${commandLine('install')} --flavour=gpu`)}`;
 }
 
 function describe({ version, directory, gpus }: TensorflowProbe, all: readonly TensorflowProbe[]): string {

@@ -1,4 +1,4 @@
-import { hostForOthers, PortInUseError } from '@circlet/common';
+import { commandLine, hostForOthers, PortInUseError } from '@circlet/common';
 import { hostAndPort, isIPv6Address, readable, tcpAddress } from '@circlet/protocol';
 import { Router } from 'zeromq';
 import type { Finding } from '../finding.ts';
@@ -86,7 +86,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   });
   try {
     const all = new Promise<void>((resolve) => (arrived = () => void (guests.size === numHosts - 1 && resolve())));
-    say(`waiting for ${numHosts - 1} more: npx nx run coordinator:doctor --peer=${tcpAddress(shown, port)}`);
+    say(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(shown, port)}`);
     await within(all, patienceMs, undefined);
     // In the same order every time, whoever came first.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));

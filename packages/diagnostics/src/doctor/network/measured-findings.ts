@@ -1,4 +1,4 @@
-import { formatBytes } from '@circlet/common';
+import { commandLine, formatBytes } from '@circlet/common';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import { few } from './few.ts';
@@ -38,10 +38,10 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
     ),
     fastest < LEAST_RATE
       ? check('bandwidth').warning(
-          `edges carry ${betweenRates(measured)}: gradients will wait; use a faster network or one host, and see what it costs with coordinator:predict ${link}`,
+          `edges carry ${betweenRates(measured)}: gradients will wait; use a faster network or one host, and see what it costs with ${commandLine('predict')} ${link}`,
         )
       : check('bandwidth').ok(
-          `edges carry ${betweenRates(measured)}; what a training makes of it: coordinator:predict ${link}`,
+          `edges carry ${betweenRates(measured)}; what a training makes of it: ${commandLine('predict')} ${link}`,
         ),
     ...waysOf(far).map(({ way, those }) =>
       check('latency').warning(

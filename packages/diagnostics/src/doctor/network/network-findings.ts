@@ -1,4 +1,4 @@
-import { isVirtual } from '@circlet/common';
+import { commandLine, isVirtual } from '@circlet/common';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import { edgeFindings } from './edge-findings.ts';
@@ -67,7 +67,7 @@ function equalFindings(cards: readonly HostCard[], names: readonly string[]): Fi
       ? []
       : [
           versions.error(
-            `${tensorflow}: programs would differ; run npx nx run tensorflow:install of the same release on all hosts`,
+            `${tensorflow}: programs would differ; run ${commandLine('install')} of the same release on all hosts`,
           ),
         ]),
     ...(cudnn === null

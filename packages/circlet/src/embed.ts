@@ -1,0 +1,37 @@
+import { call } from './call.ts';
+import type { ImageProgress, ModelOptions } from './model-options.ts';
+
+export interface EmbedOptions extends ModelOptions {
+  /** The images to embed: a data set, a folder or one image. */
+  readonly images: string;
+  /** The file to write. Its extension selects the format: `.npy`, `.safetensors` or `.jsonl`. */
+  readonly output: string;
+  /** Skips the L2 normalisation. */
+  readonly raw?: boolean;
+  /** The most corrupt images to skip before failing. The default is the recipe's. */
+  readonly maxBroken?: number;
+}
+
+export interface EmbedResult {
+  /** The absolute path of the file. */
+  readonly output: string;
+  readonly rows: number;
+  readonly dimension: number;
+  /** The number of corrupt images that were skipped. */
+  readonly broken: number;
+  /** The lines that the command prints, with everything that was skipped or assumed. */
+  readonly notes: readonly string[];
+}
+
+/**
+ * Writes the embeddings of images to a file, as `circlet embed` does. An aborted call rejects with the signal's reason, and the same
+ * call resumes where it stopped.
+ *
+ * @example
+ * const { rows, dimension } = await embed({ model: 'runs/latest', images: 'photos', output: 'photos.npy' });
+ */
+export function embed({ onProgress, ...options }: EmbedOptions): Promise<EmbedResult> {
+  return call('embed', options, 'result', (event, fields) => {
+    if (event === 'progress') onProgress?.(fields as ImageProgress);
+  });
+}

@@ -1,0 +1,42 @@
+import { call } from './call.ts';
+import type { ImageProgress, ModelOptions } from './model-options.ts';
+
+export interface EvaluateOptions extends ModelOptions {
+  /** The images to evaluate on. The default is the held-out classes of the training data. */
+  readonly data?: string;
+  /** The default is verification if there are pairs, and retrieval otherwise. */
+  readonly protocol?: 'retrieval' | 'verification' | 're-identification' | 'templates' | 'identification' | 'megaface';
+  /** A list of pairs to verify, such as LFW's pairs.txt. */
+  readonly pairs?: string;
+  /** A regular expression whose first group finds the camera in file names. */
+  readonly cameraPattern?: string;
+  /** Further values of K for Recall@K or CMC@K. */
+  readonly ks?: readonly number[];
+}
+
+/** The object that `circlet evaluate --json` prints. docs/evaluation.md defines each protocol's metrics, which are fractions. */
+export interface EvaluateResult {
+  readonly protocol: string;
+  readonly images: number;
+  readonly classes: number;
+  /** The number of corrupt images that were skipped. */
+  readonly skipped: number;
+  readonly recallAt1?: number;
+  readonly map?: number;
+  readonly mapAtR?: number;
+  /** The lines that the command prints, with everything that was skipped or assumed. */
+  readonly notes: readonly string[];
+  readonly [metric: string]: unknown;
+}
+
+/**
+ * Evaluates a trained model on images, as `circlet evaluate` does. An aborted call rejects with the signal's reason.
+ *
+ * @example
+ * const { recallAt1, mapAtR } = await evaluate({ model: 'runs/latest', data: 'test-photos' });
+ */
+export function evaluate({ onProgress, ks, ...options }: EvaluateOptions): Promise<EvaluateResult> {
+  return call('evaluate', { ...options, ks: ks?.join(',') }, 'result', (event, fields) => {
+    if (event === 'progress') onProgress?.(fields as ImageProgress);
+  });
+}

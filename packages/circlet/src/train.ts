@@ -1,0 +1,99 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Report } from '@circlet/coordinator';
+import { call, type CallOptions } from './call.ts';
+
+/** A recipe as an object, with the keys of a recipe file. It is checked against the same schema. */
+export type RecipeInput = Readonly<Record<string, unknown>>;
+
+export interface TrainOptions extends CallOptions {
+  /** The name of a built-in recipe, a YAML file or an object. The default is `emoji-quickstart`, or the resumed run's. */
+  readonly recipe?: string | RecipeInput;
+  /** The training images, such as a folder with a subfolder for each class. */
+  readonly data?: string;
+  /** Overrides of recipe values by dotted key: `{ 'optimizer.learningRate': 0.05 }`. */
+  readonly set?: Readonly<Record<string, unknown>>;
+  readonly epochs?: number;
+  /** Stops after this many steps, without shortening the learning-rate schedule. */
+  readonly steps?: number;
+  readonly seed?: number;
+  readonly precision?: 'auto' | 'fp32' | 'bf16' | 'fp16';
+  /** Evaluates on the held-out classes every so many steps, as well as at the end. */
+  readonly validateEvery?: number;
+  /** The number of worker processes. The default is one for each GPU, or 2 on a CPU. */
+  readonly workers?: number;
+  /** The run to resume from its last checkpoint. */
+  readonly resume?: string;
+  /** The folder of this run. The default is a new one in `runs`. */
+  readonly runDir?: string;
+  /** Writes the report without the plots of held-out embeddings, which take seconds to minutes. */
+  readonly skipEmbeddings?: boolean;
+  /** Is called after each step. */
+  readonly onProgress?: (progress: TrainProgress) => void;
+  /** Is called for every line that `--log-format=json` would print. Without it, warnings go to `process.emitWarning`. */
+  readonly onEvent?: (event: TrainEvent) => void;
+}
+
+export interface TrainProgress {
+  /** The index of the step that has just been applied, from 0. */
+  readonly step: number;
+  readonly totalSteps: number;
+  readonly epoch: number;
+  readonly loss: number;
+  readonly learningRate: number;
+  readonly gradientNorm: number;
+  readonly imagesPerSecond: number;
+  readonly remainingSeconds: number;
+}
+
+/** An event such as `step`, `evaluation`, `note`, `warning` or `report`, with its fields. */
+export interface TrainEvent {
+  readonly event: string;
+  readonly [field: string]: unknown;
+}
+
+/** The content of report.json, and where the run lies. */
+export interface TrainResult extends Report {
+  /** The run's folder, which `evaluate`, `embed` and `resume` accept. */
+  readonly directory: string;
+  /** The HTML report, or null if it could not be written. */
+  readonly page: string | null;
+}
+
+/**
+ * Trains a model with worker processes, as `circlet launch` does.
+ *
+ * When `signal` aborts, the workers finish their step and save a checkpoint, and the result has `complete: false`. Before the first step
+ * there is nothing to save, so the call rejects with the signal's reason. Without a `signal`, Ctrl-C and SIGTERM stop the run in the
+ * same way. Errors have the `code` that docs/errors.md lists.
+ *
+ * @example
+ * const run = await train({ data: 'photos', epochs: 5, onProgress: ({ step, loss }) => console.log(step, loss) });
+ * console.log(run.scores, run.model);
+ */
+export async function train({ recipe, ...options }: TrainOptions = {}): Promise<TrainResult> {
+  if (typeof recipe !== 'object') return launch(recipe, options);
+  const folder = await mkdtemp(join(tmpdir(), 'circlet-recipe-'));
+  try {
+    const file = join(folder, 'recipe.yaml');
+    await writeFile(file, JSON.stringify({ name: 'custom', ...recipe }));
+    return await launch(file, options);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+function launch(
+  recipe: string | undefined,
+  { set = {}, onProgress, onEvent, ...options }: Omit<TrainOptions, 'recipe'>,
+): Promise<TrainResult> {
+  const overrides = Object.entries(set).flatMap(([key, value]) =>
+    value === undefined ? [] : `${key}=${JSON.stringify(value)}`,
+  );
+  return call('launch', { ...options, recipe, set: overrides }, 'report', (event, fields) => {
+    if (event === 'step') onProgress?.(fields as TrainProgress);
+    if (onEvent !== undefined) onEvent({ ...fields, event });
+    else if (event === 'warning') process.emitWarning((fields as { text: string }).text, 'CircletWarning');
+  });
+}

@@ -1,0 +1,87 @@
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { temporaryPlace } from '../e2e/support/place.ts';
+import { workspace } from '../e2e/support/program.ts';
+
+// These tests install the last commit outside the checkout, with npm's defaults, and download TensorFlow into an empty cache.
+const MINUTES_20 = 1_200_000;
+
+const PROGRAM = `import { embed, evaluate, train, type TrainResult } from 'circlet';
+const run: TrainResult = await train({ recipe: RECIPE, workers: 2, threads: 1, skipEmbeddings: true });
+const { images } = await evaluate({ model: run.directory });
+const { rows } = await embed({ model: run.directory, images: DATA, output: 'all.npy' });
+console.log(JSON.stringify({ steps: run.steps, images, rows }));
+`;
+
+describe('an installation', { timeout: MINUTES_20 }, () => {
+  const place = temporaryPlace();
+  const clone = join(place.path, 'clone');
+  // The variables that npm and Nx set for this test would carry the checkout's settings, ignore-scripts among them.
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(?:npm_(?!config_(?:registry|cache|cafile))|NX_|CIRCLET_|FORCE_COLOR)/.test(name),
+  );
+  const env = {
+    ...Object.fromEntries(inherited),
+    XDG_CACHE_HOME: join(place.path, 'cache'),
+    CIRCLET_HEARTBEAT_TIMEOUT: '120',
+    CIRCLET_HANG_TIMEOUT: '120',
+  };
+  const run = async (cwd: string, program: string, ...args: string[]) =>
+    (await promisify(execFile)(program, args, { cwd, env, maxBuffer: 2 ** 26 })).stdout;
+
+  beforeAll(() => run(place.path, 'git', 'clone', '--quiet', workspace, clone));
+  afterAll(() => place[Symbol.dispose]());
+
+  async function worksFrom(name: string, source: string) {
+    const project = join(place.path, name);
+    mkdirSync(project);
+    writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
+    await run(project, 'npm', 'install', source);
+    expect(existsSync(join(project, 'node_modules/@tensorflow/tfjs-node-gpu'))).toBe(false);
+    const circlet = (...args: string[]) => run(project, 'npx', '--no', 'circlet', ...args);
+    expect(await circlet('help', 'join', 'install')).toMatch(
+      /^Usage: npx circlet join [^]*^Usage: npx circlet install /m,
+    );
+
+    const printed = await circlet('launch', '--steps=2');
+    expect(printed).toContain('npx circlet evaluate');
+    expect(printed).not.toContain('nx run');
+    expect(readdirSync(join(project, 'runs/latest'))).toEqual(expect.arrayContaining(['model.safetensors', 'report']));
+    await circlet('export', '--model=runs/latest', '--format=tfjs', '--page', '--out=page');
+    expect(readdirSync(join(project, 'page'))).toContain('index.html');
+
+    const program = PROGRAM.replace('RECIPE', JSON.stringify(place.recipe({ steps: 3 }))).replace(
+      'DATA',
+      JSON.stringify(place.data),
+    );
+    writeFileSync(join(project, 'main.ts'), program);
+    const tsc = join(workspace, 'node_modules/typescript/bin/tsc');
+    await run(
+      project,
+      'node',
+      tsc,
+      '--strict',
+      '--skipLibCheck',
+      '--module',
+      'nodenext',
+      '--target',
+      'es2022',
+      'main.ts',
+    );
+    expect(JSON.parse(await run(project, 'node', 'main.js'))).toEqual({ steps: 3, images: 24, rows: 48 });
+  }
+
+  it('works from the tarball of npm run pack, and npx circlet works in the clone', async () => {
+    await run(clone, 'npm', 'ci');
+    expect(await run(clone, 'npx', '--no', 'circlet', 'help')).toContain('npx circlet launch');
+    await run(clone, 'npm', 'run', 'pack');
+    const tarballs = readdirSync(clone).filter((file) => file.endsWith('.tgz'));
+    expect(tarballs).toEqual([expect.stringMatching(/^circlet-.*\.tgz$/)]);
+    await worksFrom('from-tarball', join(clone, tarballs[0] ?? ''));
+  });
+
+  it('works from a git URL', () => worksFrom('from-git', `git+file://${clone}`));
+});
