@@ -2,13 +2,16 @@ import { initialBuffers, initialParameters, type Network } from '@circlet/backbo
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import { WeightsMismatchError, WeightsStructureError } from './errors.ts';
 import { flattenedChannels, fromTorch, torchShape, withInputsReversed } from './layout.ts';
-import { guessNames, NAME_MAPS, type WeightNames } from './name-maps.ts';
+import { candidatePrefixes, type Submodule, submoduleAt } from './module-prefixes.ts';
+import { guessNames, isTrainingOnly, NAME_MAPS, type WeightNames } from './name-maps.ts';
 import { matchGraph } from './onnx/match-graph.ts';
 import type { WeightsFile } from './read-weights.ts';
 
 export interface MatchedWeights {
   /** `graph`: they were told by what an ONNX file does with them. */
   readonly names: WeightNames | 'graph';
+  /** The prefix under which the file holds the network, such as `model.`, if it has one. */
+  readonly prefix?: string;
   /** Every parameter and running statistic of the network, in its names and layouts. */
   readonly tensors: TensorMap;
   /** Names of the file that have no part in embeddings. */
@@ -34,7 +37,7 @@ export async function matchWeights(
 ): Promise<MatchedWeights> {
   let byNames: WeightsMismatchError;
   try {
-    return matchNames(file, network, names, seed);
+    return matchAnyPrefix(file, network, names, seed);
   } catch (error) {
     if (file.graph === null || names !== 'auto' || !(error instanceof WeightsMismatchError)) throw error;
     byNames = error;
@@ -47,22 +50,60 @@ export async function matchWeights(
   return { names: 'graph', tensors: inOrder(network, tensors, seed), leftOut: [], initial: [], numMerged };
 }
 
-function matchNames(file: WeightsFile, network: Network, names: WeightNames | 'auto', seed: number): MatchedWeights {
-  const known = names === 'auto' ? namesOf(file, network) : names;
+/** Tries the whole file, then each submodule that may be the network. @throws the mismatch with the fewest differences */
+function matchAnyPrefix(
+  file: WeightsFile,
+  network: Network,
+  names: WeightNames | 'auto',
+  seed: number,
+): MatchedWeights {
+  const inFile = [...file.tensors.keys()];
+  const mismatches: WeightsMismatchError[] = [];
+  for (const prefix of file.graph === null ? candidatePrefixes(file.tensors, network) : ['']) {
+    const submodule = submoduleAt(prefix, inFile);
+    // A fast-reid model whose head does not fit is refused: its backbone alone would give other embeddings.
+    if (submodule.outside.some(([name]) => /^heads\.(bottleneck|bnneck|pool_layer)\./.test(name))) continue;
+    try {
+      return matchNames(file, submodule, network, names, seed);
+    } catch (error) {
+      if (!(error instanceof WeightsMismatchError)) throw error;
+      mismatches.push(error);
+    }
+  }
+  const count = ({ differences }: WeightsMismatchError): number => Object.values(differences).flat().length;
+  throw mismatches.reduce((best, mismatch) => (count(mismatch) < count(best) ? mismatch : best));
+}
+
+function matchNames(
+  file: WeightsFile,
+  { prefix, inside, outside }: Submodule,
+  network: Network,
+  names: WeightNames | 'auto',
+  seed: number,
+): MatchedWeights {
+  const known = names === 'auto' ? namesOf(file, inside.keys(), network) : names;
   const map = NAME_MAPS[known];
   const isOurs = known === 'circlet';
   const needed = new Map([...network.parameters, ...network.buffers].map(({ name, shape }) => [name, shape]));
-  const given = new Set([...file.tensors.keys()].map(map.toOurs));
+  const given = new Set([...inside.keys()].map(map.toOurs));
   const channels = flattenedChannels(network);
   const taken = new Map<string, NamedTensor>();
   const leftOut: string[] = [];
   const unexpected: string[] = [];
   /** By our names. */
   const shapes = new Map<string, string>();
-  for (const [theirs, { shape, values }] of file.tensors) {
-    const ours = map.toOurs(theirs);
+  const used = new Map(inside);
+  // A neck or a linear layer may stand beside the backbone.
+  for (const [name, theirs] of outside) {
+    const ours = map.toOurs(name);
+    if (ours !== null && needed.has(ours) && !given.has(ours) && !used.has(name)) used.set(name, theirs);
+    else leftOut.push(theirs);
+  }
+  for (const [name, theirs] of used) {
+    const { shape, values } = file.tensors.get(theirs) as NamedTensor;
+    const ours = map.toOurs(name);
     const places = ours === null ? [] : placesOf(ours, needed, given);
-    if (ours === null || (places.length === 0 && map.mayNotFit(ours))) leftOut.push(theirs);
+    if (ours === null || (places.length === 0 && (map.mayNotFit(ours) || isTrainingOnly(name)))) leftOut.push(theirs);
     else if (places.length === 0 || places.some((place) => taken.has(place))) unexpected.push(theirs);
     for (const place of places) {
       const ownShape = needed.get(place) as readonly number[];
@@ -76,7 +117,9 @@ function matchNames(file: WeightsFile, network: Network, names: WeightNames | 'a
     }
   }
   const absent = [...needed.keys()].filter((name) => !taken.has(name));
-  const missing = absent.filter((name) => !map.isOptional(name) && !shapes.has(name)).map(map.toTheirs);
+  const missing = absent
+    .filter((name) => !map.isOptional(name) && !shapes.has(name))
+    .map((name) => prefix + map.toTheirs(name));
   if (missing.length > 0 || unexpected.length > 0 || shapes.size > 0) {
     throw new WeightsMismatchError(file.path, network.name, known, {
       missing,
@@ -84,7 +127,14 @@ function matchNames(file: WeightsFile, network: Network, names: WeightNames | 'a
       shapes: [...shapes.values()],
     });
   }
-  return { names: known, tensors: inOrder(network, taken, seed), leftOut, initial: absent, numMerged: 0 };
+  return {
+    names: known,
+    ...(prefix !== '' && { prefix }),
+    tensors: inOrder(network, taken, seed),
+    leftOut,
+    initial: absent,
+    numMerged: 0,
+  };
 }
 
 /** What begins as a copy of another network's layers: each of MGN's branches of the end of a ResNet50, ABE's attention of BN-Inception's middle. */
@@ -107,10 +157,10 @@ function isShape(found: readonly number[], expected: readonly number[]): boolean
   return plain.join() === expected.join();
 }
 
-function namesOf({ tensors, metadata }: WeightsFile, network: Network): WeightNames {
+function namesOf({ tensors, metadata }: WeightsFile, names: Iterable<string>, network: Network): WeightNames {
   const stem = network.parameters[0]; // a convolution in all of them, whose layout tells
   const isOurs = stem !== undefined && tensors.get(stem.name)?.shape.join() === stem.shape.join();
-  return guessNames(network.name, tensors.keys(), metadata['format'] === 'circlet' || isOurs);
+  return guessNames(network.name, names, metadata['format'] === 'circlet' || isOurs);
 }
 
 function inOrder(network: Network, taken: ReadonlyMap<string, NamedTensor>, seed: number): TensorMap {

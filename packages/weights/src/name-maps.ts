@@ -28,6 +28,15 @@ export interface NameMap {
 /** Batch norms of PyTorch count the batches they have seen. */
 const COUNTER = /(^|\.)num_batches_tracked$/;
 
+/** The usual names of a classifier or a margin head, of a loss with parameters, and of the constants that trainers keep beside a network. */
+const TRAINING_ONLY =
+  /^(classif\w*|cls(_\w+)?|(fc|id|aux)_?(cls|class\w*|id)|head|logits?|last_linear|(arc|cos|ada|mag|sphere)_?(face|margin)\w*|margin\w*|(metric|partial|softmax)_fc|\w*(loss|criterion)\w*|proxies|centers|n_averaged|(pixel_)?(mean|std))(\.|$)/i;
+
+/** Whether a tensor that has no place in the network can be left out without changing the embeddings. */
+export function isTrainingOnly(name: string): boolean {
+  return TRAINING_ONLY.test(name);
+}
+
 const never = (): boolean => false;
 
 const same: NameMap = {
@@ -96,6 +105,8 @@ const fastReid: NameMap = {
       return null;
     if (name.startsWith('backbone.')) return name.slice('backbone.'.length);
     if (name.startsWith(FAST_REID_NECK)) return `bottleneck.${name.slice(FAST_REID_NECK.length)}`;
+    // Earlier versions of fast-reid call the neck `bnneck`.
+    if (name.startsWith('heads.bnneck.')) return name.replace('heads.bnneck.', 'bottleneck.');
     return name === 'heads.pool_layer.p' ? 'pool.p' : name;
   },
   toTheirs(name) {

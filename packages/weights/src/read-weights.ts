@@ -1,10 +1,13 @@
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { type NamedTensor, scanSafetensors, type TensorMap } from '@circlet/checkpoint';
 import { WeightsFormatError, WeightsUnreadableError, WeightsUnsupportedError } from './errors.ts';
 import { MAX_WEIGHTS_BYTES } from './limits.ts';
+import { withoutWrappers } from './module-prefixes.ts';
 import type { OnnxGraph } from './onnx/onnx-graph.ts';
 import { readOnnx } from './onnx/read-onnx.ts';
 import { readPytorch } from './pytorch/read-pytorch.ts';
+import type { CheckpointEntry } from './pytorch/state-dict.ts';
 import { openTorchArchive } from './pytorch/torch-archive.ts';
 import { openTorchPickles } from './pytorch/torch-pickles.ts';
 import { mustBeWithinLimits } from './weight-limits.ts';
@@ -20,21 +23,38 @@ export interface WeightsFile {
   readonly metadata: Readonly<Record<string, string>>;
   /** Of an ONNX file: what it computes, where it is no larger than that of any network here. */
   readonly graph: OnnxGraph | null;
+  /** For a PyTorch file: which of its entries the tensors are. */
+  readonly entry?: CheckpointEntry;
 }
 
 /**
  * Reads a file of weights, in the format that its first bytes tell.
+ *
+ * @param source A file, or the folder of a run, of a checkpoint or of a Hugging Face model.
  * @throws WeightsUnreadableError, WeightsFormatError, WeightsUnsupportedError; CheckpointDamagedError for a safetensors file
  */
-export async function readWeights(path: string): Promise<WeightsFile> {
+export async function readWeights(source: string): Promise<WeightsFile> {
+  const path = await weightsFileAt(source);
   const { first, size } = await beginningOf(path);
   const format = formatOf(path, first);
   if (format === 'PyTorch') {
-    const tensors = await readPytorch(path, isZip(first) ? openTorchArchive : openTorchPickles);
-    return { path, format, tensors, metadata: {}, graph: null };
+    const { tensors, entry } = await readPytorch(path, isZip(first) ? openTorchArchive : openTorchPickles);
+    return { path, format, tensors, entry, metadata: {}, graph: null };
   }
   if (format === 'ONNX') return { path, format, ...(await readOnnx(path, size)), metadata: {} };
   return { path, format, ...(await readSafetensors(path)), graph: null };
+}
+
+/** The files that stand for a folder, in order. A run that has not ended has only its checkpoints. */
+const FILES_IN_FOLDER = ['model.safetensors', 'checkpoints/latest/model.safetensors', 'pytorch_model.bin'];
+
+async function weightsFileAt(source: string): Promise<string> {
+  const statsOf = (path: string) => stat(path).catch(() => null);
+  if ((await statsOf(source))?.isDirectory() !== true) return source;
+  for (const name of FILES_IN_FOLDER) {
+    if ((await statsOf(join(source, name))) !== null) return join(source, name);
+  }
+  throw new WeightsUnreadableError(source, `a folder with none of ${FILES_IN_FOLDER.join(', ')}`);
 }
 
 async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors' | 'metadata'>> {
@@ -54,11 +74,11 @@ async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors
       inspect: (entries) => mustBeWithinLimits(path, 'safetensors file', entries),
     },
   );
-  return { tensors, metadata };
+  return { tensors: metadata['format'] === 'circlet' ? tensors : withoutWrappers(tensors), metadata };
 }
 
 /** What files of weights begin with. */
-const FIRST_BYTES = 16;
+const FIRST_BYTES = 32;
 
 async function beginningOf(path: string): Promise<{ readonly first: Buffer; readonly size: number }> {
   const file = await open(path, 'r').catch((cause: NodeJS.ErrnoException) => {
@@ -83,7 +103,7 @@ async function beginningOf(path: string): Promise<{ readonly first: Buffer; read
 }
 
 /** Of the pickles in a row that `torch.save` wrote before version 1.6: the number 0x1950a86a20f9469cfc6c. */
-const TORCH_PICKLES = Buffer.from('80028a0a6cfc9c46f920', 'hex');
+const TORCH_PICKLES = Buffer.from('8a0a6cfc9c46f920', 'hex');
 
 /** Of the tar file that it wrote before version 0.1.10. */
 const TORCH_TAR = Buffer.from('sys_info\0');
@@ -91,7 +111,7 @@ const TORCH_TAR = Buffer.from('sys_info\0');
 const isZip = (first: Buffer): boolean => first.subarray(0, 4).toString('latin1') === 'PK\x03\x04';
 
 function formatOf(path: string, first: Buffer): WeightsFormat {
-  if (isZip(first) || first.subarray(0, TORCH_PICKLES.length).equals(TORCH_PICKLES)) return 'PyTorch';
+  if (isZip(first) || (first[0] === 0x80 && first.includes(TORCH_PICKLES))) return 'PyTorch';
   if (first[8] === 0x7b /* { */) return 'safetensors';
   // A ModelProto: its first field is the version of the format, a small number.
   if (first[0] === 0x08 && (first[1] as number) < 0x20) return 'ONNX';
@@ -101,6 +121,17 @@ function formatOf(path: string, first: Buffer): WeightsFormat {
       'is a tar file as PyTorch wrote them before version 0.1.10',
       'load it in PyTorch and save it again: torch.save(torch.load(FILE), OTHER)',
     );
+  }
+  const text = first.toString('latin1');
+  if (text.startsWith('version https://git-lfs')) {
+    throw new WeightsUnsupportedError(
+      path,
+      'is a Git LFS pointer, not the weights',
+      'run git lfs pull in its repository',
+    );
+  }
+  if (/^\s*<(!doctype|html)/i.test(text)) {
+    throw new WeightsUnsupportedError(path, 'is a web page, not the weights', 'download the file again with a browser');
   }
   throw new WeightsUnsupportedError(
     path,

@@ -53,7 +53,7 @@ describe('a PyTorch file', () => {
   });
 
   it('runs nothing: a name that is not of a state_dict is refused by its name', async () => {
-    const attack = Buffer.from('cposix\nsystem\n(X\x04\x00\x00\x00true\x85R', 'latin1');
+    const attack = Buffer.from('cposix\nsystem\nX\x04\x00\x00\x00true\x85R', 'latin1');
     const { code, message } = await problemOf(one(attack));
     expect(code).toBe('CIRCLET_WEIGHTS_UNSUPPORTED');
     expect(message).toContain('posix.system');

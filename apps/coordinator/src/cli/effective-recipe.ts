@@ -137,8 +137,10 @@ function withAbsoluteWeights(recipe: Recipe): Recipe {
 
 /** Of a run on this host that begins with them. @throws UsageError */
 export function mustHaveInitialWeights({ model: { initialWeights } }: Recipe): void {
-  if (initialWeights === null || (existsSync(initialWeights) && statSync(initialWeights).isFile())) return;
-  throw new UsageError(`model.initialWeights: expected a file of weights, found none at ${initialWeights}`);
+  if (initialWeights === null || existsSync(initialWeights)) return;
+  throw new UsageError(
+    `model.initialWeights: expected a file of weights or a run's folder, found none at ${initialWeights}`,
+  );
 }
 
 function mustHaveData({ name, data }: Recipe, flag: string | undefined): void {

@@ -1,20 +1,23 @@
 import { decodeValues, type NamedTensor, type TensorMap } from '@circlet/checkpoint';
 import { WeightsFormatError } from '../errors.ts';
 import { mustBeWithinLimits } from '../weight-limits.ts';
-import { stateDictIn } from './state-dict.ts';
+import { type CheckpointEntry, stateDictIn } from './state-dict.ts';
 import { FORMAT, ofStateDict, type TorchFile } from './torch-file.ts';
 import type { TorchTensor } from './torch-names.ts';
 
 /**
  * The tensors of a network in a file that `torch.save` has written: a pickle, and the values beside it. The pickle is interpreted as
- * data by a machine that knows the names a state_dict needs: nothing is executed, and anything else is refused.
+ * data: nothing is executed, and objects beside the weights are skipped.
  *
  * @param open by the layout of the file
  * @throws WeightsFormatError, WeightsUnsupportedError
  */
-export async function readPytorch(path: string, open: (path: string) => Promise<TorchFile>): Promise<TensorMap> {
+export async function readPytorch(
+  path: string,
+  open: (path: string) => Promise<TorchFile>,
+): Promise<{ readonly tensors: TensorMap; readonly entry: CheckpointEntry }> {
   await using file = await open(path);
-  const tensors = ofStateDict(path, () => stateDictIn(file.value));
+  const { tensors, ...entry } = ofStateDict(path, () => stateDictIn(file.value));
   mustBeWithinLimits(path, FORMAT, tensors.values());
   const read = new Map<string, NamedTensor>();
   let last: { readonly key: string; readonly values: Float32Array } | undefined;
@@ -29,11 +32,11 @@ export async function readPytorch(path: string, open: (path: string) => Promise<
           `${name} needs ${numValues * bytesPerValue} bytes in storage ${key}, which ${found === null ? 'is missing' : `has ${found}`}`,
         );
       }
-      last = { key, values: decodeValues(dtype, await file.read(key)) };
+      last = { key, values: decodeValues(dtype as string, await file.read(key)) };
     }
     read.set(name, { shape: tensor.shape, values: valuesOf(tensor, last.values) });
   }
-  return read;
+  return { tensors: read, entry };
 }
 
 /** Row-major. */

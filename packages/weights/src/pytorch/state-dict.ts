@@ -1,39 +1,124 @@
-import type { PickleValue } from '@circlet/data/pickle';
-import { TorchTensor } from './torch-names.ts';
+import { isArray, OpaqueObject, type PickleValue } from '@circlet/data/pickle';
+import { MAX_WEIGHTS_TENSORS } from '../limits.ts';
+import { withoutWrappers } from '../module-prefixes.ts';
+import { TorchTensor, UnreadableTensor } from './torch-names.ts';
 
-/** Where training programs keep the weights in what they save: fast-reid, InsightFace, timm, torchvision's references, Lightning. */
-const USUAL_KEYS = ['state_dict', 'model', 'state_dict_backbone', 'model_state_dict', 'backbone', 'net', 'network'];
+/** Where trainers keep the weights: Lightning, timm, fast-reid, torchvision's references, InsightFace, DeepSpeed. */
+const USUAL_KEYS = [
+  'state_dict',
+  'model',
+  'state_dict_backbone',
+  'model_state_dict',
+  'backbone',
+  'net',
+  'network',
+  'model_state',
+  'module',
+];
 
-/** What wrappers put before every name: DataParallel, torch.compile. */
-const WRAPPERS = ['module.', '_orig_mod.'];
+/** Optimizers and schedulers hold tensors too, and never the weights. */
+const TRAINING_STATE = /optim|^opt$|sched|scaler|rng/i;
+
+/** Dictionaries and lists are searched to this depth. */
+const MAX_SEARCH_DEPTH = 3;
+/** Modules are nested at most this deep. */
+const MAX_MODULE_DEPTH = 32;
+/** A pickle may refer to one container many times, so the number of visited entries needs a limit of its own. */
+const MAX_VISITS = 16 * MAX_WEIGHTS_TENSORS;
+
+/** Which part of a checkpoint holds the weights. */
+export interface CheckpointEntry {
+  /** The keys that lead to the weights; none if the file is a bare state_dict. */
+  readonly keys: readonly string[];
+  /** The checkpoint's other top-level keys. */
+  readonly skipped: readonly string[];
+}
+
+type Tensors = Map<string, TorchTensor | UnreadableTensor>;
+
+interface Found {
+  readonly keys: readonly string[];
+  readonly tensors: Tensors;
+}
+
+interface Search {
+  visits: number;
+  /** The names of the objects that were not interpreted. */
+  readonly classes: Set<string>;
+}
 
 /**
- * The tensors of a network in what a PyTorch file holds: a state_dict, or a checkpoint with one under a usual name.
- * @throws Error with a sentence where none is
+ * Finds a network's tensors in what a PyTorch file holds: a state_dict, a pickled or scripted module, or a checkpoint with one of
+ * these. In a checkpoint a usual key wins; without one, the entry with the most tensors does.
+ *
+ * @throws Error with a sentence if there are no weights, or if one of them cannot be read
  */
-export function stateDictIn(value: PickleValue): Map<string, TorchTensor> {
-  if (!(value instanceof Map)) throw new Error('it holds no dictionary of tensors; save model.state_dict()');
-  const own = tensorsOf(value);
-  if (own.size > 0) return unwrapped(own);
-  for (const key of USUAL_KEYS) {
-    const inner = value.get(key);
-    const tensors = inner instanceof Map ? tensorsOf(inner) : new Map<string, TorchTensor>();
-    if (tensors.size > 0) return unwrapped(tensors);
+export function stateDictIn(value: PickleValue): CheckpointEntry & { readonly tensors: Map<string, TorchTensor> } {
+  const search: Search = { visits: 0, classes: new Set() };
+  const { keys, tensors: found } = findWeights(value, [], search);
+  const topKeys = value instanceof Map ? [...value.keys()].filter((key) => typeof key === 'string') : [];
+  if (found.size === 0) {
+    const has = topKeys.length === 0 ? '' : `; its keys are ${topKeys.slice(0, 10).join(', ')}`;
+    const classes = [...search.classes].slice(0, 10).join(', ');
+    throw new Error(`it has no dictionary of tensors${has}${classes === '' ? '' : `; it names ${classes}`}`);
   }
-  const keys = [...value.keys()].filter((key) => typeof key === 'string').slice(0, 10);
-  throw new Error(`it holds tensors neither at its top nor under ${USUAL_KEYS.join(', ')}, but ${keys.join(', ')}`);
+  const tensors = new Map<string, TorchTensor>();
+  for (const [name, tensor] of found) {
+    if (tensor instanceof UnreadableTensor) throw new Error(`${name} is ${tensor.description}`);
+    tensors.set(name, tensor);
+  }
+  const skipped = keys.length === 0 ? [] : topKeys.filter((key) => key !== keys[0]);
+  return { tensors: withoutWrappers(tensors), keys, skipped };
 }
 
-function tensorsOf(dictionary: ReadonlyMap<PickleValue, PickleValue>): Map<string, TorchTensor> {
-  const found = new Map<string, TorchTensor>();
-  for (const [name, value] of dictionary) {
-    if (typeof name === 'string' && value instanceof TorchTensor) found.set(name, value);
+function findWeights(value: PickleValue, keys: readonly string[], search: Search): Found {
+  const tensors: Tensors = new Map();
+  if (value instanceof OpaqueObject) {
+    search.classes.add(value.className);
+    collectModule(value, '', tensors, search, 0);
+    if (tensors.size > 0) return { keys, tensors };
   }
-  return found;
+  const inner: Found[] = [];
+  for (const [key, entry] of entriesOf(value, search)) {
+    if (isTensor(entry)) {
+      if (!isArray(value)) tensors.set(key, entry);
+    } else if (keys.length < MAX_SEARCH_DEPTH && !TRAINING_STATE.test(key)) {
+      const found = findWeights(entry, [...keys, key], search);
+      if (found.tensors.size > 0) inner.push(found);
+    }
+  }
+  const usual = USUAL_KEYS.map((key) => inner.find((found) => found.keys[keys.length] === key)).find(Boolean);
+  // A checkpoint may have a few tensors of its own beside the weights, such as the last loss.
+  return (usual === undefined ? inner : [usual]).reduce(
+    (best, found) => (found.tensors.size > best.tensors.size ? found : best),
+    { keys, tensors },
+  );
 }
 
-function unwrapped(tensors: Map<string, TorchTensor>): Map<string, TorchTensor> {
-  const wrapper = WRAPPERS.find((prefix) => [...tensors.keys()].every((name) => name.startsWith(prefix)));
-  if (wrapper === undefined) return tensors;
-  return unwrapped(new Map([...tensors].map(([name, tensor]) => [name.slice(wrapper.length), tensor])));
+/** Collects what `state_dict()` would return for an `nn.Module` that was saved whole, by torch.save or torch.jit.save. */
+function collectModule(module: OpaqueObject, prefix: string, tensors: Tensors, search: Search, depth: number): void {
+  const { state, className } = module;
+  if (!(state instanceof Map)) return;
+  if (depth > MAX_MODULE_DEPTH) throw new Error(`its modules are nested more than ${MAX_MODULE_DEPTH} deep`);
+  const groups = className.startsWith('__torch__.')
+    ? [state]
+    : ['_parameters', '_buffers', '_modules'].map((group) => state.get(group) ?? null);
+  for (const [name, member] of groups.flatMap((group) => entriesOf(group, search))) {
+    if (isTensor(member)) tensors.set(prefix + name, member);
+    else if (member instanceof OpaqueObject) collectModule(member, `${prefix}${name}.`, tensors, search, depth + 1);
+  }
+}
+
+/** Returns the items of a list by their index, and those of a dictionary whose keys are strings. */
+function entriesOf(value: PickleValue, search: Search): (readonly [string, PickleValue])[] {
+  const entries = isArray(value)
+    ? value.map((item, index) => [String(index), item] as const)
+    : [...(value instanceof Map ? value : [])];
+  search.visits += entries.length;
+  if (search.visits > MAX_VISITS) throw new Error(`it has more than ${MAX_VISITS} entries`);
+  return entries.filter((entry): entry is [string, PickleValue] => typeof entry[0] === 'string');
+}
+
+function isTensor(value: PickleValue): value is TorchTensor | UnreadableTensor {
+  return value instanceof TorchTensor || value instanceof UnreadableTensor;
 }

@@ -43,7 +43,10 @@ async function valueOf(path: string, zip: ZipFile, entry: Entry): Promise<Pickle
     throw new WeightsFormatError(path, FORMAT, `${expected}, got ${size}`);
   }
   const pickle = memorySource(Buffer.from((await contentOf(path, zip, entry)).buffer));
-  return ofStateDict(path, () => readPickle(pickle, { names: TORCH_NAMES, load: loadStorage }).value);
+  return ofStateDict(
+    path,
+    () => readPickle(pickle, { names: TORCH_NAMES, unknownNames: 'opaque', load: loadStorage }).value,
+  );
 }
 
 /** In memory of its own, held to its checksum. */
@@ -82,7 +85,8 @@ async function entriesOf(path: string, zip: ZipFile): Promise<Map<string, Entry>
   const folder = pickle.slice(0, -'data.pkl'.length);
   const below = new Map<string, Entry>();
   for (const [name, entry] of all) {
-    if (!name.startsWith(folder)) continue;
+    // A TorchScript archive also holds compressed source code, which is not needed.
+    if (!name.startsWith(folder) || name.startsWith(`${folder}code/`)) continue;
     if (entry.isEncrypted() || entry.compressionMethod !== 0 || entry.compressedSize !== entry.uncompressedSize) {
       throw new WeightsUnsupportedError(path, `has ${name} compressed or encrypted`, 'torch.save stores it as it is');
     }

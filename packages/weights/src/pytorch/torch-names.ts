@@ -1,6 +1,6 @@
 import {
   isArray,
-  NUMPY_NAMES,
+  OpaqueObject,
   type PickleFunction,
   type PickleNames,
   type PickleObject,
@@ -12,8 +12,8 @@ import { MAX_TENSOR_RANK } from '../limits.ts';
 export interface TorchStorage {
   /** Its name in the file. */
   readonly key: string;
-  /** As safetensors calls it. */
-  readonly dtype: string;
+  /** As safetensors calls it; null for a type that is not decoded. */
+  readonly dtype: string | null;
   readonly bytesPerValue: number;
   readonly numValues: number;
 }
@@ -34,6 +34,21 @@ export class TorchTensor implements PickleObject {
   }
 
   /** Attributes that somebody has hung on it. */
+  build(): void {
+    return;
+  }
+}
+
+/** A tensor whose values cannot be read. It is an error only if it belongs to the weights. */
+export class UnreadableTensor implements PickleObject {
+  readonly kind = 'object';
+  /** What it is, such as `a sparse tensor`. */
+  readonly description: string;
+
+  constructor(description: string) {
+    this.description = description;
+  }
+
   build(): void {
     return;
   }
@@ -62,7 +77,7 @@ export class StorageReference implements PickleObject {
 }
 
 /** By the class of a storage: the kind of its values as safetensors calls it, and their bytes. */
-const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string, bytes: number, name: string]> = new Map(
+const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string | null, bytes: number, name: string]> = new Map(
   (
     [
       ['FloatStorage', 'F32', 4],
@@ -75,6 +90,13 @@ const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string, bytes: numb
       ['CharStorage', 'I8', 1],
       ['ByteStorage', 'U8', 1],
       ['BoolStorage', 'BOOL', 1],
+      // The layout before version 1.6 needs the sizes of these too, to find the storages behind them.
+      ['ComplexFloatStorage', null, 8],
+      ['ComplexDoubleStorage', null, 16],
+      ['QInt8Storage', null, 1],
+      ['QUInt8Storage', null, 1],
+      ['QInt32Storage', null, 4],
+      ['storage.UntypedStorage', null, 1],
     ] as const
   ).map(([name, dtype, bytes]) => [{ kind: 'function', call: storageCalled }, [dtype, bytes, name]]),
 );
@@ -105,13 +127,16 @@ const rebuildTensor: PickleFunction = {
     if (!isCount(offset) || !isCounts(shape) || !isCounts(strides) || shape.length !== strides.length) {
       throw new Error('a tensor without offset, shape and strides');
     }
-    if (shape.length > MAX_TENSOR_RANK) throw new Error(`a tensor of ${shape.length} dimensions`);
+    if (shape.length > MAX_TENSOR_RANK) return new UnreadableTensor(`a tensor of ${shape.length} dimensions`);
     const { storage } = reference;
+    if (storage.dtype === null) return new UnreadableTensor('a tensor of complex or quantized values');
     const last = shape.reduce((sum, size, axis) => sum + (size - 1) * (strides[axis] as number), offset);
     const numValues = shape.reduce((product, size) => product * size, 1);
     // One value may stand for many (`expand`), which takes memory that the file does not have.
     if (numValues > storage.numValues || (numValues > 0 && last >= storage.numValues)) {
-      throw new Error(`a tensor of shape [${shape.join(', ')}] in a storage of ${storage.numValues} values`);
+      return new UnreadableTensor(
+        `a tensor of shape [${shape.join(', ')}] in a storage of ${storage.numValues} values`,
+      );
     }
     return new TorchTensor(storage, offset, shape, strides);
   },
@@ -120,17 +145,28 @@ const rebuildTensor: PickleFunction = {
 const rebuildParameter: PickleFunction = {
   kind: 'function',
   call([tensor]) {
-    if (tensor instanceof TorchTensor) return tensor;
-    throw new Error('a parameter that is no tensor');
+    const isTensor = tensor instanceof TorchTensor || tensor instanceof UnreadableTensor;
+    return isTensor ? tensor : new UnreadableTensor('a parameter without a tensor');
   },
 };
 
-const listed: PickleFunction = { kind: 'function', call: ([values]) => values ?? [] };
-const nothing: PickleFunction = { kind: 'function', call: () => null };
+/** `_rebuild_from_type_v2(rebuild, type, arguments, state)`: a subclass of Tensor, or a tensor with attributes. */
+const rebuildFromType: PickleFunction = {
+  kind: 'function',
+  call: ([rebuild, , args], bytesOf) =>
+    rebuild === rebuildTensor && isArray(args)
+      ? rebuildTensor.call(args, bytesOf)
+      : new UnreadableTensor('a tensor of a subclass'),
+};
 
-/** All that a state_dict needs, and what training programs put beside it; torch/_utils.py. */
+function unreadable(description: string): PickleFunction {
+  return { kind: 'function', call: () => new UnreadableTensor(description) };
+}
+
+const listed: PickleFunction = { kind: 'function', call: ([values]) => values ?? [] };
+
+/** The names that a state_dict needs (torch/_utils.py). Every other name becomes an `OpaqueObject`. */
 export const TORCH_NAMES: PickleNames = new Map<string, PickleFunction>([
-  ...NUMPY_NAMES,
   ['collections.OrderedDict', orderedDictionary],
   ['torch._utils._rebuild_tensor_v2', rebuildTensor],
   // Before version 0.4, as ImageNet's weights of torchvision were saved.
@@ -139,13 +175,19 @@ export const TORCH_NAMES: PickleNames = new Map<string, PickleFunction>([
   ['torch._utils._rebuild_parameter', rebuildParameter],
   ['torch._utils._rebuild_parameter_with_state', rebuildParameter],
   ['torch.Size', listed],
-  ['torch.device', nothing],
+  ['torch._tensor._rebuild_from_type_v2', rebuildFromType],
+  ['torch._utils._rebuild_tensor_v3', unreadable('a tensor of 8-bit floats or wide unsigned integers')],
+  ['torch._utils._rebuild_qtensor', unreadable('a quantized tensor')],
+  ['torch._utils._rebuild_sparse_tensor', unreadable('a sparse tensor')],
+  ['torch._utils._rebuild_meta_tensor_no_storage', unreadable('a meta tensor, which has no values')],
   ...[...STORAGES].map(([storage, [, , name]]): [string, PickleFunction] => [`torch.${name}`, storage]),
 ]);
 
 /** What stands for a storage in a pickle: `('storage', class, key, device, number of values)`, once with the part of another that it is. */
-export function loadStorage(id: PickleValue): StorageReference {
+export function loadStorage(id: PickleValue): StorageReference | OpaqueObject {
   const [what, storageClass, key, , numValues, part = null] = isArray(id) ? id : [];
+  // Before version 1.6, the class of a pickled module is written as ('module', class, file name, source code).
+  if (what === 'module' && storageClass instanceof OpaqueObject) return storageClass;
   const kind = STORAGES.get(storageClass as PickleFunction);
   if (what !== 'storage' || kind === undefined || typeof key !== 'string' || !isCount(numValues)) {
     throw new Error('it refers to something else than a storage of numbers');

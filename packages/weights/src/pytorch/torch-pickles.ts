@@ -3,7 +3,7 @@ import { fileSource, isArray, type PickleValue, readPickle } from '@circlet/data
 import { WeightsFormatError } from '../errors.ts';
 import { MAX_WEIGHTS_PICKLE_BYTES, MAX_WEIGHTS_TENSORS } from '../limits.ts';
 import { FORMAT, mustBeLittleEndian, ofStateDict, type TorchFile } from './torch-file.ts';
-import { loadStorage, TORCH_NAMES, type TorchStorage } from './torch-names.ts';
+import { loadStorage, StorageReference, TORCH_NAMES, type TorchStorage } from './torch-names.ts';
 
 /** Where the values of a storage lie in the file. */
 interface Place {
@@ -25,12 +25,14 @@ export async function openTorchPickles(path: string): Promise<TorchFile> {
     const storages = new Map<string, TorchStorage>();
     const load = (id: PickleValue): PickleValue => {
       const reference = loadStorage(id);
-      storages.set(reference.storage.key, reference.storage);
+      if (reference instanceof StorageReference) storages.set(reference.storage.key, reference.storage);
       return reference;
     };
     let end = 0;
     const next = (): PickleValue => {
-      const pickle = ofStateDict(path, () => readPickle(source, { names: TORCH_NAMES, load, offset: end }));
+      const pickle = ofStateDict(path, () =>
+        readPickle(source, { names: TORCH_NAMES, unknownNames: 'opaque', load, offset: end }),
+      );
       end = pickle.end;
       return pickle.value;
     };

@@ -6,6 +6,7 @@ import {
   isArray,
   isFunction,
   isObject,
+  OpaqueObject,
   PickleBytes,
   type PickleNames,
   type PickleValue,
@@ -14,6 +15,8 @@ import {
 export interface ReadPickleOptions {
   /** What the pickle may name. */
   readonly names: PickleNames;
+  /** With `opaque`, a name outside `names` becomes an inert `OpaqueObject`. Default: `refuse`. */
+  readonly unknownNames?: 'refuse' | 'opaque';
   /** Makes what an id of the pickle's own stands for (PyTorch's storages). Default: such ids are refused. */
   readonly load?: (id: PickleValue) => PickleValue;
   /** Where it begins. Default: 0. */
@@ -29,7 +32,7 @@ export interface ReadPickle {
 
 /**
  * Interprets a pickle of protocol 1 to 5 as plain data. Of the language only what such files need is known, and of names only those
- * that the caller passes; anything else is an error that says what stood there. Nothing is executed or looked up.
+ * that the caller passes; any other is an error, or an inert placeholder (`unknownNames`). Nothing is executed or looked up.
  * Source: CPython Lib/pickletools.py.
  *
  * @throws Error with a sentence: what was found, at which byte
@@ -101,6 +104,7 @@ const OPCODES: Readonly<Record<number, Perform>> = {
   0x4b: (m) => push(m, u8(m)),
   0x4d: (m) => push(m, take(m, 2).readUInt16LE()),
   0x8a: (m) => push(m, littleEndian(take(m, u8(m)))),
+  0x8b: (m) => push(m, bytes(m, signed32(m))), // LONG4: an integer of more than 255 bytes stays undecoded
   0x47: (m) => push(m, take(m, 8).readDoubleBE()),
 
   0x55: (m) => push(m, shortStr(m, u8(m))),
@@ -120,15 +124,12 @@ const OPCODES: Readonly<Record<number, Perform>> = {
   0x85: (m) => push(m, popped(m, 1)),
   0x86: (m) => push(m, popped(m, 2)),
   0x87: (m) => push(m, popped(m, 3)),
-  0x61: (m) => {
-    const value = pop(m);
-    listOnTop(m).push(value);
-  },
-  0x65: (m) => {
-    const values = toMark(m);
-    const list = listOnTop(m);
-    for (const value of values) list.push(value);
-  },
+  0x61: (m) => append(m, [pop(m)]),
+  0x65: (m) => append(m, toMark(m)),
+  // Sets are read as lists.
+  0x8f: (m) => push(m, []),
+  0x90: (m) => append(m, toMark(m)),
+  0x91: (m) => push(m, toMark(m)),
   0x73: (m) => {
     const [key, value] = popped(m, 2);
     mapOnTop(m).set(key as PickleValue, value as PickleValue);
@@ -153,6 +154,15 @@ const OPCODES: Readonly<Record<number, Perform>> = {
   },
   0x52: call,
   0x81: call,
+  0x92: (m) => {
+    pop(m); // NEWOBJ_EX: keyword arguments
+    call(m);
+  },
+  0x6f: (m) => {
+    const [callee = null, ...args] = toMark(m); // OBJ: an instance of an old-style class of Python 2
+    m.stack.push(callee, args);
+    call(m);
+  },
   0x62: (m) => {
     const state = pop(m);
     const object = top(m);
@@ -167,6 +177,7 @@ const OPCODES: Readonly<Record<number, Perform>> = {
 
 function call(m: Machine): void {
   const [callee, args] = popped(m, 2);
+  if (callee instanceof OpaqueObject) return push(m, new OpaqueObject(callee.className));
   if (!isFunction(callee) || !isArray(args)) throw new Error('it calls what is no function');
   push(m, callee.call(args, m.bytesOf));
 }
@@ -174,8 +185,10 @@ function call(m: Machine): void {
 function named(m: Machine, module: PickleValue, name: PickleValue): PickleValue {
   const full = `${typeof module === 'string' ? module : '?'}.${typeof name === 'string' ? name : '?'}`;
   const known = m.options.names.get(full);
-  if (known === undefined) throw new Error(`it names ${readable(full, 100)}, which is not among what is read here`);
-  return known;
+  if (known !== undefined) return known;
+  const shown = readable(full, 100);
+  if (m.options.unknownNames !== 'opaque') throw new Error(`it names ${shown}, which is not among what is read here`);
+  return new OpaqueObject(shown);
 }
 
 function take(m: Machine, length: number): Buffer {
@@ -291,10 +304,11 @@ function toMark(m: Machine): PickleValue[] {
   return values;
 }
 
-function listOnTop(m: Machine): PickleValue[] {
+function append(m: Machine, values: readonly PickleValue[]): void {
   const list = top(m);
+  if (list instanceof OpaqueObject) return;
   if (!isArray(list)) throw new Error('something is put into what is no list');
-  return list;
+  for (const value of values) list.push(value);
 }
 
 function mapOnTop(m: Machine): Map<PickleValue, PickleValue> {

@@ -49,6 +49,27 @@ export interface PickleObject {
   build(state: PickleValue, bytesOf: BytesOf): void;
 }
 
+/**
+ * Stands in for a class or function that the reader does not know, and for whatever the pickle makes with it. It only records what it
+ * is given: dictionary items as its own entries, and the state. Arguments and list items are dropped.
+ */
+export class OpaqueObject extends Map<PickleValue, PickleValue> implements PickleObject {
+  readonly kind = 'object';
+  /** The module and name of the class or function, such as `argparse.Namespace`. */
+  readonly className: string;
+  /** For most classes this is the instance's `__dict__`. */
+  state: PickleValue = null;
+
+  constructor(className: string) {
+    super();
+    this.className = className;
+  }
+
+  build(state: PickleValue): void {
+    this.state = state;
+  }
+}
+
 /** By module and name, a dot between: `numpy.dtype`. */
 export type PickleNames = ReadonlyMap<string, PickleFunction>;
 
