@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import type { MemberState } from '../src/membership/state.ts';
@@ -121,5 +122,22 @@ describe('scrape targets', () => {
     expect(targets.list([member('b', 'far')])).toEqual([group('far:9', 'https', 'far')]);
     // Whoever is gone is forgotten.
     expect(targets.list([member('a')])).toEqual([]);
+  });
+
+  it('are relayed by the coordinator where the reader cannot reach the loopback of a worker', async () => {
+    const targets = scrapeTargets();
+    ['near', 'far'].forEach((id) => targets.heard(id, 'http://127.0.0.1:1234/metrics'));
+    const members = [member('near', hostname()), member('far', 'far')];
+    const listed = (origin: string) => targets.list(members, new URL(origin)).map((group) => group.targets[0]);
+    expect(listed('http://127.0.0.1:9464')).toEqual(['127.0.0.1:1234', '127.0.0.1:9464']);
+    expect(listed('https://head:9464')).toEqual(['head:9464', 'head:9464']);
+    expect(targets.list(members, new URL('https://head:9464'))[1]?.labels).toEqual({
+      ...{ __scheme__: 'https', __metrics_path__: '/metrics/worker', __param_id: 'far' },
+      ...{ host: 'far', instance: 'far:1234' },
+    });
+    const scrape = targets.nextMetrics('far');
+    targets.receivedMetrics('near', 'of near');
+    targets.receivedMetrics('far', 'of far');
+    expect(await scrape).toBe('of far');
   });
 });

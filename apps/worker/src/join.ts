@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { selectedDevice } from '@circlet/inference/device';
-import { decodeJoinToken, type JoinToken } from '@circlet/security';
+import { MAX_CONTROL_BYTES } from '@circlet/protocol';
+import { decodeJoinToken, type JoinToken, registryText } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { type BuildOptions, type BuiltWorker, buildWorker } from './build-worker.ts';
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
@@ -51,7 +52,9 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   try {
     for (;;) {
       options.say(`joining ${options.coordinator}`);
-      const { link, welcome } = await join(options, instance, token, wasIn);
+      const joined = await join(options, instance, token, wasIn);
+      if (joined === null) return 0;
+      const { link, welcome } = joined;
       // The first one may be too old when it is needed again.
       if (welcome.memberToken !== '') token = decodeJoinToken(welcome.memberToken);
       job ??= welcome.job;
@@ -65,6 +68,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         }
         worker ??= await buildWorker(options, welcome, link);
         report(strangers, worker, link);
+        relayMetrics(worker, link);
         using _totals = tellTotals(worker.metrics, (totals) => link.send('totals', totals));
         options.say('joined');
         const { gpuId, gpuName } = worker.compute;
@@ -84,6 +88,15 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   }
 }
 
+/** Answers the scrapes that the coordinator relays. One that fails here times out there. */
+function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
+  link.onMetricsWanted(() => {
+    registryText(metrics.registry)
+      .then((text) => text.length < MAX_CONTROL_BYTES / 2 && link.send('metricsText', { text }))
+      .catch(() => undefined);
+  });
+}
+
 function report(strangers: Strangers, { metrics }: BuiltWorker, link: ControlLink): void {
   strangers.reportTo({
     count: metrics.stranger,
@@ -91,18 +104,22 @@ function report(strangers: Strangers, { metrics }: BuiltWorker, link: ControlLin
   });
 }
 
+/** Returns null when the user asks the worker to leave before the coordinator has answered. */
 async function join(
-  { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion }: JoinOptions,
+  { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, leave }: JoinOptions,
   instance: string,
   token: JoinToken | null,
   wasIn: boolean,
-): ReturnType<typeof joinCoordinator> {
+): Promise<Awaited<ReturnType<typeof joinCoordinator>> | null> {
+  // A worker with a slot must tell its coordinator that it leaves, or it would be started again.
+  const cancel = slot < 0 ? leave : undefined;
   try {
     const gpu = selectedDevice()?.gpu ?? null;
     const hardware = { device: gpu === null ? 'cpu' : 'gpu', nativeBf16: hasNativeBf16(gpu === null ? [] : [gpu]) };
     const self = { circletVersion, host: hostname(), pid: process.pid, slot, instance, hardware };
-    return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs);
+    return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs, cancel);
   } catch (error) {
+    if (cancel?.aborted === true) return null;
     // It was there: that it has gone is no mistake in the address.
     if (!wasIn || !(error instanceof CoordinatorUnreachableError)) throw error;
     throw new CoordinatorGoneError(patienceMs / 1000);

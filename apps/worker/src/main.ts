@@ -5,9 +5,10 @@ import { whole } from '@circlet/inference/integer-flag';
 import type { SearchFlags } from '@circlet/inference/search';
 import { pageAccess, pageWarning, type PageFlags } from '@circlet/security';
 import { Command, CommanderError } from 'commander';
-import { readJoinToken } from './control/join-keys.ts';
+import { readJoinToken, waitForFile } from './control/join-keys.ts';
 import { endAtOnce } from './end-at-once.ts';
 import { isUserError } from './errors.ts';
+import { leaveOnSignals } from './leave-on-signals.ts';
 import { hasLargePool, runWithLargePool } from './thread-pool.ts';
 
 interface JoinFlags extends PageFlags {
@@ -22,6 +23,7 @@ interface JoinFlags extends PageFlags {
   readonly tokenFile?: string;
   readonly patience: string;
   readonly peerTimeoutMs?: string;
+  readonly supervised?: boolean;
 }
 
 interface EvaluateFlags {
@@ -44,8 +46,8 @@ interface EvaluateFlags {
   readonly threads?: string;
 }
 
-// Whoever started this process and talks to it over IPC is gone, however it ended: nobody is left to work for. But a worker of a
-// run looks for another coordinator.
+// Whoever started this process and talks to it over IPC is gone, however it ended: nobody is left to work for. Only a worker that
+// a coordinator started stays, and looks for that coordinator's successor.
 const endWithStarter = (): void => endAtOnce('SIGKILL');
 process.on('disconnect', endWithStarter);
 process.stdout.on('error', () => undefined);
@@ -59,7 +61,6 @@ async function useDevice(command: Command): Promise<void> {
   await selectDevice(command.opts<{ device: string }>().device, { warn: (text) => process.stderr.write(`${text}\n`) });
 }
 
-const leave = new AbortController();
 // What a command does is loaded when it is called for: all of it at once opens more files than some hosts allow.
 const program = new Command('circlet-worker').version(CIRCLET_VERSION).exitOverride();
 program
@@ -86,17 +87,12 @@ program
     'Set by the coordinator for the workers that it starts; others receive it when they join',
   )
   .option('--slot <number>', 'set by a coordinator that starts its workers itself', '-1')
+  .option('--supervised', 'Set by a task of a multi-node job: the worker ignores signals and ends with that task')
   .action(async (flags: JoinFlags) => {
     const isByHand = flags.slot === '-1';
-    process.off('disconnect', endWithStarter);
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-      process.on(signal, () => {
-        // Of its own workers the coordinator asks those of the terminal itself.
-        if (!isByHand && signal !== 'SIGTERM') return;
-        if (leave.signal.aborted && isByHand) endAtOnce(signal);
-        leave.abort(`received ${signal}`);
-      });
-    }
+    const starter = isByHand ? 'user' : flags.supervised === true ? 'task' : 'coordinator';
+    if (starter === 'coordinator') process.off('disconnect', endWithStarter);
+    const leave = leaveOnSignals(starter);
     const complain = (text: string): void => {
       if (isByHand) process.stderr.write(`${text}\n`);
     };
@@ -105,6 +101,9 @@ program
     if (warning !== null) complain(warning);
     const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
     const decoders = flags.decoders === undefined ? undefined : whole('--decoders', flags.decoders, 1);
+    const patienceMs = 1000 * whole('--patience', flags.patience, 1);
+    if (flags.tokenFile !== undefined) await waitForFile(flags.tokenFile, patienceMs, leave);
+    if (leave.aborted && isByHand) return;
     const { selectDevice } = await import('@circlet/inference/device');
     await selectDevice(flags.device, { training: { threads }, warn: complain });
     const { joinRun } = await import('./join.ts');
@@ -117,10 +116,10 @@ program
       host: flags.host,
       token: readJoinToken({ file: flags.tokenFile, environment: process.env, warn: complain }),
       metrics,
-      patienceMs: 1000 * whole('--patience', flags.patience, 1),
+      patienceMs,
       peerTimeoutMs: flags.peerTimeoutMs === undefined ? undefined : whole('--peer-timeout-ms', flags.peerTimeoutMs, 1),
       circletVersion: CIRCLET_VERSION,
-      leave: leave.signal,
+      leave,
       say: (text) => {
         if (isByHand) process.stdout.write(`${text}\n`);
       },

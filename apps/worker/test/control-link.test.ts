@@ -223,3 +223,19 @@ const LAST_WORDS = {
   failed: { code: 'CIRCLET_DATA_MISSING', message: 'no images', step: 0, userError: true },
   finished: { step: 1, modelPath: '', trainSeconds: 1, complete: true, skippedImages: [] },
 } satisfies Partial<ControlBodies>;
+
+describe('a peer that completes the handshake and never answers', () => {
+  it('is given up when the patience ends', async () => {
+    await expect(joinCoordinator(router.lastEndpoint ?? '', JOIN, 300)).rejects.toMatchObject({
+      name: 'CoordinatorUnreachableError',
+    });
+  });
+
+  it('is left when the worker is asked to leave', async () => {
+    const leave = new AbortController();
+    const joining = joinCoordinator(router.lastEndpoint ?? '', JOIN, 120_000, null, undefined, leave.signal);
+    await heard('join');
+    leave.abort(new Error('received SIGTERM'));
+    await expect(joining).rejects.toBe(leave.signal.reason);
+  });
+});

@@ -187,6 +187,7 @@ export const circlet = $root.circlet = (() => {
             Envelope.prototype.fileRequest = null;
             Envelope.prototype.pace = null;
             Envelope.prototype.totals = null;
+            Envelope.prototype.metricsText = null;
             Envelope.prototype.density = null;
             Envelope.prototype.retrievals = null;
             Envelope.prototype.welcome = null;
@@ -206,12 +207,13 @@ export const circlet = $root.circlet = (() => {
             Envelope.prototype.heard = null;
             Envelope.prototype.checkpointWanted = null;
             Envelope.prototype.timelineWanted = null;
+            Envelope.prototype.metricsWanted = null;
             Envelope.prototype.fileAnswer = null;
 
             let $oneOfFields;
 
             $Object.defineProperty(Envelope.prototype, "body", {
-                get: $util.oneOfGetter($oneOfFields = ["join", "ready", "progress", "evaluation", "checkpointSaved", "heartbeat", "failed", "finished", "note", "trace", "clockQuestion", "batchRefused", "imagesReplaced", "settled", "available", "suspect", "leaving", "checkpointMissed", "replicasDiffered", "whereabouts", "flightRecord", "comeBack", "fileRequest", "pace", "totals", "density", "retrievals", "welcome", "prepare", "commit", "abort", "stop", "refused", "goodbye", "clockAnswer", "recorded", "abandon", "drain", "leftBehind", "flightWanted", "welcomeBack", "heard", "checkpointWanted", "timelineWanted", "fileAnswer"]),
+                get: $util.oneOfGetter($oneOfFields = ["join", "ready", "progress", "evaluation", "checkpointSaved", "heartbeat", "failed", "finished", "note", "trace", "clockQuestion", "batchRefused", "imagesReplaced", "settled", "available", "suspect", "leaving", "checkpointMissed", "replicasDiffered", "whereabouts", "flightRecord", "comeBack", "fileRequest", "pace", "totals", "metricsText", "density", "retrievals", "welcome", "prepare", "commit", "abort", "stop", "refused", "goodbye", "clockAnswer", "recorded", "abandon", "drain", "leftBehind", "flightWanted", "welcomeBack", "heard", "checkpointWanted", "timelineWanted", "metricsWanted", "fileAnswer"]),
                 set: $util.oneOfSetter($oneOfFields)
             });
 
@@ -310,6 +312,10 @@ export const circlet = $root.circlet = (() => {
                     $root.circlet.control.TimelineWanted.encode(message.timelineWanted, writer.uint32(586).fork(), _depth + 1).ldelim();
                 if (message.totals != null && $Object.hasOwnProperty.call(message, "totals"))
                     $root.circlet.control.Totals.encode(message.totals, writer.uint32(642).fork(), _depth + 1).ldelim();
+                if (message.metricsText != null && $Object.hasOwnProperty.call(message, "metricsText"))
+                    $root.circlet.control.MetricsText.encode(message.metricsText, writer.uint32(650).fork(), _depth + 1).ldelim();
+                if (message.metricsWanted != null && $Object.hasOwnProperty.call(message, "metricsWanted"))
+                    $root.circlet.control.MetricsWanted.encode(message.metricsWanted, writer.uint32(658).fork(), _depth + 1).ldelim();
                 if (message.fileRequest != null && $Object.hasOwnProperty.call(message, "fileRequest"))
                     $root.circlet.control.FileRequest.encode(message.fileRequest, writer.uint32(722).fork(), _depth + 1).ldelim();
                 if (message.fileAnswer != null && $Object.hasOwnProperty.call(message, "fileAnswer"))
@@ -553,6 +559,13 @@ export const circlet = $root.circlet = (() => {
                             message.body = "totals";
                             continue;
                         }
+                    case 81: {
+                            if (wireType !== 2)
+                                break;
+                            message.metricsText = $root.circlet.control.MetricsText.decode(reader, reader.size(), $undefined, _depth + 1, message.metricsText);
+                            message.body = "metricsText";
+                            continue;
+                        }
                     case 70: {
                             if (wireType !== 2)
                                 break;
@@ -684,6 +697,13 @@ export const circlet = $root.circlet = (() => {
                                 break;
                             message.timelineWanted = $root.circlet.control.TimelineWanted.decode(reader, reader.size(), $undefined, _depth + 1, message.timelineWanted);
                             message.body = "timelineWanted";
+                            continue;
+                        }
+                    case 82: {
+                            if (wireType !== 2)
+                                break;
+                            message.metricsWanted = $root.circlet.control.MetricsWanted.decode(reader, reader.size(), $undefined, _depth + 1, message.metricsWanted);
+                            message.body = "metricsWanted";
                             continue;
                         }
                     case 91: {
@@ -975,6 +995,16 @@ export const circlet = $root.circlet = (() => {
                             return "totals." + error;
                     }
                 }
+                if (message.metricsText != null && $Object.hasOwnProperty.call(message, "metricsText")) {
+                    if (properties.body === 1)
+                        return "body: multiple values";
+                    properties.body = 1;
+                    {
+                        let error = $root.circlet.control.MetricsText.verify(message.metricsText, _depth + 1);
+                        if (error)
+                            return "metricsText." + error;
+                    }
+                }
                 if (message.density != null && $Object.hasOwnProperty.call(message, "density")) {
                     if (properties.body === 1)
                         return "body: multiple values";
@@ -1165,6 +1195,16 @@ export const circlet = $root.circlet = (() => {
                             return "timelineWanted." + error;
                     }
                 }
+                if (message.metricsWanted != null && $Object.hasOwnProperty.call(message, "metricsWanted")) {
+                    if (properties.body === 1)
+                        return "body: multiple values";
+                    properties.body = 1;
+                    {
+                        let error = $root.circlet.control.MetricsWanted.verify(message.metricsWanted, _depth + 1);
+                        if (error)
+                            return "metricsWanted." + error;
+                    }
+                }
                 if (message.fileAnswer != null && $Object.hasOwnProperty.call(message, "fileAnswer")) {
                     if (properties.body === 1)
                         return "body: multiple values";
@@ -1322,6 +1362,11 @@ export const circlet = $root.circlet = (() => {
                         throw $TypeError(".circlet.control.Envelope.totals: object expected");
                     message.totals = $root.circlet.control.Totals.fromObject(object.totals, _depth + 1);
                 }
+                if (object.metricsText != null) {
+                    if (!$util.isObject(object.metricsText))
+                        throw $TypeError(".circlet.control.Envelope.metricsText: object expected");
+                    message.metricsText = $root.circlet.control.MetricsText.fromObject(object.metricsText, _depth + 1);
+                }
                 if (object.density != null) {
                     if (!$util.isObject(object.density))
                         throw $TypeError(".circlet.control.Envelope.density: object expected");
@@ -1416,6 +1461,11 @@ export const circlet = $root.circlet = (() => {
                     if (!$util.isObject(object.timelineWanted))
                         throw $TypeError(".circlet.control.Envelope.timelineWanted: object expected");
                     message.timelineWanted = $root.circlet.control.TimelineWanted.fromObject(object.timelineWanted, _depth + 1);
+                }
+                if (object.metricsWanted != null) {
+                    if (!$util.isObject(object.metricsWanted))
+                        throw $TypeError(".circlet.control.Envelope.metricsWanted: object expected");
+                    message.metricsWanted = $root.circlet.control.MetricsWanted.fromObject(object.metricsWanted, _depth + 1);
                 }
                 if (object.fileAnswer != null) {
                     if (!$util.isObject(object.fileAnswer))
@@ -1654,6 +1704,16 @@ export const circlet = $root.circlet = (() => {
                     object.totals = $root.circlet.control.Totals.toObject(message.totals, options, _depth + 1);
                     if (options.oneofs)
                         object.body = "totals";
+                }
+                if (message.metricsText != null && $Object.hasOwnProperty.call(message, "metricsText")) {
+                    object.metricsText = $root.circlet.control.MetricsText.toObject(message.metricsText, options, _depth + 1);
+                    if (options.oneofs)
+                        object.body = "metricsText";
+                }
+                if (message.metricsWanted != null && $Object.hasOwnProperty.call(message, "metricsWanted")) {
+                    object.metricsWanted = $root.circlet.control.MetricsWanted.toObject(message.metricsWanted, options, _depth + 1);
+                    if (options.oneofs)
+                        object.body = "metricsWanted";
                 }
                 if (message.fileRequest != null && $Object.hasOwnProperty.call(message, "fileRequest")) {
                     object.fileRequest = $root.circlet.control.FileRequest.toObject(message.fileRequest, options, _depth + 1);
@@ -13555,6 +13615,244 @@ export const circlet = $root.circlet = (() => {
             };
 
             return Recorded;
+        })();
+
+        control.MetricsWanted = (function() {
+
+            const MetricsWanted = function (properties) {
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            MetricsWanted.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            MetricsWanted.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.circlet.control.MetricsWanted();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    reader.skipType(tag & 7, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            MetricsWanted.verify = function (message, _depth) {
+                if (typeof message !== "object" || message === null)
+                    return "object expected";
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    return "max depth exceeded";
+                return null;
+            };
+
+            MetricsWanted.fromObject = function (object, _depth) {
+                if (object instanceof $root.circlet.control.MetricsWanted)
+                    return object;
+                if (!$util.isObject(object))
+                    throw $TypeError(".circlet.control.MetricsWanted: object expected");
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                return new $root.circlet.control.MetricsWanted();
+            };
+
+            MetricsWanted.toObject = function () {
+                return {};
+            };
+
+            MetricsWanted.prototype.toJSON = function() {
+                return MetricsWanted.toObject(this, $protobuf.util.toJSONOptions);
+            };
+
+            MetricsWanted.getTypeUrl = function(prefix) {
+                if (prefix === $undefined)
+                    prefix = "type.googleapis.com";
+                return prefix + "/circlet.control.MetricsWanted";
+            };
+
+            return MetricsWanted;
+        })();
+
+        control.MetricsText = (function() {
+
+            const MetricsText = function (properties) {
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            MetricsText.prototype.text = "";
+
+            MetricsText.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.text != null && $Object.hasOwnProperty.call(message, "text") && message.text !== "")
+                    writer.uint32(10).string(message.text);
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            MetricsText.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.circlet.control.MetricsText();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.text = value;
+                            else
+                                delete message.text;
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            MetricsText.verify = function (message, _depth) {
+                if (typeof message !== "object" || message === null)
+                    return "object expected";
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    return "max depth exceeded";
+                if (message.text != null && $Object.hasOwnProperty.call(message, "text"))
+                    if (!$util.isString(message.text))
+                        return "text: string expected";
+                return null;
+            };
+
+            MetricsText.fromObject = function (object, _depth) {
+                if (object instanceof $root.circlet.control.MetricsText)
+                    return object;
+                if (!$util.isObject(object))
+                    throw $TypeError(".circlet.control.MetricsText: object expected");
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let message = new $root.circlet.control.MetricsText();
+                if (object.text != null)
+                    if (typeof object.text !== "string" || object.text.length)
+                        message.text = $String(object.text);
+                return message;
+            };
+
+            MetricsText.toObject = function (message, options, _depth) {
+                if (!options)
+                    options = {};
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let object = {};
+                if (options.defaults)
+                    object.text = "";
+                if (message.text != null && $Object.hasOwnProperty.call(message, "text"))
+                    object.text = message.text;
+                return object;
+            };
+
+            MetricsText.prototype.toJSON = function() {
+                return MetricsText.toObject(this, $protobuf.util.toJSONOptions);
+            };
+
+            MetricsText.getTypeUrl = function(prefix) {
+                if (prefix === $undefined)
+                    prefix = "type.googleapis.com";
+                return prefix + "/circlet.control.MetricsText";
+            };
+
+            return MetricsText;
         })();
 
         control.FlightWanted = (function() {

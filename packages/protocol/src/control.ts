@@ -75,6 +75,8 @@ export interface ControlBodies {
   readonly clockAnswer: Fields<circlet.control.ClockAnswer>;
   readonly recorded: Fields<circlet.control.Recorded>;
   readonly flightWanted: Fields<circlet.control.FlightWanted>;
+  readonly metricsWanted: Fields<circlet.control.MetricsWanted>;
+  readonly metricsText: Fields<circlet.control.MetricsText>;
   readonly welcomeBack: Fields<circlet.control.WelcomeBack>;
   readonly heard: Fields<circlet.control.Heard>;
   readonly checkpointWanted: Fields<circlet.control.CheckpointWanted>;

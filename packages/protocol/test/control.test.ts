@@ -236,6 +236,8 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     ...{ sizes: fc.array(fc.maxSafeNat()), data: bytes, steps: fc.array(u32) },
     notes: fc.array(fc.record({ level: text, text })),
   }),
+  metricsWanted: fc.constant({}),
+  metricsText: fc.record({ text }),
   timelineWanted: fc.record({ step: u32 }),
 };
 

@@ -33,7 +33,7 @@ export { type PageAction } from './page-action.ts';
 export { type PageAccess, pageAccess, type PageFlags, pageWarning } from './page-access.ts';
 export type { PageLimits } from './page-limits.ts';
 export { type PrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts';
-export { registryPage } from './registry-page.ts';
+export { registryPage, registryText } from './registry-page.ts';
 export {
   countStrangers,
   type OnStranger,

@@ -14,15 +14,18 @@ const METRICS_A_TURN = 8;
 /** Gauges of prom-client itself under names that are kept for counters: `promtool check metrics` refuses a page with them. */
 const MISNAMED = /^nodejs_active_(?:handles|requests|resources)_total$/;
 
-/** All metrics, for Prometheus. Its own `metrics()` writes them in one turn of the event loop, 5 ms in which nobody else is heard. */
+/** Serves all metrics to Prometheus. */
 export function registryPage(registry: MetricsRegistry): PageHandler {
-  return textPage(registry.contentType, async () => {
-    const parts: string[] = [];
-    for (const { name } of registry.getMetricsAsArray()) {
-      if (MISNAMED.test(name)) continue;
-      parts.push(await registry.getSingleMetricAsString(name));
-      if (parts.length % METRICS_A_TURN === 0) await nextTurn();
-    }
-    return `${parts.join('\n\n')}\n`;
-  });
+  return textPage(registry.contentType, () => registryText(registry));
+}
+
+/** Formats all metrics over several turns of the event loop. prom-client's own `metrics()` would block it for 5 ms. */
+export async function registryText(registry: MetricsRegistry): Promise<string> {
+  const parts: string[] = [];
+  for (const { name } of registry.getMetricsAsArray()) {
+    if (MISNAMED.test(name)) continue;
+    parts.push(await registry.getSingleMetricAsString(name));
+    if (parts.length % METRICS_A_TURN === 0) await nextTurn();
+  }
+  return `${parts.join('\n\n')}\n`;
 }

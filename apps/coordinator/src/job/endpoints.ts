@@ -6,7 +6,7 @@ import { writeKeys } from '../failover/keys-file.ts';
 import { ALL_CUT_MS } from '../membership/away.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
 import { serveRun } from '../telemetry/metrics-page.ts';
-import { targetsRoute } from '../telemetry/scrape-targets.ts';
+import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-targets.ts';
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
 import type { Job, JobContext } from './job.ts';
 
@@ -41,7 +41,12 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
   const routes = {
     ...livePageRoutes(() => context.job?.live ?? null, actions),
     '/metrics': registryPage(metrics.registry),
-    '/sd': targetsRoute(() => targets.list(context.job?.membership.state.members ?? [])),
+    '/sd': targetsRoute((origin) => targets.list(context.job?.membership.state.members ?? [], origin)),
+    [RELAY_PATH]: relayRoute(metrics.registry.contentType, async (id) => {
+      if (context.job?.membership.state.members.some((member) => member.id === id) !== true) return null;
+      context.job.control.send(id, 'metricsWanted', {});
+      return await targets.nextMetrics(id);
+    }),
   };
   const note = (text: string): void => reporter.note(text);
   const former = predecessor === null ? null : { port: predecessor.state.job.pagePort, note };

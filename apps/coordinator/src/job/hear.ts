@@ -69,6 +69,8 @@ export function hearing(hearers: Hearers): ControlHandlers['message'] {
       case 'totals':
         if (member !== undefined) metrics.totals.heard(member.join.instance, message.body);
         return;
+      case 'metricsText':
+        return targets.receivedMetrics(from, message.body.text);
       case 'density':
       case 'retrievals':
         return;

@@ -26,6 +26,8 @@ const MOST_BLAMES = 2;
 /** Completes the sentence about a worker that had been started once more. */
 const AGAIN = ', for the second time';
 
+const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
+
 type Place = Parameters<typeof placeOf>[0];
 
 /** Everybody throws the step away, leaves the generation and says where it stands. */
@@ -155,7 +157,11 @@ export function onSuspect(
   const times = state.blamed?.id === culprit.id ? state.blamed.times + 1 : 1;
   if (times < MOST_BLAMES) return abandon({ ...state, blamed: { id: culprit.id, times } }, nowMs, text);
   const seconds = Math.round(COOL_DOWN_MS / 1000);
-  const why = 'others cannot reach it again and again';
+  const endpoints = state.prepared?.members.find((other) => other.rank === rank)?.endpoints ?? [];
+  const isLocalOnly = culprit.join.host !== member.join.host && endpoints.some((one) => LOCAL_ENDPOINT.test(one));
+  const why = isLocalOnly
+    ? 'it listens on its own host only, because it reached the coordinator through the loopback; start it with --host=ADDRESS'
+    : 'others cannot reach it again and again';
   const aside: Decision = {
     state: withMember({ ...state, blamed: null }, { ...culprit, asideUntilMs: nowMs + COOL_DOWN_MS }),
     effects: [log('set aside', { place: describe(culprit), seconds, reason: why })],
@@ -173,7 +179,9 @@ export function onFailed(
   const others = state.members.filter((other) => other.id !== member.id && holdsState(other));
   // When all have failed, or would have to go back to a checkpoint, it is no fault of one machine.
   const isLast = member.hasTrained && others.length === 0;
-  const isOfAll = !state.hasTrained || (member.hasTrained && isSameForAll(code, userError));
+  // A worker that joined by hand may have been given a wrong data path. The run keeps waiting for another one.
+  const isOfItsHost = !isOurs(state, member) && code.startsWith('CIRCLET_DATA_');
+  const isOfAll = (!state.hasTrained && !isOfItsHost) || (member.hasTrained && isSameForAll(code, userError));
   if (isOfAll || isLast) {
     const text = failureText(state, member, { code, message, userError });
     return end(state, { kind: 'failed', code, userError, message: text }, message, member.id);
@@ -199,7 +207,8 @@ function failureText(
   if (state.hasTrained && isSameForAll(code, userError)) return `${message}${resumeHint(state)}`;
   if (!userError || state.hasTrained) return `${named}${resumeHint(state)}`;
   // Of a mistake before the start it matters only on which host it was made.
-  return isOurs(state, member) ? message : named;
+  const isOneHost = state.members.every(({ join }) => join.host === member.join.host);
+  return isOurs(state, member) && isOneHost ? message : named;
 }
 
 /** Its weights differed again after they had been healed: memory or a processor computes wrongly, which no new process mends. */

@@ -1,4 +1,5 @@
-import { type PageHandler, textPage } from '@circlet/security';
+import { hostname } from 'node:os';
+import { isLoopback, type PageHandler, textPage } from '@circlet/security';
 import type { MembershipState } from '../membership/state.ts';
 
 /** What Prometheus's http_sd_config asks for: all targets, every time. */
@@ -11,37 +12,81 @@ interface TargetGroup {
 export interface ScrapeTargets {
   /** A worker says where its metrics are served. */
   heard(id: string, metricsAddress: string): void;
-  list(members: MembershipState['members']): TargetGroup[];
+  /**
+   * @param origin - The coordinator's page, as the reader addressed it. A worker whose own port the reader cannot reach is listed
+   *   at {@link RELAY_PATH} there.
+   */
+  list(members: MembershipState['members'], origin?: URL): TargetGroup[];
+  /** Resolves with the next metrics that a worker sends, or with null if it sends none in time. */
+  nextMetrics(id: string): Promise<string | null>;
+  receivedMetrics(id: string, text: string): void;
 }
+
+export const RELAY_PATH = '/metrics/worker';
+/** This is below Prometheus's default scrape timeout of 10 s. */
+const RELAY_TIMEOUT_MS = 8_000;
 
 export function scrapeTargets(): ScrapeTargets {
   const addresses = new Map<string, string>();
+  const scrapes = new Set<{ readonly id: string; readonly answer: (text: string | null) => void }>();
   return {
     heard: (id, metricsAddress) => void addresses.set(id, metricsAddress),
-    list(members) {
+    list(members, origin) {
       const ids = new Set(members.map(({ id }) => id));
       [...addresses.keys()].filter((id) => !ids.has(id)).forEach((id) => addresses.delete(id));
       return members.flatMap(({ id, join: { host } }) => {
-        const group = targetOf(addresses.get(id) ?? '', host);
-        return group === null ? [] : [group];
+        const address = addresses.get(id) ?? '';
+        const url = URL.canParse(address) ? new URL(address) : null;
+        if (url === null || !['http:', 'https:'].includes(url.protocol)) return [];
+        const isRelayed =
+          origin !== undefined && isLoopback(url.hostname) && (host !== hostname() || !isLoopback(origin.hostname));
+        if (!isRelayed) return targetOf(url, host);
+        return targetOf(new URL(RELAY_PATH, origin), host, { __param_id: id, instance: `${host}:${url.port}` });
       });
     },
+    nextMetrics: (id) =>
+      new Promise((resolve) => {
+        const timer = setTimeout(() => scrape.answer(null), RELAY_TIMEOUT_MS).unref();
+        const scrape = {
+          id,
+          answer(text: string | null): void {
+            clearTimeout(timer);
+            scrapes.delete(scrape);
+            resolve(text);
+          },
+        };
+        scrapes.add(scrape);
+      }),
+    receivedMetrics: (id, text) => scrapes.forEach((scrape) => scrape.id === id && scrape.answer(text)),
   };
 }
 
-/** Null: what it says is no address. */
-function targetOf(address: string, host: string): TargetGroup | null {
-  const url = URL.canParse(address) ? new URL(address) : null;
-  if (url === null || !['http:', 'https:'].includes(url.protocol)) return null;
+function targetOf(url: URL, host: string, labels: TargetGroup['labels'] = {}): TargetGroup {
   // A worker that listens on all of its addresses is reached by the name of its host.
   const name = ['0.0.0.0', '[::]'].includes(url.hostname) ? host : url.hostname;
   const port = url.port === '' ? (url.protocol === 'https:' ? '443' : '80') : url.port;
   return {
     targets: [`${name}:${port}`],
-    labels: { __scheme__: url.protocol.slice(0, -1), __metrics_path__: url.pathname, host },
+    labels: { __scheme__: url.protocol.slice(0, -1), __metrics_path__: url.pathname, host, ...labels },
   };
 }
 
-export function targetsRoute(targets: () => readonly TargetGroup[]): PageHandler {
-  return textPage('application/json', () => Promise.resolve(`${JSON.stringify(targets())}\n`));
+/** Serves `/sd`. */
+export function targetsRoute(targets: (origin: URL | undefined) => readonly TargetGroup[]): PageHandler {
+  return (request, response) => {
+    const address = `http${'encrypted' in request.socket ? 's' : ''}://${request.headers.host ?? ''}`;
+    const text = JSON.stringify(targets(URL.canParse(address) ? new URL(address) : undefined));
+    textPage('application/json', () => Promise.resolve(`${text}\n`))(request, response);
+  };
+}
+
+/** Serves {@link RELAY_PATH}. `scrape` resolves with null for a worker that is gone or does not answer. */
+export function relayRoute(contentType: string, scrape: (id: string) => Promise<string | null>): PageHandler {
+  return (request, response) => {
+    const id = new URLSearchParams(request.url?.split('?')[1]).get('id') ?? '';
+    void scrape(id).then((text) => {
+      if (text === null) response.writeHead(503).end('this worker does not answer; /sd lists the present ones\n');
+      else textPage(contentType, () => Promise.resolve(text))(request, response);
+    });
+  };
 }

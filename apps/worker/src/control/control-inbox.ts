@@ -26,6 +26,8 @@ export interface ControlInbox {
   onFlightWanted(listener: () => void): void;
   /** Who tells what this worker does in a step. */
   onTimelineWanted(listener: (step: number) => void): void;
+  /** Sets the listener for the coordinator's requests for this worker's metrics. */
+  onMetricsWanted(listener: () => void): void;
   /** Sets the listener for the coordinator's answers about the run folder. */
   onFileAnswer(listener: (answer: ControlBodies['fileAnswer']) => void): void;
 }
@@ -50,6 +52,7 @@ export function controlInbox(): FilledInbox {
   let flightListener = (): void => undefined;
   let timelineListener: (step: number) => void = () => undefined;
   let fileListener: (answer: ControlBodies['fileAnswer']) => void = () => undefined;
+  let metricsListener = (): void => undefined;
   let heardListener: (sequence: number) => void = () => undefined;
   let welcomeBackListener: (body: ControlBodies['welcomeBack']) => void = () => undefined;
   const end = (error: Error): void => ended.abort(error);
@@ -87,6 +90,9 @@ export function controlInbox(): FilledInbox {
         case 'fileAnswer':
           fileListener(message.body);
           break;
+        case 'metricsWanted':
+          metricsListener();
+          break;
         case 'flightWanted':
           flightListener();
           break;
@@ -120,6 +126,7 @@ export function controlInbox(): FilledInbox {
     onFlightWanted: (listener) => (flightListener = listener),
     onTimelineWanted: (listener) => (timelineListener = listener),
     onFileAnswer: (listener) => (fileListener = listener),
+    onMetricsWanted: (listener) => (metricsListener = listener),
     onHeard: (listener) => (heardListener = listener),
     onWelcomeBack: (listener) => (welcomeBackListener = listener),
   };

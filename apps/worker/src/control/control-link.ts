@@ -66,6 +66,7 @@ type Stage = 'joining' | 'open' | 'away' | 'returning';
  *
  * @param token null: the coordinator wants none
  * @param expectedPeerTimeoutMs - The run's peer timeout, if it is known before the coordinator has answered.
+ * @param cancel - Ends the wait for the coordinator's answer, which then rejects.
  * @throws CoordinatorUnreachableError when nobody answers within `patienceMs`; TurnedAwayError; JoinRefusedError; WorkerUsageError
  */
 export async function joinCoordinator(
@@ -74,6 +75,7 @@ export async function joinCoordinator(
   patienceMs: number,
   token: JoinToken | null = null,
   expectedPeerTimeoutMs: number = PEER_TIMEOUT_MS,
+  cancel?: AbortSignal,
 ): Promise<{ link: ControlLink; welcome: ControlBodies['welcome'] }> {
   const id = randomBytes(15).toString('base64url');
   const inbox = controlInbox();
@@ -126,6 +128,7 @@ export async function joinCoordinator(
     onFlightWanted: inbox.onFlightWanted,
     onTimelineWanted: inbox.onTimelineWanted,
     onFileAnswer: inbox.onFileAnswer,
+    onMetricsWanted: inbox.onMetricsWanted,
     onReconnected: (listener) => (reconnected = listener),
     ended,
     get stopRequested() {
@@ -177,7 +180,7 @@ export async function joinCoordinator(
     closeReplaced();
     hasBeenOpen = true;
     if (membership === null) {
-      clearTimeout(impatient);
+      // The patience keeps running, because a peer may complete the handshake and never answer.
       connection?.send(plain('join', join));
       return;
     }
@@ -193,8 +196,7 @@ export async function joinCoordinator(
     if (ended.aborted) return;
     connection?.close();
     // Of a connection that opens and closes again and again, patience counts from the first time.
-    if (stage === 'open' || stage === 'joining' || impatient === undefined)
-      beImpatient(membership?.waitMs ?? patienceMs);
+    if (membership !== null && (stage === 'open' || impatient === undefined)) beImpatient(membership.waitMs);
     closeReplaced();
     if (membership !== null) stage = 'away';
     if (!ended.aborted) redialling = setTimeout(open, REDIAL_MS);
@@ -204,7 +206,7 @@ export async function joinCoordinator(
     const seconds = Math.round(forMs / 1000);
     const giveUp = (): void =>
       end(
-        hasBeenOpen
+        membership !== null
           ? new CoordinatorGoneError(seconds)
           : new CoordinatorUnreachableError(address, `nobody answered within ${seconds} s`),
       );
@@ -239,7 +241,8 @@ export async function joinCoordinator(
   try {
     open();
     beImpatient(patienceMs);
-    const welcome = await link.expect('welcome');
+    const welcome = await link.expect('welcome', cancel);
+    clearTimeout(impatient);
     const { job, memberToken, coordinatorWaitSeconds } = welcome;
     membership = {
       job,

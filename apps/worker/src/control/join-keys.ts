@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { WorkerUsageError } from '@circlet/inference/errors';
 import { decodeJoinToken, type JoinToken, readPrivateFile } from '@circlet/security';
 
@@ -7,6 +9,14 @@ export interface JoinTokenSources {
   /** Of this process; the token is taken out of it, so that no child has it. */
   readonly environment: NodeJS.ProcessEnv;
   readonly warn: (text: string) => void;
+}
+
+const POLL_MS = 200;
+
+/** Waits until a file exists, the time is up or the signal is aborted. A worker may start before `serve` has written the token. */
+export async function waitForFile(path: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs;
+  while (!existsSync(path) && !signal.aborted && performance.now() < deadlineMs) await sleep(POLL_MS);
 }
 
 /** The token that this worker was given; null: none. @throws WorkerUsageError, JoinTokenError */

@@ -229,6 +229,8 @@ const BODIES: ControlBodies = {
     queries: [{ name: 'bird', neighbours: [{ name: 'bird', isRight: true, cosine: 0.9 }] }],
   },
   checkpointWanted: {},
+  metricsWanted: {},
+  metricsText: { text: 'circlet_worker_steps_total 9\n' },
   timelineWanted: { step: 9 },
   fileRequest: { id: 1, operation: 'write', upload: 7, name: 'profile.json', offset: 0, data: Buffer.from('{}') },
   fileAnswer: { id: 1, path: '/runs/a/checkpoints/step-000009', step: 9, sizes: [80, 80, 400] },

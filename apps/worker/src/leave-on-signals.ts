@@ -1,0 +1,28 @@
+import { endAtOnce } from './end-at-once.ts';
+
+/**
+ * Who started a worker, which decides what a signal means to it.
+ *
+ * - `user`: SIGTERM, SIGHUP and Ctrl-C ask it to leave the run in order. A second Ctrl-C ends it at once.
+ * - `coordinator`: only SIGTERM asks it to leave. The coordinator handles the terminal's signals.
+ * - `task`: it ignores all three. A scheduler signals every process of a job, and the task that started the worker stops the run.
+ */
+export type Starter = 'user' | 'coordinator' | 'task';
+
+/** npx, Nx and the worker's own parent process pass a Ctrl-C on, so one key press arrives several times within this interval. */
+const SAME_PRESS_MS = 500;
+
+/** Returns a signal that is aborted, with the reason, when the worker is asked to leave. A repeated SIGTERM never costs the checkpoint. */
+export function leaveOnSignals(starter: Starter): AbortSignal {
+  const leave = new AbortController();
+  let askedAtMs = Infinity;
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => {
+      if (starter === 'task' || (starter === 'coordinator' && signal !== 'SIGTERM')) return;
+      if (signal === 'SIGINT' && performance.now() - askedAtMs > SAME_PRESS_MS) endAtOnce(signal);
+      askedAtMs = Math.min(askedAtMs, performance.now());
+      leave.abort(`received ${signal}`);
+    });
+  }
+  return leave.signal;
+}
