@@ -1,6 +1,7 @@
 export { hostForOthers, isVirtual } from './advertised-host.ts';
 export { removePartials, syncFolder, writeDurably, writePartial, writeWhole } from './atomic-write.ts';
 export { formatBytes } from './bytes.ts';
+export { decodeText, decodeUtf8OrWindows } from './decode-text.ts';
 export { duration } from './duration.ts';
 export { CircletError, EXIT, PortInUseError, UsageError } from './errors.ts';
 export { POOL_THREADS, programPath, WORKER_PIPES } from './programs.ts';

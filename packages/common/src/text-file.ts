@@ -1,11 +1,12 @@
 import { readFileSync, statSync } from 'node:fs';
+import { decodeText } from './decode-text.ts';
 import { UsageError } from './errors.ts';
 
 /** The text of a file that is not larger than what it should hold can be. @throws UsageError */
 export function readTextFile(what: string, path: string, maxBytes: number): string {
   const size = reading(what, path, () => statSync(path).size);
   if (size > maxBytes) throw new UsageError(`expected ${what} of at most ${maxBytes} bytes at ${path}, got ${size}`);
-  return reading(what, path, () => readFileSync(path, 'utf8'));
+  return reading(what, path, () => decodeText(readFileSync(path)));
 }
 
 /** A folder, or a file of somebody else, is the user's to put right. */

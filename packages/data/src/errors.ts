@@ -75,6 +75,30 @@ export class DataKindError extends DataError {
   }
 }
 
+/** The folders and file names have several readings, or lack the one that was asked for. */
+export class DataLayoutError extends DataError {
+  readonly code = 'CIRCLET_DATA_LAYOUT';
+  readonly path: string;
+
+  /** @param readings - One sentence for each reading, with the flag that selects it. */
+  constructor(path: string, found: string, readings: readonly string[]) {
+    super(`data: "${path}" ${found}. ${readings.join('. ')}.`);
+    this.path = path;
+  }
+}
+
+/** A table of labels or of pairs has a missing column, an ambiguous one, or a faulty row. */
+export class DataTableError extends DataError {
+  readonly code = 'CIRCLET_DATA_TABLE';
+  readonly path: string;
+
+  /** @param problem - Whole sentences that state the fault and the fix. */
+  constructor(path: string, problem: string, options?: ErrorOptions) {
+    super(`data: cannot use the table "${path}". ${problem}`, options);
+    this.path = path;
+  }
+}
+
 /** Distinguishes format errors whose path and position are the same. */
 export type FormatFault = 'truncated' | 'length-checksum' | 'data-checksum' | 'missing-file' | 'outside-folder';
 
@@ -163,7 +187,7 @@ export class NoImagesError extends DataError {
 
   constructor(path: string, ignored: string) {
     super(
-      `data: expected images (PNG, JPEG, PGM) in folders named after their class in "${path}", found none (${ignored}); put each class's images in a folder of its own`,
+      `data: found no labeled images in "${path}" (${ignored}). Put each class's images in a folder of its own, list them in a table with the columns path and label, or take the class from the file name with --name-pattern.`,
     );
     this.path = path;
   }

@@ -10,7 +10,19 @@ export { openFolder } from './formats/folder.ts';
 export type { DatasetPairs, IgnoredReason, ImageDataset, ImageLocation } from './core/image-dataset.ts';
 export { DATASET_KINDS, type DatasetKind } from './formats/kinds.ts';
 export { openDataset, type OpenDatasetOptions } from './formats/open-dataset.ts';
-export { type DatasetSplit, splitByParts, splitClasses, type SplitRule } from './core/split.ts';
+export { type Layout, LAYOUTS } from './core/layout.ts';
+export type { SkippedFiles, SkipReason } from './core/skipped-files.ts';
+export { parseColumnNames } from './formats/table/columns.ts';
+export { locatePathPairs, parsePathPairs, type PathPair } from './formats/table/path-pairs.ts';
+export {
+  countTrainedClasses,
+  type DatasetSplit,
+  evaluatedParts,
+  type EvaluationSplit,
+  splitByParts,
+  splitClasses,
+  type SplitRule,
+} from './core/split.ts';
 export { withQuarterTurns } from './core/quarter-turns.ts';
 export { READER_VERSION, type ReaderVersion } from './core/reader-version.ts';
 export { subset } from './core/subset.ts';

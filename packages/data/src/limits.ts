@@ -48,3 +48,6 @@ export const MAX_PREPARED_NAME_BYTES = 4_096;
 
 /** Shards of a prepared set: an entry of its index has 13 bits for one. */
 export const MAX_PREPARED_SHARDS: number = 2 ** 13;
+
+/** A CSV, TSV or JSON Lines table is read whole. A million rows of paths and labels take about 50 MB. */
+export const MAX_TABLE_BYTES: number = 500 * 2 ** 20;

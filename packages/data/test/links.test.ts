@@ -44,9 +44,17 @@ describe('links that lead out of a data set', () => {
     await mustRefuseLinks(join(folder.path, 'set'), files, 'prepared');
   });
 
+  it('are refused among the images that a table lists', async () => {
+    await using folder = await tempFolder();
+    const table = await folder.write('set/labels.csv', 'path,label\n1.png,a\n');
+    await symlink(await folder.write('secret.png', ''), join(folder.path, 'set/1.png'));
+    await expect(openDataset(table)).rejects.toMatchObject({ code: 'CIRCLET_DATA_OUTSIDE_LINK' });
+    expect((await openDataset(table, { outsideLinks: true })).items).toHaveLength(1);
+  });
+
   it('are looked for in every kind that has more than one file', () => {
-    const oneFile: readonly DatasetKind[] = ['emoji', 'zip', 'verification-bin'];
-    const tried = new Set([...SAMPLES.map(({ kind }) => kind), 'prepared']);
+    const oneFile: readonly DatasetKind[] = ['emoji', 'zip', 'tar', 'verification-bin'];
+    const tried = new Set([...SAMPLES.map(({ kind }) => kind), 'table', 'prepared']);
     expect(DATASET_KINDS.filter((kind) => !tried.has(kind))).toEqual(oneFile);
   });
 

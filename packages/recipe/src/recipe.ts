@@ -165,6 +165,8 @@ export const DATA_KINDS = [
   'emoji',
   'folder',
   'zip',
+  'tar',
+  'table',
   'prepared',
   'recordio',
   'lst',
@@ -195,6 +197,11 @@ export interface DataRecipe {
   readonly source: string | null;
   readonly kind: DataKind;
   readonly readerVersion: 1 | 2;
+  readonly layout: 'auto' | 'classes' | 'splits' | 'names';
+  readonly namePattern: string | null;
+  readonly cameraPattern: string | null;
+  readonly columns: Readonly<Record<string, string | number>>;
+  readonly imageRoot: string | null;
   readonly outsideLinks: boolean;
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'folder';

@@ -93,6 +93,34 @@ const data = z.strictObject({
     .describe(
       'Version of the rules by which files become images, classes and splits (docs/formats.md). A resumed run keeps its version.',
     ),
+  layout: z
+    .enum(['auto', 'classes', 'splits', 'names'])
+    .default('auto')
+    .describe(
+      'How paths become labels: class folders, split folders such as train and val, or file names. auto refuses an ambiguous layout.',
+    ),
+  namePattern: z
+    .string()
+    .min(1)
+    .nullable()
+    .default(null)
+    .describe('Regular expression whose groups id and camera, or first and second group, label a file name.'),
+  cameraPattern: z
+    .string()
+    .min(1)
+    .nullable()
+    .default(null)
+    .describe('Regular expression whose first group is the camera in a file name.'),
+  columns: z
+    .record(z.string(), z.union([z.string(), z.int().min(1)]))
+    .default({})
+    .describe('Columns of a table that are not recognized by their names, for example { path: file, label: sku }.'),
+  imageRoot: z
+    .string()
+    .min(1)
+    .nullable()
+    .default(null)
+    .describe("Folder that holds the images of a table; null: the table's folder."),
   outsideLinks: z
     .boolean()
     .default(false)

@@ -1,5 +1,7 @@
 import type { Item } from '../contract.ts';
-import { EmptyClassError, NoImagesError } from '../errors.ts';
+import { DataLayoutError, DataOptionsError, EmptyClassError, NoImagesError } from '../errors.ts';
+import { describeParts, similarClassWarnings } from './describe.ts';
+import { fileNameOf, isImageName, isLitter, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
 import {
   fingerprintOf,
   type IgnoredReason,
@@ -7,23 +9,19 @@ import {
   type ImageDataset,
   type ImageLocation,
 } from './image-dataset.ts';
-import type { ReaderOptions } from './reader-version.ts';
+import { chooseLayout, classFolders, type ImageLabel, type Labeling, type LayoutOptions } from './layout.ts';
+import { patternReader } from './name-labels.ts';
+import { READER_VERSION, type ReaderOptions, type ReaderVersion } from './reader-version.ts';
+import type { SkipLog, SkipReason } from './skipped-files.ts';
 
-/** File names that count as images. What is really inside is found out by decoding. */
-const imagePattern = /\.(png|jpe?g|pgm|ppm|pnm)$/i;
-
-export function isImageName(path: string): boolean {
-  return imagePattern.test(path);
-}
-
-export interface IndexOptions extends ReaderOptions {
-  /** Folders without any image are an error unless this is true. Default: false. */
+export interface IndexOptions extends ReaderOptions, LayoutOptions {
+  /** A class folder without any file is an error unless this is true. Default: false. */
   readonly allowEmptyClasses?: boolean;
   /**
    * Finds the camera (re-ID) in an image's file name: the first group of the pattern, for example `/_c(\d)/` for
    * Market-1501. Images whose name does not match have no `sourceIndex`. Default: none.
    */
-  readonly sourcePattern?: RegExp;
+  readonly sourcePattern?: RegExp | string;
   /**
    * Images that lie in no class folder are taken too, with '' as the name of their class, and one image file is a data set of its own:
    * for what embeds images and asks no labels of them. Default: false.
@@ -36,89 +34,162 @@ export interface FoundFile {
   /** Path below the root with `/`, for example `Greek/character01/0394_01.png`. */
   readonly path: string;
   readonly bytes: number;
-  readonly location: ImageLocation;
 }
 
+/** What a folder or an archive holds. */
+export interface Listing<File extends FoundFile> {
+  /** The path that the user gave, for messages. */
+  readonly root: string;
+  readonly name: string;
+  readonly files: readonly File[];
+  /** The paths of all folders below the root. */
+  readonly folders: Iterable<string>;
+  /** What was left out while listing. The index adds to it. */
+  readonly skipLog: SkipLog;
+  readonly caveats?: readonly string[];
+  locate(this: void, file: File): ImageLocation;
+}
+
+/** File managers give these names to a folder that was created by accident. */
+const UNNAMED_FOLDER = /^(?:new|untitled) folder/i;
+
+const anyFolder: Labeling = { ...classFolders, labelOf: (path) => ({ className: parentOf(path) }) };
+
 /**
- * Makes a data set of what a walk found. A class is the folder that holds the image, at any depth, and its name is that
- * folder's path below the root. Classes and the files in them are sorted by UTF-16 code unit, not by a locale, so that
- * item indices are the same everywhere.
+ * Makes a data set of the files in a folder or an archive, labeled as their layout says. Classes and the files in them are sorted by
+ * UTF-16 code unit, not by a locale, so that item indices are the same everywhere.
  *
- * @param folders paths of all folders below the root, to find those without images
- * @throws NoImagesError, EmptyClassError
+ * @throws NoImagesError, EmptyClassError, DataLayoutError, DataOptionsError
  */
-export function buildIndex(
-  root: string,
-  name: string,
-  files: readonly FoundFile[],
-  folders: Iterable<string>,
-  options: IndexOptions,
-): ImageDataset {
-  const ignored: Record<IgnoredReason, number> = { hidden: 0, notAnImage: 0, outsideClasses: 0, duplicate: 0 };
-  const filesByClass = new Map<string, FoundFile[]>();
-  const seen = new Set<string>();
-  for (const file of files) {
-    const reason = reasonToIgnore(file.path, seen, options.allowLooseImages === true);
-    if (reason !== null) {
-      ignored[reason]++;
+export function buildIndex<File extends FoundFile>(listing: Listing<File>, options: IndexOptions): ImageDataset {
+  const { root, name, skipLog, locate } = listing;
+  const { readerVersion = READER_VERSION, sourcePattern } = options;
+  const images = selectImages(listing, readerVersion);
+  const labeling = labelingOf(root, images, options);
+  const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
+  const byClass = new Map<string, { readonly file: File; readonly label: ImageLabel }[]>();
+  const cameras = new Set<string | undefined>();
+  let hasParts = false;
+  for (const file of images) {
+    const found = labeling.labelOf(file.path);
+    if (typeof found === 'string') {
+      skipLog.add(found, file.path);
       continue;
     }
-    seen.add(file.path);
-    const className = parentOf(file.path);
-    const ofClass = filesByClass.get(className);
-    if (ofClass === undefined) filesByClass.set(className, [file]);
-    else ofClass.push(file);
+    const label = readCamera === null ? found : { ...found, camera: readCamera(file.path)?.identity };
+    const className = readerVersion === 1 ? label.className : label.className.normalize('NFC');
+    const members = byClass.get(className) ?? [];
+    byClass.set(className, members);
+    members.push({ file, label });
+    cameras.add(label.camera);
+    hasParts ||= label.part !== undefined;
   }
-  if (filesByClass.size === 0) throw new NoImagesError(root, describeIgnored(ignored));
-  if (options.allowEmptyClasses !== true) mustHaveImages(root, folders, filesByClass);
+  if (byClass.size === 0) throw new NoImagesError(root, skipLog.lines.join('; ') || 'it is empty');
+  checkEmptyFolders(listing, images, readerVersion, options.allowEmptyClasses === true || hasParts);
 
-  const classes = [...filesByClass.keys()].sort();
-  const inOrder = classes.flatMap((className) =>
-    (filesByClass.get(className) ?? []).sort((a, b) => (a.path < b.path ? -1 : 1)),
-  );
-  const classIndexOf = new Map(classes.map((className, index) => [className, index]));
-  const captured = inOrder.map((file) => capture(file.path, options.sourcePattern));
-  const sources = [...new Set(captured.filter((c) => c !== undefined))].sort();
-  const sourceIndexOf = new Map(sources.map((source, index) => [source, index]));
-  const items = inOrder.map((file, i): Item => {
-    const classIndex = classIndexOf.get(parentOf(file.path)) ?? 0;
-    const sourceIndex = sourceIndexOf.get(captured[i] ?? '');
-    return sourceIndex === undefined ? { id: file.path, classIndex } : { id: file.path, classIndex, sourceIndex };
+  const classes = [...byClass.keys()].sort();
+  const sources = [...cameras].filter((camera) => camera !== undefined).sort();
+  const sourceIndexOf = new Map<string | undefined, number>(sources.map((source, index) => [source, index]));
+  const files: File[] = [];
+  const items: Item[] = [];
+  classes.forEach((className, classIndex) => {
+    for (const { file, label } of byClass.get(className) ?? []) {
+      const sourceIndex = sourceIndexOf.get(label.camera);
+      files.push(file);
+      items.push({
+        id: file.path,
+        classIndex,
+        ...(sourceIndex !== undefined && { sourceIndex }),
+        ...(label.part !== undefined && { part: label.part }),
+      });
+    }
+    byClass.delete(className);
   });
+  const { ignored, skipped, lines } = skipLog;
+  const size = `${classes.length} classes, ${items.length} images${describeParts(items)}`;
   return imageDataset({
     name,
     classes,
     items,
     sources,
     ignored,
-    notes: [`${name}: ${classes.length} classes, ${items.length} images; ignored: ${describeIgnored(ignored)}`],
-    fingerprint: fingerprintOf(classes, items, (i) => inOrder[i]?.bytes ?? 0),
-    locate: (itemIndex) => (inOrder[itemIndex] as FoundFile).location,
+    skipped,
+    layout: labeling.description,
+    notes: [`${name}: ${size}; ignored: ${describeIgnored(ignored)}`],
+    caveats: [...lines, ...(listing.caveats ?? []), ...similarClassWarnings(classes)],
+    fingerprint: fingerprintOf(classes, items, (index) => (files[index] as File).bytes),
+    locate: (index) => locate(files[index] as File),
   });
 }
 
-/** Dot files and `__MACOSX` (resource forks that macOS puts into zip files), at any depth. */
-export function isHidden(path: string): boolean {
-  return path.split('/').some((part) => part.startsWith('.') || part === '__MACOSX');
+/** Returns why a file is not read as an image, or null if it is. */
+export function reasonToSkip(path: string, version: ReaderVersion): SkipReason | null {
+  if (isLitter(path, version)) return 'litter';
+  if (isImageName(path, version)) return null;
+  if (isImageName(path, READER_VERSION)) return 'newerReader';
+  if (isUnsupportedImageName(path)) return 'unsupportedImage';
+  return isTableName(path) ? 'table' : 'notAnImage';
 }
 
-function reasonToIgnore(path: string, seen: ReadonlySet<string>, isLooseAllowed: boolean): IgnoredReason | null {
-  if (isHidden(path)) return 'hidden';
-  if (!imagePattern.test(path)) return 'notAnImage';
-  if (!path.includes('/') && !isLooseAllowed) return 'outsideClasses';
-  return seen.has(path) ? 'duplicate' : null; // a zip file may hold the same name twice: the first one counts
+/** Returns the images sorted by path. A zip file may hold a name twice, and then the first entry counts. */
+function selectImages<File extends FoundFile>({ files, skipLog }: Listing<File>, version: ReaderVersion): File[] {
+  const sorted = files.toSorted((a, b) => (a.path < b.path ? -1 : a.path > b.path ? 1 : 0));
+  return sorted.filter(({ path }, index) => {
+    const reason = reasonToSkip(path, version) ?? (sorted[index - 1]?.path === path ? 'duplicate' : null);
+    if (reason !== null) skipLog.add(reason, path);
+    return reason === null;
+  });
 }
 
-/** A folder is empty when neither it nor anything below it holds an image; the outermost such folder is named. */
-function mustHaveImages(root: string, folders: Iterable<string>, filesByClass: ReadonlyMap<string, unknown>): void {
-  const filled = new Set<string>();
-  for (const className of filesByClass.keys()) {
-    for (let path = className; path !== '' && !filled.has(path); path = parentOf(path)) filled.add(path);
+function labelingOf(root: string, images: readonly FoundFile[], options: IndexOptions): Labeling {
+  const { allowLooseImages = false, readerVersion, layout = 'auto', namePattern } = options;
+  const isExplicit = namePattern !== undefined || layout === 'splits' || layout === 'names';
+  if (readerVersion === 1) {
+    if (isExplicit) throw new DataOptionsError(['a layout or a name pattern needs --set=data.readerVersion=2']);
+    return allowLooseImages ? anyFolder : classFolders;
   }
-  const empty = [...folders].filter(
-    (path) => !isHidden(path) && !filled.has(path) && (parentOf(path) === '' || filled.has(parentOf(path))),
-  );
-  if (empty.length > 0) throw new EmptyClassError(root, empty.sort());
+  const paths = images.map(({ path }) => path);
+  if (!allowLooseImages || isExplicit) return chooseLayout(root, paths, options);
+  // Where labels are optional, a layout is used only if it costs no image.
+  try {
+    const labeling = chooseLayout(root, paths, options);
+    return paths.every((path) => typeof labeling.labelOf(path) !== 'string') ? labeling : anyFolder;
+  } catch (error) {
+    if (error instanceof DataLayoutError) return anyFolder;
+    throw error;
+  }
+}
+
+/**
+ * Reports the outermost folders without any image below them. Folders of annotations or notes are skipped, but a folder without
+ * any file is refused, because it is usually a class whose copy failed.
+ */
+function checkEmptyFolders(
+  { root, folders, files, skipLog }: Listing<FoundFile>,
+  images: readonly FoundFile[],
+  version: ReaderVersion,
+  isAllowed: boolean,
+): void {
+  const withImages = foldersAbove(images);
+  const empty = [...folders]
+    .filter((path) => !withImages.has(path) && withImages.has(parentOf(path)) && !isLitter(path, version))
+    .sort();
+  if (empty.length === 0) return;
+  const withFiles = foldersAbove(files);
+  const isMissingClass = (path: string): boolean => !withFiles.has(path) && !UNNAMED_FOLDER.test(fileNameOf(path));
+  if (!isAllowed && empty.some(isMissingClass)) throw new EmptyClassError(root, empty);
+  for (const path of empty) skipLog.add('emptyFolder', path);
+}
+
+function foldersAbove(files: readonly FoundFile[]): Set<string> {
+  const folders = new Set(['']);
+  for (const file of files) addFolder(folders, parentOf(file.path));
+  return folders;
+}
+
+/** Adds a folder and all above it. Many archives have no entries for folders. */
+export function addFolder(folders: Set<string>, folder: string): void {
+  for (let path = folder; path !== '' && !folders.has(path); path = parentOf(path)) folders.add(path);
 }
 
 function describeIgnored(ignored: Readonly<Record<IgnoredReason, number>>): string {
@@ -129,15 +200,4 @@ function describeIgnored(ignored: Readonly<Record<IgnoredReason, number>>): stri
     ignored.duplicate > 0 ? `${ignored.duplicate} duplicate names` : '',
   ].filter((part) => part !== '');
   return parts.length > 0 ? parts.join(', ') : 'nothing';
-}
-
-function capture(path: string, pattern: RegExp | undefined): string | undefined {
-  if (pattern === undefined) return undefined;
-  const fileName = path.slice(path.lastIndexOf('/') + 1);
-  return new RegExp(pattern.source, pattern.flags.replace(/[gy]/g, '')).exec(fileName)?.[1];
-}
-
-function parentOf(path: string): string {
-  const slash = path.lastIndexOf('/');
-  return slash < 0 ? '' : path.slice(0, slash);
 }

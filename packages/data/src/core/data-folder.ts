@@ -1,6 +1,7 @@
 import { existsSync, lstatSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { DataError, DataUnreadableError, OutsideLinkError } from '../errors.ts';
+import { systemPath } from './file-names.ts';
 
 export interface LinkOptions {
   /** Links in a folder may lead out of it: for data sets made of links. Default: false, such a link is an error. */
@@ -26,9 +27,9 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
   const root = resolve(path);
   let realRoot: string | undefined;
   const look = (name: string): Stats => {
-    const stats = lstatSync(join(root, name));
+    const stats = lstatSync(systemPath(join(root, name)));
     if (!stats.isSymbolicLink()) return stats;
-    const ofTarget = statSync(join(root, name));
+    const ofTarget = statSync(systemPath(join(root, name)));
     if (!outsideLinks) mustLeadInside((realRoot ??= realPath(root)), join(root, name));
     return ofTarget;
   };
@@ -63,7 +64,7 @@ function mustLeadInside(realRoot: string, link: string): void {
 
 function realPath(path: string): string {
   try {
-    return realpathSync.native(path);
+    return realpathSync.native(systemPath(path));
   } catch (error) {
     throw new DataUnreadableError(path, (error as Error).message, { cause: error });
   }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Dataset, Items } from '../contract.ts';
+import type { IgnoredReason, SkippedFiles } from './skipped-files.ts';
 
 /** All that a decoding process needs to know of an image, and a plain object so that it can be sent there. */
 export type ImageLocation = StoredAt & {
@@ -14,6 +15,8 @@ type StoredAt =
       readonly path: string;
       /** x and y of left eye, right eye, nose, left and right corner of the mouth, in pixels: the face is aligned by them. */
       readonly landmarks?: readonly number[];
+      /** Left, top, right and bottom in pixels: the image is cropped to this box, unless it has landmarks. */
+      readonly box?: readonly number[];
     }
   | {
       readonly kind: 'zip';
@@ -64,6 +67,10 @@ export interface ImageDataset extends Dataset {
   locate(itemIndex: number): ImageLocation;
   /** What was passed over while indexing, by reason. */
   readonly ignored: Readonly<Record<IgnoredReason, number>>;
+  /** The same in detail, with examples. `caveats` has a line for each entry. */
+  readonly skipped?: readonly SkippedFiles[];
+  /** Where the labels came from, in words, for folders, archives and tables. */
+  readonly layout?: string;
   /** Names behind `Item.sourceIndex`, where there are any: vendors or cameras. */
   readonly sources: readonly string[];
   /** Pairs that the data set brings with it, and whether each is of the same person. */
@@ -87,7 +94,7 @@ export interface DatasetPairs {
   readonly same: Uint8Array;
 }
 
-export type IgnoredReason = 'hidden' | 'notAnImage' | 'outsideClasses' | 'duplicate';
+export type { IgnoredReason };
 
 export interface ImageDatasetParts {
   readonly name: string;
@@ -97,6 +104,8 @@ export interface ImageDatasetParts {
   readonly caveats?: readonly string[];
   readonly fingerprint: string;
   readonly ignored?: Readonly<Record<IgnoredReason, number>>;
+  readonly skipped?: readonly SkippedFiles[];
+  readonly layout?: string;
   readonly sources?: readonly string[];
   readonly pairs?: DatasetPairs;
   readonly lists?: readonly DatasetList[];

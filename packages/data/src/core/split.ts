@@ -1,6 +1,8 @@
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
+import { looseClassKey } from './describe.ts';
 import type { ImageDataset } from './image-dataset.ts';
+import { partOfName } from './split-names.ts';
 import { subset } from './subset.ts';
 
 /**
@@ -18,6 +20,7 @@ export type SplitRule =
 
 export interface DatasetSplit {
   readonly train: ImageDataset;
+  /** The images that are evaluated and not trained. {@link countTrainedClasses} tells whether their classes are held out too. */
   readonly unseen: ImageDataset | null;
 }
 
@@ -28,6 +31,25 @@ export interface DatasetSplit {
  */
 export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSplit {
   if (rule.kind === 'none') return { train: dataset, unseen: null };
+  if (rule.kind === 'unseen-folders' && dataset.items.at(0)?.part !== undefined) {
+    // Split folders are not part of the class names, so the images' own paths decide.
+    const isBelow = unseenTest([], rule);
+    const note = `split: ${describe(rule)}`;
+    return {
+      train: imagesWhere(
+        dataset,
+        'train',
+        ({ id }) => !isBelow(id, 0),
+        () => note,
+      ),
+      unseen: imagesWhere(
+        dataset,
+        'unseen',
+        ({ id }) => isBelow(id, 0),
+        () => note,
+      ),
+    };
+  }
   const isUnseen = unseenTest(dataset.classes, rule);
   const all = dataset.classes.map((_, classIndex) => classIndex);
   const unseen = all.filter((classIndex) => isUnseen(dataset.classes[classIndex] as string, classIndex));
@@ -43,27 +65,69 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
   };
 }
 
+/** Training evaluates on `validation`, so that `test` has no part in choosing a checkpoint. */
+export type EvaluationSplit = 'validation' | 'test';
+
 /**
- * Cuts a data set that has a split of its own: its part `train` is trained, `test`, `query` and `gallery` are unseen, `validation` is
- * neither.
+ * Returns the parts of a data set that are evaluated: queries and gallery if it has them, or else the preferred split, or else the
+ * other one. The list is empty for a data set without parts.
+ */
+export function evaluatedParts({ items }: ImageDataset, preferred: EvaluationSplit): readonly Part[] {
+  if (items.at(0)?.part === undefined) return [];
+  const present = new Set<Part | undefined>();
+  items.forEach(({ part }) => present.add(part));
+  if (present.has('query') || present.has('gallery')) return ['test', 'query', 'gallery'];
+  const other = preferred === 'test' ? 'validation' : 'test';
+  return [present.has(other) && !present.has(preferred) ? other : preferred];
+}
+
+/**
+ * Cuts a data set that has a split of its own into its part `train` and its {@link evaluatedParts}.
  *
  * @returns null where the set has no parts
  * @throws TooFewClassesError when one side would be empty
  */
-export function splitByParts(dataset: ImageDataset): DatasetSplit | null {
-  if (dataset.items.at(0)?.part === undefined) return null;
-  const side = (name: string, parts: readonly (Part | undefined)[]): ImageDataset => {
-    const isPart = ({ part }: Item): boolean => parts.includes(part);
-    const has = new Uint8Array(dataset.classes.length);
-    dataset.items.forEach((item) => {
-      if (isPart(item)) has[item.classIndex] = 1;
-    });
-    const classIndices = [...has.keys()].filter((classIndex) => has[classIndex] === 1);
-    if (classIndices.length === 0) throw new TooFewClassesError(`${name} images of ${dataset.name}`, 1, 0);
-    const note = `split: as ${dataset.name} has it: ${classIndices.length} classes of ${parts.join(', ')}`;
-    return subset(dataset, classIndices, `${dataset.name} (${name})`, note, isPart);
+export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit = 'validation'): DatasetSplit | null {
+  const evaluated = evaluatedParts(dataset, preferred);
+  if (evaluated.length === 0) return null;
+  const side = (name: string, parts: readonly (Part | undefined)[]): ImageDataset =>
+    imagesWhere(
+      dataset,
+      name,
+      ({ part }) => parts.includes(part),
+      (count) => `split: as ${dataset.name} has it: ${count} classes of ${parts.join(', ')}`,
+    );
+  return { train: side('train', ['train']), unseen: side('unseen', evaluated) };
+}
+
+/**
+ * Counts the evaluated classes that are also trained. A score is one on held-out classes only if this is 0. Where split folders
+ * were read as classes, `train/cat` and `val/cat` count as the same class.
+ */
+export function countTrainedClasses({ train, unseen }: DatasetSplit): number {
+  if (unseen === null) return 0;
+  const withoutSplit = (name: string): string => {
+    const parts = name.normalize('NFC').split('/');
+    return parts.length === 1 ? (parts[0] as string) : parts.filter((part) => partOfName(part) === undefined).join('/');
   };
-  return { train: side('train', ['train']), unseen: side('unseen', ['test', 'query', 'gallery']) };
+  const keyOf = unseen.items.at(0)?.part === undefined ? withoutSplit : looseClassKey;
+  const trained = new Set(train.classes.map(keyOf));
+  return unseen.classes.filter((name) => trained.has(keyOf(name))).length;
+}
+
+function imagesWhere(
+  dataset: ImageDataset,
+  name: string,
+  isKept: (item: Item) => boolean,
+  noteFor: (numClasses: number) => string,
+): ImageDataset {
+  const has = new Uint8Array(dataset.classes.length);
+  dataset.items.forEach((item) => {
+    if (isKept(item)) has[item.classIndex] = 1;
+  });
+  const classIndices = [...has.keys()].filter((classIndex) => has[classIndex] === 1);
+  if (classIndices.length === 0) throw new TooFewClassesError(`${name} images of ${dataset.name}`, 1, 0);
+  return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 
 type Cutting = Exclude<SplitRule, { kind: 'none' }>;

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { decodeUtf8OrWindows } from '@circlet/common';
 import { FormatError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
 import { MAX_LINE_BYTES } from '../limits.ts';
@@ -27,7 +28,7 @@ export async function* textLines(path: string, format: string): AsyncGenerator<L
   const lineOf = (bytes: Buffer): Line | null => {
     number++;
     if (number === 1 && UTF16.includes(bytes.toString('hex', 0, 2))) throw wrong('it is UTF-16; save it as UTF-8');
-    const text = bytes.toString('utf8').replace(number === 1 ? /^\ufeff|\r+$/g : /\r+$/, '');
+    const text = decodeUtf8OrWindows(bytes).replace(number === 1 ? /^\ufeff|\r+$/g : /\r+$/, '');
     if (text.includes('\r')) throw wrong(`line ${number} ends with CR alone; save it with LF or CRLF`);
     return text.trim() === '' ? null : { text, number };
   };

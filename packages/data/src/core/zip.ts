@@ -1,13 +1,26 @@
+import { isUtf8 } from 'node:buffer';
 import { open } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
-import { type Entry, fromRandomAccessReaderPromise, type ZipFile } from 'yauzl';
-import { ArchiveCorruptError, ArchiveUnsupportedError, FormatUnsupportedError } from '../errors.ts';
+import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, validateFileName, type ZipFile } from 'yauzl';
+import { ArchiveCorruptError, ArchiveUnsupportedError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
-import { kindBySigns, setsAmong } from '../formats/kinds.ts';
+import { mustNotBePackedSet } from '../formats/kinds.ts';
 import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
 import { BlockReader } from './block-reader.ts';
-import { buildIndex, type FoundFile, type IndexOptions } from './build-index.ts';
-import type { ImageDataset } from './image-dataset.ts';
+import { addFolder, buildIndex, type FoundFile, type IndexOptions } from './build-index.ts';
+import { cleanArchivePath, nameOfBytes, parentOf, printablePath } from './file-names.ts';
+import type { ImageDataset, ImageLocation } from './image-dataset.ts';
+import { READER_VERSION, type ReaderVersion } from './reader-version.ts';
+import { SkipLog } from './skipped-files.ts';
+
+interface ZipEntry extends FoundFile {
+  readonly location: ImageLocation;
+}
+
+// These values are from the zip specification, APPNOTE 4.4.2, 4.4.4 and 4.6.9.
+const MADE_ON_UNIX = 3;
+const UTF8_FLAG = 0x800;
+const UNICODE_PATH_FIELD = 0x7075;
 
 /**
  * A zip file of images, used as it is: only its directory is read, images come out one by one by their offset.
@@ -18,14 +31,14 @@ import type { ImageDataset } from './image-dataset.ts';
  */
 export async function openZip(path: string, options: IndexOptions = {}): Promise<ImageDataset> {
   const zip = await openArchive(path);
-  const files: FoundFile[] = [];
+  const files: ZipEntry[] = [];
   const folders = new Set<string>();
   try {
     for await (const entry of zip.eachEntry()) {
-      mustHaveName(path, entry);
-      const isFolder = entry.fileName.endsWith('/');
-      addFolders(folders, isFolder ? entry.fileName : entry.fileName.slice(0, entry.fileName.lastIndexOf('/') + 1));
-      if (!isFolder) files.push(foundFile(resolve(path), entry, zip.fileSize));
+      const { name, isFolder } = nameOf(entry, options.readerVersion ?? READER_VERSION);
+      mustHaveName(path, name, entry);
+      addFolder(folders, isFolder ? name : parentOf(name));
+      if (!isFolder) files.push(foundFile(resolve(path), name, entry, zip.fileSize));
     }
   } catch (error) {
     if (error instanceof ArchiveCorruptError || error instanceof ArchiveUnsupportedError) throw error;
@@ -33,18 +46,32 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
   } finally {
     zip.close();
   }
-  mustBeOfClasses(path, files, folders);
-  return buildIndex(path, basename(path), files, folders, options);
+  mustNotBePackedSet(
+    path,
+    'a zip file',
+    files.map((file) => file.path),
+    folders,
+  );
+  const listing = { root: path, name: basename(path), files, folders, skipLog: new SkipLog() };
+  return buildIndex({ ...listing, locate: ({ location }) => location }, options);
 }
 
-/** Market-1501 as it is distributed would pass for three classes called as its folders. */
-function mustBeOfClasses(path: string, files: readonly FoundFile[], folders: ReadonlySet<string>): void {
-  const names = new Set([...folders, ...files.map((file) => file.path)]);
-  const has = (name: string): boolean => names.has(name);
-  const outermost = [...folders].filter((folder) => !folder.includes('/'));
-  const kind = kindBySigns(has) ?? setsAmong(outermost, has)[0]?.kind;
-  if (kind === undefined) return;
-  throw new FormatUnsupportedError(path, `a zip file of kind ${kind}`, 'unpack it and name the folder');
+/** The format says that a name without the UTF-8 flag is code page 437, but macOS and Linux write their own bytes without it. */
+function nameOf(entry: Entry, version: ReaderVersion): { readonly name: string; readonly isFolder: boolean } {
+  const { generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFields, versionMadeBy } = entry;
+  if (version === 1) {
+    const name = getFileNameLowLevel(flags, bytes, extraFields, false);
+    return { name: name.replace(/\/+$/, ''), isFolder: name.endsWith('/') };
+  }
+  const hasOwnBytes = isUtf8(bytes) || (flags & UTF8_FLAG) !== 0 || versionMadeBy >> 8 === MADE_ON_UNIX;
+  const decoded =
+    hasOwnBytes && !extraFields.some(({ id }) => id === UNICODE_PATH_FIELD)
+      ? printablePath(nameOfBytes(bytes.toString('latin1')))
+      : getFileNameLowLevel(flags, bytes, extraFields, true);
+  // Some Windows tools separate with backslashes. In Shift JIS and GBK, that byte can be the second half of a character.
+  const isInCharacter = !isUtf8(bytes) && decoded.includes('/');
+  const name = isInCharacter ? decoded.replaceAll('\\', '＼') : decoded.replaceAll('\\', '/');
+  return { name: (name.startsWith('/') ? '/' : '') + cleanArchivePath(name), isFolder: name.endsWith('/') };
 }
 
 async function openArchive(path: string): Promise<ZipFile> {
@@ -53,7 +80,7 @@ async function openArchive(path: string): Promise<ZipFile> {
   });
   try {
     const { size } = await file.stat();
-    const options = { lazyEntries: true, autoClose: false };
+    const options = { lazyEntries: true, autoClose: false, decodeStrings: false };
     return await fromRandomAccessReaderPromise(new BlockReader(file), size, options);
   } catch (error) {
     await file.close();
@@ -64,7 +91,9 @@ async function openArchive(path: string): Promise<ZipFile> {
 }
 
 /** Each folder on the way is kept by its path: a name of a thousand folders would be a thousand paths. */
-function mustHaveName(path: string, { fileName, fileNameLength }: Entry): void {
+function mustHaveName(path: string, fileName: string, { fileNameLength }: Entry): void {
+  const problem = validateFileName(fileName);
+  if (problem !== null) throw new ArchiveCorruptError(path, problem);
   const depth = fileName.split('/').length - 1;
   if (fileNameLength <= MAX_ENTRY_NAME_BYTES && depth <= MAX_FOLDER_DEPTH) return;
   const found = fileNameLength > MAX_ENTRY_NAME_BYTES ? `of ${fileNameLength} bytes` : `of ${depth} folders`;
@@ -72,8 +101,8 @@ function mustHaveName(path: string, { fileName, fileNameLength }: Entry): void {
   throw new ArchiveCorruptError(path, `expected names of at most ${most}, got one ${found}`);
 }
 
-function foundFile(path: string, entry: Entry, fileBytes: number): FoundFile {
-  const { fileName, compressionMethod, relativeOffsetOfLocalHeader: headerOffset, compressedSize } = entry;
+function foundFile(path: string, fileName: string, entry: Entry, fileBytes: number): ZipEntry {
+  const { compressionMethod, relativeOffsetOfLocalHeader: headerOffset, compressedSize } = entry;
   if (entry.isEncrypted()) throw new ArchiveUnsupportedError(path, fileName, 'encrypted');
   if (compressionMethod !== 0 && compressionMethod !== 8) {
     throw new ArchiveUnsupportedError(path, fileName, `compressed with method ${compressionMethod}`);
@@ -92,13 +121,4 @@ function foundFile(path: string, entry: Entry, fileBytes: number): FoundFile {
     crc32: entry.crc32,
   } as const;
   return { path: fileName, bytes: entry.uncompressedSize, location };
-}
-
-/** Adds `a/b/` and all above it: `a/b`, `a`. Many zip files have no entries for folders. */
-function addFolders(folders: Set<string>, pathWithSlash: string): void {
-  let path = pathWithSlash.replace(/\/+$/, '');
-  while (path !== '' && !folders.has(path)) {
-    folders.add(path);
-    path = path.slice(0, Math.max(0, path.lastIndexOf('/')));
-  }
 }

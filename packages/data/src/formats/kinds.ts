@@ -1,7 +1,8 @@
 import { type Dirent, existsSync, readdirSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { isHidden, isImageName } from '../core/build-index.ts';
-import { DataKindError } from '../errors.ts';
+import { isImageName, isLitter } from '../core/file-names.ts';
+import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
+import { DataKindError, FormatUnsupportedError } from '../errors.ts';
 import { asDataError } from './folder.ts';
 import { MANIFEST } from './prepared/manifest.ts';
 
@@ -10,6 +11,8 @@ export const DATASET_KINDS = [
   'emoji',
   'folder',
   'zip',
+  'tar',
+  'table',
   'prepared',
   'recordio',
   'lst',
@@ -32,6 +35,7 @@ export type DatasetKind = (typeof DATASET_KINDS)[number];
 /** By how a file ends. */
 const ENDINGS: readonly (readonly [RegExp, DatasetKind])[] = [
   [/\.zip$/i, 'zip'],
+  [/\.(?:csv|tsv|jsonl|ndjson|parquet)$/i, 'table'],
   [/\.rec$/i, 'recordio'],
   [/\.lst$/i, 'lst'],
   [/\.bin$/i, 'verification-bin'],
@@ -85,7 +89,7 @@ export function kindOfFile(path: string): DatasetKind | null {
  *
  * @throws DataKindError for these; DataUnreadableError
  */
-export function kindOfFolder(path: string): DatasetKind {
+export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSION): DatasetKind {
   const boxes = /^images_(labeled|detected)$/.exec(basename(resolve(path)))?.[1];
   if (boxes !== undefined && existsSync(join(path, `../cuhk03_new_protocol_config_${boxes}.mat`))) return 'cuhk03';
   const known = kindBySigns((name) => existsSync(join(path, name)));
@@ -93,17 +97,19 @@ export function kindOfFolder(path: string): DatasetKind {
   for (const [kind, names] of SIGNS) {
     const there = names.filter((name) => existsSync(join(path, name)));
     if (there.length < 2 && there.every((name) => COMMON.includes(name))) continue;
+    // Queries and a gallery can be evaluated without training images.
+    if (version > 1 && there.join() === 'query,bounding_box_test') continue;
     const missing = names.filter((name) => !there.includes(name)).join(' and ');
     throw new DataKindError(path, `of kind ${kind} by its ${there.join(' and ')}, but has no ${missing}`);
   }
-  const entries = entriesOf(path).filter(({ name }) => !isHidden(name));
+  const entries = entriesOf(path).filter(({ name }) => !isLitter(name, version));
   // Links may lead to folders, and shards are linked as often as copied.
   const folders = entries.filter((entry) => !entry.isFile() && kindOfFile(entry.name) === null).map(({ name }) => name);
   const sets = setsAmong(folders, (name) => existsSync(join(path, name)));
   if (sets.length > 0) {
     throw new DataKindError(path, `a folder above ${sets.map(({ kind, folder }) => `${folder} (${kind})`).join(', ')}`);
   }
-  if (folders.length > 0 || entries.some(({ name }) => isImageName(name))) return 'folder';
+  if (folders.length > 0 || entries.some(({ name }) => isImageName(name, version))) return 'folder';
   // What its files are, if not images.
   const kinds = entries.map(({ name }) => kindOfFile(name));
   return (['webdataset', 'tfrecord'] as const).find((kind) => kinds.includes(kind)) ?? 'folder';
@@ -120,18 +126,35 @@ function entriesOf(path: string): Dirent[] {
 type Has = (name: string) => boolean;
 
 /** @returns null where it has not all signs of any kind */
-export function kindBySigns(has: Has): DatasetKind | null {
+function kindBySigns(has: Has): DatasetKind | null {
   return SIGNS.find(([, names]) => names.every(has))?.[0] ?? null;
 }
 
 /** Which of these folders are sets of a kind with signs. */
-export function setsAmong(
-  folders: readonly string[],
-  has: Has,
-): { readonly folder: string; readonly kind: DatasetKind }[] {
+function setsAmong(folders: readonly string[], has: Has): { readonly folder: string; readonly kind: DatasetKind }[] {
   if (folders.length > MOST_SETS) return [];
   return folders.flatMap((folder) => {
     const kind = kindBySigns((name) => has(`${folder}/${name}`));
     return kind === null ? [] : [{ folder, kind }];
   });
+}
+
+/**
+ * A published set in an archive, such as Market-1501, would lose its lists and its protocol if it were read as folders.
+ *
+ * @param format - The archive's format with its article, for the message.
+ * @throws FormatUnsupportedError
+ */
+export function mustNotBePackedSet(
+  path: string,
+  format: string,
+  files: Iterable<string>,
+  folders: ReadonlySet<string>,
+): void {
+  const names = new Set([...folders, ...files]);
+  const has = (name: string): boolean => names.has(name);
+  const outermost = [...folders].filter((folder) => !folder.includes('/'));
+  const kind = kindBySigns(has) ?? setsAmong(outermost, has)[0]?.kind;
+  if (kind === undefined) return;
+  throw new FormatUnsupportedError(path, `${format} of kind ${kind}`, 'unpack it and name the folder');
 }

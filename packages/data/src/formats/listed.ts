@@ -1,7 +1,10 @@
 import { join } from 'node:path';
 import type { Item, Part } from '../contract.ts';
 import type { DataFolder } from '../core/data-folder.ts';
+import { describeParts } from '../core/describe.ts';
+import { FileFinder } from '../core/file-finder.ts';
 import { type DatasetList, fingerprintOf, imageDataset, type ImageDataset } from '../core/image-dataset.ts';
+import { SkipLog } from '../core/skipped-files.ts';
 import { DataError, FormatError, NoImagesError } from '../errors.ts';
 import { asDataError } from './folder.ts';
 
@@ -10,11 +13,12 @@ export interface ListedImage {
   /** Path below the folder, with `/`. */
   readonly id: string;
   readonly className: string;
-  readonly source?: string;
-  readonly part?: Part;
+  readonly source?: string | undefined;
+  readonly part?: Part | undefined;
   /** Its path, where that is not the id. */
   readonly file?: string;
-  readonly landmarks?: readonly number[];
+  readonly landmarks?: readonly number[] | undefined;
+  readonly box?: readonly number[] | undefined;
 }
 
 export interface ListedImages {
@@ -25,6 +29,9 @@ export interface ListedImages {
   readonly images: readonly ListedImage[];
   readonly caveats?: readonly string[];
   readonly numIgnored?: number;
+  readonly skipLog?: SkipLog;
+  /** The caller has found every file on disk and decided whether it may lie outside the folder. */
+  readonly isLocated?: boolean;
   readonly lists?: readonly DatasetList[];
 }
 
@@ -36,6 +43,7 @@ export interface ListedImages {
  */
 export function listedDataset(listed: ListedImages): ImageDataset {
   const { path, name, images, caveats = [], numIgnored = 0, lists = [], folder } = listed;
+  const { skipLog = new SkipLog(), isLocated = false } = listed;
   if (images.length === 0) throw new NoImagesError(path, 'nothing is listed');
   const classes = [...new Set(images.map(({ className }) => className))].sort(byNumber);
   const classIndexOf = new Map(classes.map((className, index) => [className, index]));
@@ -43,11 +51,21 @@ export function listedDataset(listed: ListedImages): ImageDataset {
   const sourceIndexOf = new Map(sources.map((source, index) => [source, index]));
   const sizes = new Float64Array(images.length);
   const seen = new Set<string>();
+  const finder = new FileFinder(folder.path);
+  const respelled = new Map<number, string>();
   const items = images.map((image, index): Item => {
     const { id, className, source, part, file = id } = image;
     if (seen.has(id)) throw new FormatError(path, `a list of images in ${folder.path}`, `it names ${id} twice`);
     seen.add(id);
-    sizes[index] = sizeOf(path, folder, file);
+    if (!isLocated && !isInside(file)) throw listError(path, folder, file, 'outside-folder');
+    let size = maybeSizeOf(folder, file);
+    if (size === null) {
+      const found = finder.find(file.replaceAll('\\', '/').replace(/^\.\//, ''));
+      size = found === null ? null : maybeSizeOf(folder, found);
+      if (found === null || size === null) throw listError(path, folder, file, 'missing-file');
+      respelled.set(index, found);
+    }
+    sizes[index] = size;
     return {
       id,
       classIndex: classIndexOf.get(className) as number,
@@ -55,50 +73,55 @@ export function listedDataset(listed: ListedImages): ImageDataset {
       ...(part === undefined ? {} : { part }),
     };
   });
+  const { ignored, skipped, lines } = skipLog;
   return imageDataset({
     name,
     classes,
     items,
     sources,
-    notes: [`${name}: ${classes.length} classes, ${items.length} images${partsOf(items)}`],
-    caveats,
+    notes: [`${name}: ${classes.length} classes, ${items.length} images${describeParts(items)}`],
+    caveats: [...caveats, ...lines],
     fingerprint: fingerprintOf(classes, items, (index) => sizes[index] as number),
-    ignored: { hidden: 0, notAnImage: numIgnored, outsideClasses: 0, duplicate: 0 },
+    ignored: { ...ignored, hidden: 0, notAnImage: ignored.hidden + ignored.notAnImage + numIgnored },
+    skipped,
     lists,
     locate(index) {
-      const { id, file = id, landmarks } = images[index] as ListedImage;
-      return { kind: 'file', path: join(folder.path, file), ...(landmarks === undefined ? {} : { landmarks }) };
+      const { id, file = id, landmarks, box } = images[index] as ListedImage;
+      const stored = join(folder.path, respelled.get(index) ?? file);
+      return { kind: 'file', path: stored, ...(landmarks && { landmarks }), ...(box && { box }) };
     },
   });
 }
 
-function sizeOf(path: string, folder: DataFolder, file: string): number {
-  const isInside = file !== '' && !file.startsWith('/') && !file.split(/[/\\]/).includes('..') && !file.includes('\0');
-  if (isInside) {
-    try {
-      const stats = folder.statsOf(file);
-      if (stats.isFile()) return stats.size;
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      if (error instanceof DataError || code === 'EACCES' || code === 'EIO') {
-        throw asDataError(join(folder.path, file), error);
-      }
+function isInside(file: string): boolean {
+  return file !== '' && !file.startsWith('/') && !file.split(/[/\\]/).includes('..') && !file.includes('\0');
+}
+
+function maybeSizeOf(folder: DataFolder, file: string): number | null {
+  try {
+    const stats = folder.statsOf(file);
+    return stats.isFile() ? stats.size : null;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (error instanceof DataError || code === 'EACCES' || code === 'EIO') {
+      throw asDataError(join(folder.path, file), error);
     }
+    return null;
   }
-  const found = isInside ? `it names ${file}, which is not there` : `it names ${file}, which is not below it`;
-  throw new FormatError(path, `a list of images in ${folder.path}`, found, {
-    fault: isInside ? 'missing-file' : 'outside-folder',
-  });
+}
+
+function listError(
+  path: string,
+  folder: DataFolder,
+  file: string,
+  fault: 'missing-file' | 'outside-folder',
+): FormatError {
+  const found = `it names ${file}, which is not ${fault === 'missing-file' ? 'there' : 'below it'}`;
+  return new FormatError(path, `a list of images in ${folder.path}`, found, { fault });
 }
 
 /** 2 before 10, and everything else as its characters sort. */
 function byNumber(a: string, b: string): number {
   if (/^\d{1,15}$/.test(a) && /^\d{1,15}$/.test(b)) return Number(a) - Number(b) || (a < b ? -1 : 1);
   return a < b ? -1 : a > b ? 1 : 0;
-}
-
-function partsOf(items: readonly Item[]): string {
-  const counts = new Map<Part, number>();
-  for (const { part } of items) if (part !== undefined) counts.set(part, (counts.get(part) ?? 0) + 1);
-  return counts.size === 0 ? '' : `: ${[...counts].map(([part, count]) => `${count} ${part}`).join(', ')}`;
 }

@@ -1,15 +1,20 @@
 import { stat } from 'node:fs/promises';
-import { type IndexOptions, isImageName } from '../core/build-index.ts';
+import { decodeText } from '@circlet/common';
+import { buildIndex, type IndexOptions } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
+import { isImageName } from '../core/file-names.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
+import { READER_VERSION } from '../core/reader-version.ts';
+import { openWindow } from '../core/window.ts';
 import { openZip } from '../core/zip.ts';
-import { DataKindError } from '../errors.ts';
+import { DataKindError, FormatUnsupportedError } from '../errors.ts';
 import { type EmojiOptions, openEmoji } from './emoji/open-emoji.ts';
 import { openIjb } from './faces/open-ijb.ts';
 import { openMegaface } from './faces/open-megaface.ts';
-import { asDataError, openFolder, openImageFile } from './folder.ts';
+import { asDataError, listFolder, openImageFile } from './folder.ts';
 import { type DatasetKind, kindOfFile, kindOfFolder } from './kinds.ts';
 import { openVerificationBin } from './open-bin.ts';
+import { openTar } from './open-tar.ts';
 import { openPrepared } from './prepared/open-prepared.ts';
 import { openLst } from './recordio/open-lst.ts';
 import { openRecordIO } from './recordio/open-recordio.ts';
@@ -20,10 +25,12 @@ import { openCars } from './retrieval/open-cars.ts';
 import { openCub } from './retrieval/open-cub.ts';
 import { openInShop } from './retrieval/open-in-shop.ts';
 import { openStanfordProducts } from './retrieval/open-sop.ts';
+import { openFolderOrTables } from './table/folder-tables.ts';
+import { openTables, type TableOptions } from './table/open-table.ts';
 import { openTfRecord } from './tfrecord/open-tfrecord.ts';
 import { openWebDataset } from './webdataset/open-webdataset.ts';
 
-export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOptions {
+export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOptions, TableOptions {
   /** Default: `auto`, by the ending of a file and by what a folder holds. */
   readonly kind?: DatasetKind | 'auto';
 }
@@ -32,8 +39,13 @@ type Open = (source: string, options: OpenDatasetOptions) => ImageDataset | Prom
 
 const OPEN: Readonly<Record<DatasetKind, Open>> = {
   emoji: (_, options) => openEmoji(options),
-  folder: openFolder,
-  zip: openZip,
+  folder: openAnyFolder,
+  zip: (source, options) => openZip(source, { layout: 'auto', ...options }),
+  tar: (source, options) => openTar(source, { layout: 'auto', ...options }),
+  table: async (source, options) =>
+    (await isFile(source))
+      ? openTables(source, [source], options)
+      : openFolderOrTables(await listFolder(source, options), options, true),
   prepared: openPrepared,
   recordio: openRecordIO,
   lst: openLst,
@@ -58,27 +70,54 @@ const OPEN: Readonly<Record<DatasetKind, Open>> = {
  * @throws DataMissingError, DataKindError, FormatError and whatever else the kind throws
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
-  const { kind = 'auto', allowLooseImages = false } = options;
-  if (allowLooseImages && kind === 'auto' && isImageName(source) && (await isFile(source))) {
+  const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
+  if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && (await isFile(source))) {
     return await openImageFile(source, options);
   }
-  return OPEN[kind === 'auto' ? await kindOf(source) : kind](source, options);
+  return OPEN[kind === 'auto' ? await kindOf(source, options) : kind](source, options);
+}
+
+/** Only a folder that nothing is said about is searched for tables and splits. The kind `folder` means class folders. */
+async function openAnyFolder(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
+  const { kind = 'auto', readerVersion, allowLooseImages = false, columns = {} } = options;
+  const listing = await listFolder(source, options);
+  if (readerVersion === 1 || hasOwnLayout(options)) return buildIndex(listing, options);
+  if (kind !== 'auto') return buildIndex(listing, { ...options, layout: 'classes' });
+  const withLayout = { ...options, layout: 'auto' } as const;
+  if (Object.keys(columns).length > 0) return await openFolderOrTables(listing, withLayout, true);
+  return allowLooseImages ? buildIndex(listing, withLayout) : await openFolderOrTables(listing, withLayout, false);
+}
+
+function hasOwnLayout({ layout = 'auto', namePattern }: OpenDatasetOptions): boolean {
+  return layout !== 'auto' || namePattern !== undefined;
+}
+
+/** Tells whether the start of a text file names an image. */
+async function listsImages(path: string): Promise<boolean> {
+  await using file = await openWindow(path);
+  const words = decodeText(await file.look(0, 2 ** 14)).split(/[\s,;|"]/);
+  return words.some((word) => isImageName(word, READER_VERSION));
 }
 
 async function isFile(path: string): Promise<boolean> {
   return (await stat(path).catch(() => undefined))?.isFile() ?? false;
 }
 
-async function kindOf(source: string): Promise<DatasetKind> {
+async function kindOf(source: string, options: OpenDatasetOptions): Promise<DatasetKind> {
+  const { readerVersion = READER_VERSION } = options;
   if (source === 'emoji') return 'emoji';
   // A range of shards is a pattern, not a path.
   if (/\{\d+\.\.\d+\}/.test(source)) return 'webdataset';
   const stats = await stat(source).catch((error: unknown) => {
     throw asDataError(source, error);
   });
-  if (stats.isDirectory()) return kindOfFolder(source);
+  if (stats.isDirectory()) return hasOwnLayout(options) ? 'folder' : kindOfFolder(source, readerVersion);
   if (!stats.isFile()) throw new DataKindError(source, 'neither a folder nor a file');
   const kind = kindOfFile(source);
-  if (kind === null) throw new DataKindError(source, 'a file whose ending says nothing');
-  return kind;
+  if (kind === 'webdataset' && readerVersion > 1) return 'tar';
+  if (kind !== null) return kind;
+  if (/\.(?:txt|tab)$/i.test(source) && (await listsImages(source))) return 'table';
+  if (/\.(?:xlsx?|ods|numbers)$/i.test(source))
+    throw new FormatUnsupportedError(source, 'a spreadsheet', 'save it as CSV');
+  throw new DataKindError(source, 'a file whose ending says nothing');
 }

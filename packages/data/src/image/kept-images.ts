@@ -27,8 +27,8 @@ export function keptImages(): KeptImages {
   };
 }
 
-/** Without its quarter turns, and with its landmarks: a photo may have several faces. */
+/** Without its quarter turns, and with its landmarks or box: a photo may have several faces. */
 function placeOf(location: ImageLocation): string {
-  if (location.kind === 'file') return `${location.path}\0${location.landmarks?.join(' ') ?? ''}`;
+  if (location.kind === 'file') return `${location.path}\0${(location.landmarks ?? location.box)?.join(' ') ?? ''}`;
   return `${location.path}\0${location.kind === 'zip' ? location.headerOffset : location.offset}`;
 }

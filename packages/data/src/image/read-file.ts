@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { systemPath } from '../core/file-names.ts';
 import { MAX_IMAGE_BYTES } from '../limits.ts';
 
 /** A file that takes longer was not in memory, or the processor was taken away meanwhile: that rarely happens twice in a row. */
@@ -34,7 +35,7 @@ export function imageFiles(now: () => number = () => performance.now()): (path: 
 }
 
 function readAtOnce(path: string): Buffer {
-  const descriptor = openSync(path, 'r');
+  const descriptor = openSync(systemPath(path), 'r');
   try {
     const { size } = fstatSync(descriptor);
     mustBeSmall(size);
@@ -45,7 +46,7 @@ function readAtOnce(path: string): Buffer {
 }
 
 async function readByPool(path: string): Promise<Buffer> {
-  const file = await open(path, 'r');
+  const file = await open(systemPath(path), 'r');
   try {
     mustBeSmall((await file.stat()).size);
     return await file.readFile();

@@ -6,8 +6,9 @@ import type { ImageLocation } from '../core/image-dataset.ts';
 import { preparedImage, type StoredImage } from '../formats/prepared/record.ts';
 import { imageOf } from '../formats/recordio/image-record.ts';
 import { readRecord } from '../formats/recordio/read-record.ts';
+import { cropRegion } from '../transforms/crop-region.ts';
 import { quarterTurned } from '../transforms/quarter-turn.ts';
-import { decodeImage, fitPixels, type ResizeOptions } from './decode.ts';
+import { decodeImage, decodePixels, fitPixels, type ResizeOptions } from './decode.ts';
 import type { KeptImages } from './kept-images.ts';
 import { imageFiles, mustBeSmall, readExactly } from './read-file.ts';
 
@@ -72,7 +73,10 @@ export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageRea
     const image = await stored(location);
     if (image.kind === 'pixels') return fitPixels(image.pixels, shape, options);
     const landmarks = location.kind === 'file' ? location.landmarks : undefined;
-    const values = await decodeImage(image.bytes, shape, options, landmarks);
+    const values =
+      location.kind === 'file' && location.box !== undefined
+        ? await fitPixels(cropRegion(await decodePixels(image.bytes), location), shape, options)
+        : await decodeImage(image.bytes, shape, options, landmarks);
     kept?.keep(location, values);
     return values;
   };

@@ -2,7 +2,7 @@ import { mkdir, open, readFile, rename, rm, stat, utimes, writeFile } from 'node
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { DataCacheError } from '../../errors.ts';
+import { DataCacheError, DataError } from '../../errors.ts';
 import { isAlive } from '../../is-alive.ts';
 
 /** A builder that has not touched its lock for this long is taken for dead, whatever its process number says. */
@@ -27,7 +27,24 @@ export interface BuildOnce {
  *
  * @throws DataCacheError when the folder cannot be written
  */
-export async function buildOnce({ path, maybeRead, build }: BuildOnce): Promise<Uint8Array> {
+export function buildOnce({ path, maybeRead, build }: BuildOnce): Promise<Uint8Array> {
+  return once(path, maybeRead, async () => {
+    const contents = await build();
+    await writeWhole(path, contents);
+    return contents;
+  });
+}
+
+/** Works like {@link buildOnce} for a file that is too large for memory. @throws DataCacheError, and any DataError of `chunks` */
+export async function buildFileOnce(path: string, chunks: () => AsyncIterable<Uint8Array>): Promise<void> {
+  await once(
+    path,
+    () => stat(path).catch(() => null),
+    () => writeWhole(path, chunks()).then(() => stat(path)),
+  );
+}
+
+async function once<T>(path: string, maybeRead: () => Promise<T | null>, build: () => Promise<T>): Promise<T> {
   const lockPath = `${path}.lock`;
   for (;;) {
     const ready = await maybeRead();
@@ -38,11 +55,7 @@ export async function buildOnce({ path, maybeRead, build }: BuildOnce): Promise<
   const heartbeat = setInterval(() => void utimes(lockPath, new Date(), new Date()).catch(() => {}), heartbeatMs);
   try {
     // The last holder may have finished between our look and our lock.
-    const ready = await maybeRead();
-    if (ready !== null) return ready;
-    const contents = await build();
-    await writeWhole(path, contents);
-    return contents;
+    return (await maybeRead()) ?? (await build());
   } finally {
     clearInterval(heartbeat);
     await rm(lockPath, { force: true });
@@ -73,14 +86,14 @@ async function isAbandoned(lockPath: string): Promise<boolean> {
   }
 }
 
-async function writeWhole(path: string, contents: Uint8Array): Promise<void> {
+async function writeWhole(path: string, contents: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
   const aside = `${path}.${process.pid}.part`;
   try {
     await writeFile(aside, contents, { flush: true });
     await rename(aside, path);
   } catch (error) {
     await rm(aside, { force: true });
-    throw cacheError(path, error);
+    throw error instanceof DataError ? error : cacheError(path, error);
   }
 }
 

@@ -4,7 +4,7 @@ import { PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels, fitPixels, type ResizeOptions } from '../../image/decode.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
 import { checkOptions } from '../../options.ts';
-import { alignFace } from '../../transforms/align/align-face.ts';
+import { cropRegion } from '../../transforms/crop-region.ts';
 import { asDataError } from '../folder.ts';
 import type { Manifest } from './manifest.ts';
 import { openPreparation, type Preparation, type PrepareOptions } from './preparation.ts';
@@ -84,17 +84,17 @@ async function imageToStore(
   const location = dataset.locate(place);
   const stored = await reader.stored(location);
   let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes);
-  const landmarks = location.kind === 'file' ? location.landmarks : undefined;
-  if (landmarks !== undefined) pixels = alignFace(pixels, landmarks);
+  const hasRegion = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
+  if (hasRegion) pixels = cropRegion(pixels, location);
   if (shape !== null) {
     // Where it is to become smaller by libvips, decoding and shrinking are one: the same pixels as in training.
     const values =
-      stored.kind === 'encoded' && landmarks === undefined
+      stored.kind === 'encoded' && !hasRegion
         ? await decodeImage(stored.bytes, shape, resize)
         : await fitPixels(pixels, shape, resize);
     return { kind: 'pixels', pixels: { ...shape, values } };
   }
-  return landmarks === undefined ? stored : { kind: 'pixels', pixels };
+  return hasRegion ? { kind: 'pixels', pixels } : stored;
 }
 
 /**

@@ -1,9 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Part } from '../../contract.ts';
-import { isHidden, isImageName } from '../../core/build-index.ts';
+import { reasonToSkip } from '../../core/build-index.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
+import { READER_VERSION, type ReaderOptions } from '../../core/reader-version.ts';
+import { SkipLog } from '../../core/skipped-files.ts';
 import { FormatError } from '../../errors.ts';
 import { asDataError } from '../folder.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
@@ -17,33 +19,38 @@ const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
 
 /**
  * Market-1501, DukeMTMC-reID and whatever is laid out like them: folders `bounding_box_train`, `query` and `bounding_box_test` of
- * images whose names say person and camera. Persons of training and test are classes of their own (`train/0002`, `test/0001`).
+ * images whose names say person and camera. Persons of training and test are classes of their own (`train/0002`, `test/0001`), but a
+ * number that is in both is one person.
  * Junk (person −1) is passed over; the background (person 0) stays in the gallery, in the class `test/0000`.
  *
  * @throws FormatError where a folder or a name is not like that, DataUnreadableError, OutsideLinkError
  */
-export function openMarket(path: string, options: LinkOptions): ImageDataset {
+export function openMarket(path: string, options: LinkOptions & ReaderOptions): ImageDataset {
+  const { readerVersion = READER_VERSION } = options;
   const data = dataFolder(path, options);
   const name = basename(data.path);
   const images: ListedImage[] = [];
   let numJunk = 0;
-  let numIgnored = 0;
+  const skipLog = new SkipLog();
+  const trained = new Set<number>();
   for (const [folder, part] of Object.entries(MARKET_FOLDERS)) {
     for (const fileName of filesOf(path, data.at(folder), folder)) {
-      if (!isImageName(fileName) || isHidden(fileName)) {
-        numIgnored++;
+      const reason = reasonToSkip(fileName, readerVersion);
+      if (reason !== null) {
+        skipLog.add(reason, `${folder}/${fileName}`);
         continue;
       }
       const shown = marketName(fileName);
       if (shown === null) {
-        const expected = `expected names such as 0002_c1s1_000451_03.jpg in ${folder}, got ${fileName}`;
+        const expected = `expected names such as 0002_c1s1_000451_03.jpg in ${folder}, got ${fileName}; --name-pattern reads other names`;
         throw new FormatError(path, 'a folder like Market-1501', expected);
       }
       if (shown.person === -1) {
         numJunk++;
         continue;
       }
-      const className = `${part === 'train' ? 'train' : 'test'}/${String(shown.person).padStart(4, '0')}`;
+      if (part === 'train' && readerVersion > 1) trained.add(shown.person);
+      const className = `${part === 'train' || trained.has(shown.person) ? 'train' : 'test'}/${String(shown.person).padStart(4, '0')}`;
       images.push({ id: `${folder}/${fileName}`, className, source: String(shown.camera), part });
     }
   }
@@ -53,7 +60,8 @@ export function openMarket(path: string, options: LinkOptions): ImageDataset {
     folder: data,
     images,
     caveats: numJunk > 0 ? [`${name}: ${numJunk} junk images (person −1) are passed over`] : [],
-    numIgnored: numIgnored + numJunk,
+    numIgnored: numJunk,
+    skipLog,
   });
 }
 

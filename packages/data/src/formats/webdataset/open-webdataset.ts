@@ -4,6 +4,7 @@ import type { LinkOptions } from '../../core/data-folder.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
 import { labelledClasses } from '../../core/labels.ts';
+import { SkipLog } from '../../core/skipped-files.ts';
 import { textColumn } from '../../core/text-column.ts';
 import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
 import { type FileWindow, openWindow } from '../../core/window.ts';
@@ -36,15 +37,17 @@ export async function openWebDataset(path: string, options: LinkOptions & Progre
   const keys = textColumn();
   const labels = labelledClasses();
   const walked = walkProgress(shards, options);
+  const skipLog = new SkipLog();
   let numOther = 0;
   for (const [shard, file] of shards.entries()) {
     for await (const { key, label, image } of samplesOf(file)) {
       if (image === null || image.bytes >= 2 ** 32) {
         numOther++;
+        skipLog.add('sampleWithoutImage', key);
         continue;
       }
       if (label === null) {
-        const expected = `sample ${key} has no field cls, and no ${LABEL_KEYS.join(', ')} in json`;
+        const expected = `sample ${key} has no field cls, and no ${LABEL_KEYS.join(', ')} in json; without such labels, images need a folder for each class`;
         throw new FormatError(file, FORMAT, expected);
       }
       labels.push(label);
@@ -72,7 +75,9 @@ export async function openWebDataset(path: string, options: LinkOptions & Progre
       `${name}: ${classes.length} classes, ${numItems} images in ${shards.length} shards; ${numOther} samples without an image`,
     ],
     fingerprint: fingerprintOf(classes, items, (index) => sizes.values()[index] as number),
-    ignored: { hidden: 0, notAnImage: numOther, outsideClasses: 0, duplicate: 0 },
+    caveats: skipLog.lines,
+    ignored: skipLog.ignored,
+    skipped: skipLog.skipped,
     locate: (index) => ({
       kind: 'bytes',
       path: shards[shardOf.values()[index] as number] as string,
@@ -80,6 +85,16 @@ export async function openWebDataset(path: string, options: LinkOptions & Progre
       bytes: sizes.values()[index] as number,
     }),
   });
+}
+
+/** Tells whether the first image of a tar archive has a label file, as WebDataset stores it. */
+export async function isWebDatasetShard(path: string): Promise<boolean> {
+  try {
+    for await (const { image, label } of samplesOf(path)) if (image !== null) return label !== null;
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+  }
+  return false;
 }
 
 interface Sample {

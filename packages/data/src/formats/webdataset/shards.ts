@@ -16,7 +16,7 @@ export function shardsOf(path: string, options: LinkOptions): string[] {
     throw new FormatUnsupportedError(
       packed,
       'a compressed tar archive',
-      'unpack it to a .tar: images in it are found by their place',
+      'decompress each shard to a .tar, or unpack class folders into one folder',
     );
   }
   return shards;

@@ -5,6 +5,8 @@ import { MAX_MEMBER_BYTES } from '../../limits.ts';
 
 const BLOCK = 512;
 
+type NameDecoder = (bytes: Buffer) => string;
+
 export interface TarMember {
   /** With folders. */
   readonly name: string;
@@ -12,15 +14,22 @@ export interface TarMember {
   readonly offset: number;
   readonly bytes: number;
   readonly isFile: boolean;
+  readonly isFolder: boolean;
+  /** A hard link names an earlier member, and a symbolic link a path from its own folder. */
+  readonly link: { readonly target: string; readonly isSymbolic: boolean } | null;
 }
 
 /**
  * The members of an archive by their headers alone; data is stepped over.
  * @throws Error with a sentence: at which byte, what was expected, what came
  */
-export async function* tarMembers(file: FileWindow): AsyncGenerator<TarMember> {
+export async function* tarMembers(
+  file: FileWindow,
+  decode: NameDecoder = (bytes) => bytes.toString('utf8'),
+): AsyncGenerator<TarMember> {
   // What headers before the next member say of it.
   let longName: string | null = null;
+  let longLink: string | null = null;
   let pax = new Map<string, string>();
   for (let at = 0; at < file.bytes;) {
     const header = Buffer.from(await file.look(at, BLOCK));
@@ -33,15 +42,26 @@ export async function* tarMembers(file: FileWindow): AsyncGenerator<TarMember> {
     if (!Number.isSafeInteger(bytes) || bytes < 0 || offset + bytes > file.bytes) {
       throw new Error(`at byte ${at}: a member of ${bytes} bytes lies beyond the end of the file`);
     }
-    if (type === 'L' || type === 'x' || type === 'g') {
+    if (type === 'L' || type === 'K' || type === 'x' || type === 'g') {
       if (bytes > MAX_MEMBER_BYTES) throw new Error(`at byte ${at}: a header of ${bytes} bytes`);
-      const text = Buffer.from(await file.look(offset, bytes)).toString('utf8');
-      if (type === 'L') longName = text.split('\0', 1)[0] as string;
-      if (type === 'x') pax = paxOf(text, at);
+      const data = Buffer.from(await file.look(offset, bytes));
+      if (type === 'L') longName = textOf(data, decode);
+      if (type === 'K') longLink = textOf(data, decode);
+      if (type === 'x') pax = paxOf(data, at, decode);
     } else {
-      const name = pax.get('path') ?? longName ?? nameOf(header);
-      yield { name, offset, bytes, isFile: type === '0' || type === '\0' || type === '7' };
+      const name = pax.get('path') ?? longName ?? nameOf(header, decode);
+      const target = (): string => pax.get('linkpath') ?? longLink ?? textOf(header.subarray(157, 257), decode);
+      const link = type === '1' || type === '2' ? { target: target(), isSymbolic: type === '2' } : null;
+      yield {
+        name,
+        offset,
+        bytes,
+        isFile: type === '0' || type === '\0' || type === '7',
+        isFolder: type === '5',
+        link,
+      };
       longName = null;
+      longLink = null;
       pax = new Map();
     }
     at = offset + Math.ceil(bytes / BLOCK) * BLOCK;
@@ -75,21 +95,26 @@ function octal(field: Buffer): number | null {
   return /^[0-7]{1,12}$/.test(digits) ? Number.parseInt(digits, 8) : null;
 }
 
-function nameOf(header: Buffer): string {
-  const cut = (from: number, to: number): string => header.toString('utf8', from, to).split('\0', 1)[0] as string;
+/** Decodes a field up to its first zero byte. */
+function textOf(field: Buffer, decode: NameDecoder): string {
+  const end = field.indexOf(0);
+  return decode(end < 0 ? field : field.subarray(0, end));
+}
+
+function nameOf(header: Buffer, decode: NameDecoder): string {
+  const cut = (from: number, to: number): string => textOf(header.subarray(from, to), decode);
   // GNU's own magic has times where ustar has a prefix.
   const prefix = header.toString('latin1', 257, 263) === 'ustar\0' ? cut(345, 500) : '';
   return prefix === '' ? cut(0, 100) : `${prefix}/${cut(0, 100)}`;
 }
 
 /** Lines of `length key=value`, the length that of the whole line. */
-function paxOf(text: string, at: number): Map<string, string> {
+function paxOf(bytes: Buffer, at: number, decode: NameDecoder): Map<string, string> {
   const records = new Map<string, string>();
-  const bytes = Buffer.from(text);
   for (let from = 0; from < bytes.length;) {
     const blank = bytes.indexOf(0x20, from);
     const length = Number(bytes.toString('latin1', from, blank));
-    const line = bytes.toString('utf8', blank + 1, from + length - 1);
+    const line = decode(bytes.subarray(blank + 1, from + length - 1));
     if (blank < 0 || !Number.isSafeInteger(length) || length <= 0 || !line.includes('=')) {
       throw new Error(`at byte ${at}: a pax header that is none`);
     }

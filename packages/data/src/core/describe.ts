@@ -1,0 +1,28 @@
+import { readable } from '@circlet/common';
+import type { Item, Part } from '../contract.ts';
+
+/** Returns the sizes of the splits, such as `: 45 train, 27 validation`, or '' if there are none. */
+export function describeParts(items: readonly Item[]): string {
+  const counts = new Map<Part, number>();
+  for (const { part } of items) if (part !== undefined) counts.set(part, (counts.get(part) ?? 0) + 1);
+  return counts.size === 0 ? '' : `: ${[...counts].map(([part, count]) => `${count} ${part}`).join(', ')}`;
+}
+
+/** Returns a key that is equal for class names that differ only in letter case, Unicode form or surrounding spaces. */
+export function looseClassKey(name: string): string {
+  return name.normalize('NFC').trim().toLowerCase();
+}
+
+/** Such names may be a typing error or distinct classes, as `a` and `A` are among letters. They stay apart, with a warning. */
+export function similarClassWarnings(classes: readonly string[]): string[] {
+  const firstOf = new Map<string, string>();
+  const pairs: string[] = [];
+  for (const name of classes) {
+    const first = firstOf.get(looseClassKey(name));
+    if (first === undefined) firstOf.set(looseClassKey(name), name);
+    else pairs.push(readable(`"${first}" and "${name}"`, 100));
+  }
+  if (pairs.length === 0) return [];
+  const examples = `${pairs.slice(0, 3).join(', ')}${pairs.length > 3 ? ` and ${pairs.length - 3} more` : ''}`;
+  return [`class names that differ only in letter case, spaces or Unicode form are separate classes: ${examples}`];
+}

@@ -1,0 +1,268 @@
+import type { Part } from '../contract.ts';
+import { DataLayoutError } from '../errors.ts';
+import { parentOf } from './file-names.ts';
+import { type NameReader, patternReader, recognizeNames } from './name-labels.ts';
+import type { SkipReason } from './skipped-files.ts';
+import { partOfName, settleParts, splitsAmong } from './split-names.ts';
+
+/**
+ * How the paths of images become classes and splits:
+ *
+ * - `classes`: every folder that holds images is a class.
+ * - `splits`: folders such as `train` and `val` are splits, and the folders in them are classes.
+ * - `names`: file names tell the identity and the camera, within splits if there are any.
+ * - `auto`: whichever fits, and an error if several do.
+ */
+export const LAYOUTS = ['auto', 'classes', 'splits', 'names'] as const;
+
+export type Layout = (typeof LAYOUTS)[number];
+
+export interface LayoutOptions {
+  /** Default: `auto` in `openDataset`, and `classes` in `openFolder` and `openZip`. */
+  readonly layout?: Layout;
+  /** Finds the identity and the camera in a file name, for example `^(?<id>\d+)_cam(?<camera>\d+)`. */
+  readonly namePattern?: string | RegExp;
+}
+
+export interface ImageLabel {
+  readonly className: string;
+  readonly part?: Part | undefined;
+  readonly camera?: string | undefined;
+}
+
+export interface Labeling {
+  /** Tells the user what was understood. */
+  readonly description: string;
+  readonly labelOf: (path: string) => ImageLabel | SkipReason;
+}
+
+/** Where a folder of images stands: its split, and its path below that split, which is '' for the split's own folder. */
+interface Placement {
+  readonly part: Part | undefined;
+  readonly below: string;
+}
+
+/** The placement of each folder that holds images. A folder outside the splits has none. */
+type Placements = ReadonlyMap<string, Placement>;
+
+const AS_CLASSES = '--layout=classes reads every folder of images as a class';
+const BY_PATTERN = "--name-pattern='^(?<id>[^_]+)_' takes the classes from the file names";
+
+/** These folders stand beside the splits in well-known layouts, and repeat their images or have no labels. */
+const EXTRA_FOLDER =
+  /^(?:train[_-]?(?:all|val)|multi[_-]?query|gt_(?:bbox|query)|unlabell?ed|(?:\w+_)?pred(?:ict(?:ions?)?)?)$/i;
+
+/** A split whose only folder has such a name has no classes. */
+const NOT_A_CLASS = /^(?:images?|imgs?|photos?|data|all|unknown|unlabell?ed)$/i;
+
+export const classFolders: Labeling = {
+  description: 'one folder per class',
+  labelOf: (path) => (path.includes('/') ? { className: parentOf(path) } : 'outsideClasses'),
+};
+
+/**
+ * Decides how the images below a root are labeled.
+ *
+ * @param paths - The path of every image below the root, with `/` separators.
+ * @throws DataLayoutError if the paths have several readings or lack the requested one; DataOptionsError
+ */
+export function chooseLayout(root: string, paths: readonly string[], options: LayoutOptions): Labeling {
+  const { namePattern, layout = namePattern === undefined ? 'classes' : 'auto' } = options;
+  if (layout === 'classes') return classFolders;
+  const folders = new Set<string>();
+  for (const path of paths) folders.add(parentOf(path));
+  const splits = findSplits(root, [...folders], layout !== 'auto' || namePattern !== undefined);
+  if (splits === null && layout === 'splits') {
+    throw new DataLayoutError(root, 'has no split folders such as train, val, test, query and gallery', [AS_CLASSES]);
+  }
+  const placements = splits ?? new Map([...folders].map((below) => [below, { part: undefined, below }]));
+  if (namePattern !== undefined) return byNames(placements, patternReader('--name-pattern', namePattern));
+
+  const placed = splits === null ? paths : paths.filter((path) => splits.has(parentOf(path)));
+  const readName = recognizeNames(placed);
+  if (readName === null && layout === 'names') {
+    throw new DataLayoutError(root, `has file names of no known scheme, such as ${placed[0]}`, [BY_PATTERN]);
+  }
+  const labeled = splits === null ? placements : withClassFolders(splits);
+  const hasClassFolders = splits === null ? folders.size > 1 : labeled.size > 0;
+  const isAnySplitFlat = partsOf(labeled).size < partsOf(placements).size;
+  if (readName !== null && (layout === 'names' || !hasClassFolders || isAnySplitFlat))
+    return byNames(placements, readName);
+  if (splits !== null && !hasClassFolders) {
+    throw new DataLayoutError(root, `has split folders (${listOf(splits.keys())}) without class folders in them`, [
+      'A table with the columns path and label, given as the data, labels the images',
+      BY_PATTERN,
+      AS_CLASSES,
+    ]);
+  }
+  if (readName !== null && layout === 'auto') {
+    mustAgreeWithFolders(root, placed, readName, splits === null ? 'classes' : 'splits');
+  }
+  return byFolders(placements, labeled, readName !== null && hasSeveralCameras(placed, readName) ? readName : null);
+}
+
+function byNames(placements: Placements, readName: NameReader): Labeling {
+  const settle = settlerOf(placements);
+  return {
+    description: `identities in file names${describeSplits(placements)}`,
+    labelOf(path) {
+      const placement = placements.get(parentOf(path));
+      if (placement === undefined) return 'outsideSplits';
+      const name = readName(path);
+      if (name === null) return 'noMatch';
+      if (name.identity === '-1') return 'junk';
+      return { className: name.identity, camera: name.camera, part: settle(placement.part) };
+    },
+  };
+}
+
+/** @param labeled - The placements that are classes. */
+function byFolders(placements: Placements, labeled: Placements, readName: NameReader | null): Labeling {
+  const settle = settlerOf(labeled);
+  return {
+    description: `one folder per class${describeSplits(labeled)}${readName === null ? '' : ', cameras in file names'}`,
+    labelOf(path) {
+      const folder = parentOf(path);
+      if (!placements.has(folder)) return 'outsideSplits';
+      const { below = '', part } = labeled.get(folder) ?? {};
+      if (below === '') return 'outsideClasses';
+      if (below === '-1' && part === 'gallery') return 'junk';
+      return { className: below, part: settle(part), camera: readName?.(path)?.camera };
+    },
+  };
+}
+
+/**
+ * Finds splits as `SPLIT/CLASS` or `CLASS/SPLIT`, below any folders that wrap the whole data set.
+ *
+ * @param isForced - Whether folders beside the splits are skipped without asking.
+ * @returns null if the folders are not splits
+ */
+function findSplits(root: string, folders: readonly string[], isForced: boolean): Placements | null {
+  const depth = wrapperDepth(folders);
+  const trees = new Map<string, Map<string, string[]>>();
+  for (const folder of folders) {
+    const [top = '', ...below] = folder.split('/').slice(depth);
+    if (top !== '') trees.set(top, (trees.get(top) ?? new Map<string, string[]>()).set(folder, below));
+  }
+  const splits = splitsAmong([...trees.keys()]);
+  if (splits.size === 0) return splitsWithinClasses(folders, depth);
+  const names = [...splits.keys()];
+  // Beside a test folder, `eval` is the validation split.
+  const evalFolder = names.find((name) => /eval/i.test(name));
+  if (evalFolder !== undefined && names.some((name) => /test/i.test(name))) splits.set(evalFolder, 'validation');
+
+  const others = [...trees.keys()].filter((name) => !splits.has(name) && !EXTRA_FOLDER.test(name));
+  if (others.length > 0 && !isForced) {
+    const isFlat = (name: string): boolean =>
+      [...(trees.get(name)?.values() ?? [])].every(({ length }) => length === 0);
+    // A class may be called "train" or "gallery".
+    if (names.every(isFlat) && (splits.size === 1 || others.length > splits.size)) return null;
+    throw new DataLayoutError(root, `has split folders (${listOf(names)}) beside other folders (${listOf(others)})`, [
+      '--layout=splits reads the splits and skips the other folders',
+      AS_CLASSES,
+    ]);
+  }
+  const twins = names.filter((name) => names.some((other) => other !== name && splits.get(other) === splits.get(name)));
+  if (twins.some((name) => splits.get(name) !== 'train') && !isForced) {
+    throw new DataLayoutError(root, `has several folders for one split (${listOf(twins)})`, [
+      '--layout=splits merges them',
+      AS_CLASSES,
+    ]);
+  }
+  const hasTest = [...splits.values()].includes('test');
+  return new Map(
+    [...splits].flatMap(([top, part]) =>
+      placeTree(top, part, trees.get(top) ?? new Map(), part === (hasTest ? 'test' : 'validation')),
+    ),
+  );
+}
+
+/** Places the folders of one split. It may repeat its name (`train/train/CLASS`) or hold `query` and `gallery`. */
+function placeTree(
+  top: string,
+  part: Part,
+  tree: ReadonlyMap<string, readonly string[]>,
+  isScored: boolean,
+): [string, Placement][] {
+  const children = [...new Set([...tree.values()].flatMap((below) => below.slice(0, 1)))];
+  const childParts = new Map(children.map((child) => [child, partOfName(child)]));
+  const isRetrieval = children.length === 2 && [...childParts.values()].sort().join() === 'gallery,query';
+  const [only = ''] = children;
+  const isWrapper = children.length === 1 && (only === top || partOfName(only) === part || NOT_A_CLASS.test(only));
+  return [...tree].map(([folder, below]) => [
+    folder,
+    {
+      part: isRetrieval && isScored ? (childParts.get(below[0] ?? '') ?? part) : part,
+      below: below.slice(isRetrieval || isWrapper ? 1 : 0).join('/'),
+    },
+  ]);
+}
+
+function splitsWithinClasses(folders: readonly string[], depth: number): Placements | null {
+  const placements = new Map<string, Placement>();
+  for (const folder of folders) {
+    const parts = folder.split('/').slice(depth);
+    if (parts.length < 2) continue;
+    const part = partOfName(parts.pop() ?? '');
+    if (part === undefined) return null;
+    placements.set(folder, { part, below: parts.join('/') });
+  }
+  return partsOf(placements).size > 1 && placements.size > folders.length / 2 ? placements : null;
+}
+
+/** Counts the leading folders that all share. Images at the root do not count. */
+function wrapperDepth(folders: readonly string[]): number {
+  const [first = [], ...rest] = folders.filter((folder) => folder !== '').map((folder) => folder.split('/'));
+  let depth = 0;
+  while (depth < first.length && rest.every((parts) => parts[depth] === first[depth])) depth++;
+  return depth;
+}
+
+function withClassFolders(splits: Placements): Placements {
+  return new Map([...splits].filter(([, { below }]) => below !== ''));
+}
+
+/** Folders such as `cam1` and `cam2` would pass for classes, although the file names in them tell many identities. */
+function mustAgreeWithFolders(root: string, paths: readonly string[], readName: NameReader, layout: Layout): void {
+  const identityIn = new Map<string, string>();
+  for (const path of paths) {
+    const folder = parentOf(path);
+    const identity = readName(path)?.identity;
+    if (identity === undefined || folder === '') continue;
+    const other = identityIn.get(folder) ?? identity;
+    identityIn.set(folder, other);
+    if (other === identity) continue;
+    throw new DataLayoutError(
+      root,
+      `has file names that tell several identities (${other}, ${identity}) in ${folder}`,
+      ['--layout=names takes the classes from the file names', `--layout=${layout} takes them from the folders`],
+    );
+  }
+}
+
+/** Retrieval leaves out matches from the query's own camera, so a single camera would leave none. */
+function hasSeveralCameras(paths: readonly string[], readName: NameReader): boolean {
+  const cameras = new Set<string | undefined>();
+  for (const path of paths) cameras.add(readName(path)?.camera);
+  cameras.delete(undefined);
+  return cameras.size > 1;
+}
+
+function partsOf(placements: Placements): Set<Part> {
+  return new Set([...placements.values()].flatMap(({ part }) => part ?? []));
+}
+
+function settlerOf(placements: Placements): (part: Part | undefined) => Part | undefined {
+  const settle = settleParts(partsOf(placements));
+  return (part) => (part === undefined ? undefined : settle(part));
+}
+
+function describeSplits(placements: Placements): string {
+  return partsOf(placements).size > 1 ? ', in split folders' : '';
+}
+
+function listOf(names: Iterable<string>): string {
+  const all = [...names].sort();
+  return all.length > 6 ? `${all.slice(0, 6).join(', ')} and ${all.length - 6} more` : all.join(', ');
+}

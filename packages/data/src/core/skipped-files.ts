@@ -1,0 +1,93 @@
+import { extname } from 'node:path';
+import { readable } from '@circlet/common';
+
+export type IgnoredReason = 'hidden' | 'notAnImage' | 'outsideClasses' | 'duplicate';
+
+export type SkipReason =
+  | 'litter'
+  | 'litterFolder'
+  | 'notAnImage'
+  | 'unsupportedImage'
+  | 'newerReader'
+  | 'table'
+  | 'brokenLink'
+  | 'specialFile'
+  | 'emptyFolder'
+  | 'outsideClasses'
+  | 'outsideSplits'
+  | 'noMatch'
+  | 'junk'
+  | 'notListed'
+  | 'incompleteRow'
+  | 'sampleWithoutImage'
+  | 'duplicate';
+
+/** For each reason: the words that follow "skipped N", and the counter of `ImageDataset.ignored` that it adds to. */
+const REASONS: Readonly<Record<SkipReason, readonly [string, IgnoredReason | null]>> = {
+  litter: ['hidden or system file(s)', 'hidden'],
+  litterFolder: ['hidden, system or tool folder(s)', null],
+  notAnImage: ['file(s) without an image extension', 'notAnImage'],
+  unsupportedImage: ['image(s) in a format that cannot be decoded (convert to JPEG or PNG)', 'notAnImage'],
+  newerReader: ['image(s) that reader version 1 does not read (a new run does)', 'notAnImage'],
+  table: ['table(s) (to use the labels in one, unpack it if needed and give its path as the data)', 'notAnImage'],
+  brokenLink: ['link(s) without a readable target', null],
+  specialFile: ['special file(s) such as pipes or devices', null],
+  emptyFolder: ['folder(s) without images', null],
+  outsideClasses: ['image(s) outside any class folder', 'outsideClasses'],
+  outsideSplits: ['image(s) outside the split folders', 'outsideClasses'],
+  noMatch: ['image(s) with a name that does not match the name pattern', 'outsideClasses'],
+  junk: ['junk image(s) (identity -1)', 'notAnImage'],
+  notListed: ['image(s) that the table does not list', 'outsideClasses'],
+  incompleteRow: ['row(s) without a path or a label', 'outsideClasses'],
+  sampleWithoutImage: ['sample(s) without an image', 'notAnImage'],
+  duplicate: ['repeated name(s)', 'duplicate'],
+};
+
+/** The files, folders or table rows that were left out of a data set for one reason. */
+export interface SkippedFiles {
+  readonly reason: SkipReason;
+  readonly count: number;
+  readonly examples: readonly string[];
+}
+
+/** A reason keeps this many examples, and beyond that one for each further file extension, up to the maximum. */
+const MIN_EXAMPLES = 3;
+const MAX_EXAMPLES = 8;
+
+/** Counts what a reader leaves out, so that every command can report it. */
+export class SkipLog {
+  readonly #byReason = new Map<SkipReason, { count: number; examples: string[] }>();
+
+  add(reason: SkipReason, name: string): void {
+    const entry = this.#byReason.get(reason) ?? { count: 0, examples: [] };
+    this.#byReason.set(reason, entry);
+    const { examples } = entry;
+    entry.count++;
+    if (examples.length >= MAX_EXAMPLES) return;
+    if (examples.length < MIN_EXAMPLES || examples.every((other) => extname(other) !== extname(name))) {
+      examples.push(name);
+    }
+  }
+
+  get skipped(): SkippedFiles[] {
+    return [...this.#byReason].map(([reason, entry]) => ({ reason, ...entry }));
+  }
+
+  get ignored(): Record<IgnoredReason, number> {
+    const counts = { hidden: 0, notAnImage: 0, outsideClasses: 0, duplicate: 0 };
+    for (const [reason, { count }] of this.#byReason) {
+      const [, counter] = REASONS[reason];
+      if (counter !== null) counts[counter] += count;
+    }
+    return counts;
+  }
+
+  /** One line of output for each reason. */
+  get lines(): string[] {
+    return this.skipped.map(({ reason, count, examples }) => {
+      const what = REASONS[reason][0].replace('(s)', count === 1 ? '' : 's');
+      const names = examples.map((name) => readable(name, 100)).join(', ');
+      return `skipped ${count} ${what}: ${names}${count > examples.length ? ', …' : ''}`;
+    });
+  }
+}

@@ -1,0 +1,73 @@
+import type { Part } from '../contract.ts';
+
+const SPELLINGS: Readonly<Record<Part, readonly string[]>> = {
+  train: ['train', 'training'],
+  validation: ['val', 'valid', 'validation', 'validate', 'dev'],
+  test: ['test', 'tests', 'testing', 'eval', 'evaluation', 'holdout'],
+  query: ['query', 'queries', 'probe', 'probes'],
+  gallery: ['gallery', 'galleries', 'reference', 'references', 'database'],
+};
+
+const PART_OF_WORD: ReadonlyMap<string, Part> = new Map(
+  Object.entries(SPELLINGS).flatMap(([part, words]) =>
+    words.flatMap((word) => ['', 'set', 'data', 'images'].map((suffix) => [word + suffix, part as Part] as const)),
+  ),
+);
+
+/** These words add nothing to a split's name, as in `train_images` or `bounding_box_test`. */
+const FILLER = /^(?:set|data|dataset|split|images?|imgs?|photos?|bounding|box)$/;
+
+/** A name such as `cars_train`: the split that it mentions, and its other words. */
+export interface SplitName {
+  readonly part: Part;
+  /** This is '' for a plain split name such as `Train`, `val2017` or `test_set`. */
+  readonly qualifier: string;
+}
+
+/** Returns null unless the name mentions exactly one split. */
+export function parseSplitName(name: string): SplitName | null {
+  const words = (
+    name
+      .replace(/([a-z])([A-Z])/g, '$1 $2')
+      .toLowerCase()
+      .match(/\p{L}+/gu) ?? []
+  ).filter((word) => !FILLER.test(word));
+  const [part, another] = words.flatMap((word) => PART_OF_WORD.get(word) ?? []);
+  if (part === undefined || another !== undefined) return null;
+  return { part, qualifier: words.filter((word) => !PART_OF_WORD.has(word)).join(' ') };
+}
+
+/** Returns the split that a plain split name stands for. */
+export function partOfName(name: string): Part | undefined {
+  const parsed = parseSplitName(name);
+  return parsed?.qualifier === '' ? parsed.part : undefined;
+}
+
+/**
+ * Finds the splits among sibling folders. A qualified name counts only beside another split with the same qualifier: `cars_train` and
+ * `cars_test` are splits, `bullet_train` and `art_gallery` are not.
+ */
+export function splitsAmong(names: readonly string[]): Map<string, Part> {
+  const named = names.flatMap((name) => {
+    const parsed = parseSplitName(name);
+    return parsed === null ? [] : [{ name, ...parsed }];
+  });
+  const splits = named.filter(
+    ({ part, qualifier }) =>
+      qualifier === '' || named.some((other) => other.qualifier === qualifier && other.part !== part),
+  );
+  return new Map(splits.map(({ name, part }) => [name, part]));
+}
+
+/**
+ * Gives each of a data set's splits its role. Queries need a gallery, for which the test or validation images serve, as in VeRi-776,
+ * and the other way round. A data set with a single split has no split of its own.
+ */
+export function settleParts(present: ReadonlySet<Part>): (part: Part) => Part | undefined {
+  if (present.size < 2) return () => undefined;
+  if (present.has('query') === present.has('gallery')) return (part) => part;
+  const [alone, missing] = present.has('query') ? (['query', 'gallery'] as const) : (['gallery', 'query'] as const);
+  const partner = (['test', 'validation'] as const).find((part) => present.has(part));
+  if (partner === undefined) return (part) => (part === alone ? 'test' : part);
+  return (part) => (part === partner ? missing : part);
+}

@@ -1,0 +1,131 @@
+import { lstat, stat, type Stats } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { promisify } from 'node:util';
+import { readable } from '@circlet/common';
+import { DataUnreadableError } from '../errors.ts';
+import { MAX_FOLDER_DEPTH, MAX_WAYS_TO_FOLDER } from '../limits.ts';
+import type { FoundFile, Listing } from './build-index.ts';
+import { dataFolder, type LinkOptions } from './data-folder.ts';
+import { isImageName, isLitter, nameOfBytes, printablePath, systemPath } from './file-names.ts';
+import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
+import { SkipLog } from './skipped-files.ts';
+
+// The callback functions cost less CPU time per call than those of node:fs/promises.
+const [lstatOf, statOf] = [promisify(lstat), promisify(stat)];
+
+/** This many files are asked for at once: enough to hide a network's latency, and few enough to cost no memory. */
+const STATS_AT_ONCE = 256;
+
+/** Nothing there, a link to itself, a link through a file. */
+const LEADS_NOWHERE: readonly string[] = ['ENOENT', 'ELOOP', 'ENOTDIR'];
+
+interface FolderFile extends FoundFile {
+  /** The path on disk, if it is not UTF-8 and therefore differs from the printable one. */
+  readonly stored?: string;
+}
+
+/**
+ * Lists every file below a folder. Links are followed, out of the folder only with `outsideLinks`, and never back into their own
+ * ancestors. Hidden and system folders are not entered.
+ *
+ * @throws DataUnreadableError, OutsideLinkError, and errors of the file system
+ */
+export async function walkFolder(path: string, options: LinkOptions & ReaderOptions): Promise<Listing<FolderFile>> {
+  const { readerVersion = READER_VERSION } = options;
+  const folder = dataFolder(path, options);
+  const root = folder.path;
+  const files: FolderFile[] = [];
+  const folders: string[] = [];
+  const skipLog = new SkipLog();
+  const waysTo = new Map<string, number>();
+
+  const enter = async (below: string, ancestors: readonly string[]): Promise<void> => {
+    const names = (await readdir(systemPath(join(root, below)), 'latin1')).map(nameOfBytes);
+    const isRunFolder = below !== '' && names.includes('run.json') && names.includes('recipe.yaml');
+    if (isRunFolder && readerVersion > 1) return skipLog.add('litterFolder', printablePath(below));
+    if (below !== '') folders.push(printablePath(below));
+    for (let start = 0; start < names.length; start += STATS_AT_ONCE) {
+      const children = names
+        .slice(start, start + STATS_AT_ONCE)
+        .map((name) => (below === '' ? name : `${below}/${name}`));
+      const entries = await Promise.all(children.map((child) => entryAt(root, child)));
+      for (const { child, isLink, stats } of entries) {
+        const shown = printablePath(child);
+        const isLinkToData = (): boolean =>
+          !isLitter(child, readerVersion) && (isImageName(child, readerVersion) || stats?.isDirectory() === true);
+        if (shown !== child && readerVersion === 1) {
+          skipLog.add('newerReader', shown);
+          continue;
+        }
+        if (isLink && isLinkToData()) folder.at(child);
+        if (stats === null) {
+          skipLog.add('brokenLink', shown);
+        } else if (stats.isFile()) {
+          files.push({ path: shown, bytes: stats.size, ...(shown !== child && { stored: child }) });
+        } else if (!stats.isDirectory()) {
+          skipLog.add('specialFile', shown);
+        } else if (isLitter(child, readerVersion)) {
+          skipLog.add('litterFolder', shown);
+        } else if (!ancestors.includes(identity(stats))) {
+          mustEnd(root, shown, ancestors.length, identity(stats), waysTo);
+          await enter(child, [...ancestors, identity(stats)]);
+        }
+      }
+    }
+  };
+  await enter('', [identity(await statOf(root))]);
+  const recoded = files.filter(({ stored }) => stored !== undefined);
+  const example = readable(recoded[0]?.path ?? '', 100);
+  return {
+    root: path,
+    name: basename(root),
+    files: recoded.length === 0 ? files : withUniquePaths(files),
+    folders,
+    skipLog,
+    caveats:
+      recoded.length === 0 ? [] : [`${recoded.length} paths are not UTF-8 and are shown as Windows-1252: ${example}`],
+    locate: (file) => ({ kind: 'file', path: join(root, file.stored ?? file.path) }),
+  };
+}
+
+/** Two files can have one printable name, in UTF-8 and in Windows-1252. Both are kept. */
+function withUniquePaths(files: readonly FolderFile[]): FolderFile[] {
+  const taken = new Set(files.filter(({ stored }) => stored === undefined).map(({ path }) => path));
+  return files.map((file) => {
+    if (file.stored === undefined) return file;
+    let { path } = file;
+    while (taken.has(path)) path = path.replace(/(\.[^./]*)?$/, '~$1');
+    taken.add(path);
+    return { ...file, path };
+  });
+}
+
+/** The stats are those of a link's target. They are null for a dangling link, or a file removed during the walk. */
+async function entryAt(root: string, child: string): Promise<{ child: string; isLink: boolean; stats: Stats | null }> {
+  const path = systemPath(`${root}/${child}`);
+  try {
+    const own = await lstatOf(path);
+    const isLink = own.isSymbolicLink();
+    return { child, isLink, stats: isLink ? await statOf(path) : own };
+  } catch (error) {
+    if (!LEADS_NOWHERE.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    return { child, isLink: false, stats: null };
+  }
+}
+
+/** @throws DataUnreadableError where the walk would go too deep, or round and round by links */
+function mustEnd(root: string, child: string, depth: number, folder: string, waysTo: Map<string, number>): void {
+  if (depth > MAX_FOLDER_DEPTH) {
+    throw new DataUnreadableError(root, `${child} lies more than ${MAX_FOLDER_DEPTH} folders deep`);
+  }
+  const ways = (waysTo.get(folder) ?? 0) + 1;
+  waysTo.set(folder, ways);
+  if (ways > MAX_WAYS_TO_FOLDER) {
+    throw new DataUnreadableError(root, `links lead to ${child} in more than ${MAX_WAYS_TO_FOLDER} ways`);
+  }
+}
+
+function identity(stats: Stats): string {
+  return `${stats.dev}:${stats.ino}`;
+}

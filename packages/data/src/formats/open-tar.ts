@@ -1,0 +1,118 @@
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { realpath, stat } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
+import { pipeline } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { addFolder, buildIndex, type FoundFile, type IndexOptions } from '../core/build-index.ts';
+import type { LinkOptions } from '../core/data-folder.ts';
+import { cleanArchivePath, nameOfBytes, parentOf, printablePath } from '../core/file-names.ts';
+import type { ImageDataset } from '../core/image-dataset.ts';
+import { SkipLog } from '../core/skipped-files.ts';
+import { type ProgressOptions, walkProgress } from '../core/walk-progress.ts';
+import { openWindow } from '../core/window.ts';
+import { DataError, FormatError, FormatUnsupportedError, NoImagesError } from '../errors.ts';
+import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
+import { buildFileOnce } from './emoji/build-once.ts';
+import { defaultCacheDir } from './emoji/pixel-cache.ts';
+import { asDataError } from './folder.ts';
+import { mustNotBePackedSet } from './kinds.ts';
+import { isWebDatasetShard, openWebDataset } from './webdataset/open-webdataset.ts';
+import { tarMembers } from './webdataset/tar.ts';
+
+interface TarOptions extends IndexOptions, LinkOptions, ProgressOptions {
+  readonly cacheDir?: string;
+}
+
+interface TarFile extends FoundFile {
+  readonly offset: number;
+}
+
+const FORMAT = 'a tar archive';
+
+/**
+ * Opens a tar or tar.gz archive: a WebDataset shard if its images come with label files, and otherwise a packed folder.
+ *
+ * @throws FormatError, FormatUnsupportedError, DataCacheError, NoImagesError, EmptyClassError, DataLayoutError
+ */
+export async function openTar(path: string, options: TarOptions): Promise<ImageDataset> {
+  const tar = await uncompressed(path, options);
+  const dataset = (await isWebDatasetShard(tar))
+    ? await openWebDataset(tar, options)
+    : await openPackedFolder(path, tar, options).catch((error: unknown) => {
+        // The images are in no folders, so the archive may be a shard with a fault.
+        if (error instanceof NoImagesError) return openWebDataset(tar, options);
+        throw error;
+      });
+  if (tar === resolve(path)) return dataset;
+  return { ...dataset, notes: [...dataset.notes, `${basename(path)} is read from its uncompressed copy ${tar}`] };
+}
+
+async function openPackedFolder(path: string, tar: string, options: TarOptions): Promise<ImageDataset> {
+  // A later member replaces an earlier one of the same name, as it does when the archive is unpacked.
+  const files = new Map<string, TarFile>();
+  const folders = new Set<string>();
+  const skipLog = new SkipLog();
+  const walked = walkProgress([tar], options);
+  await using window = await openWindow(tar);
+  try {
+    for await (const member of tarMembers(window, (bytes) => printablePath(nameOfBytes(bytes.toString('latin1'))))) {
+      const name = cleanArchivePath(member.name);
+      if (name.length > MAX_ENTRY_NAME_BYTES || name.split('/').length > MAX_FOLDER_DEPTH + 1) {
+        throw new Error(`a name has more than ${MAX_ENTRY_NAME_BYTES} bytes or ${MAX_FOLDER_DEPTH} folders`);
+      }
+      addFolder(folders, member.isFolder ? name : parentOf(name));
+      if (member.isFolder) continue;
+      const { link } = member;
+      const target = link === null ? null : link.isSymbolic ? join(parentOf(name), link.target) : link.target;
+      const contents = member.isFile ? member : files.get(cleanArchivePath(target ?? ''));
+      if (files.has(name)) skipLog.add('duplicate', name);
+      if (contents === undefined) skipLog.add(link === null ? 'specialFile' : 'brokenLink', name);
+      else files.set(name, { path: name, bytes: contents.bytes, offset: contents.offset });
+      walked(0, member.offset + member.bytes);
+    }
+  } catch (cause) {
+    throw cause instanceof DataError ? cause : new FormatError(path, FORMAT, (cause as Error).message, { cause });
+  }
+  mustNotBePackedSet(path, FORMAT, files.keys(), folders);
+  return buildIndex(
+    {
+      root: path,
+      name: basename(path),
+      files: [...files.values()],
+      folders,
+      skipLog,
+      locate: ({ offset, bytes }) => ({ kind: 'bytes', path: tar, offset, bytes }),
+    },
+    options,
+  );
+}
+
+/** Training reads images in random order, which gzip does not allow. A compressed archive is therefore expanded once into the cache. */
+async function uncompressed(path: string, { cacheDir = defaultCacheDir(), onProgress }: TarOptions): Promise<string> {
+  await using window = await openWindow(path);
+  const magic = (await window.look(0, 6)).toString('hex');
+  if (/^(?:425a683[1-9]3141|fd377a585a00|28b52ffd)/.test(magic)) {
+    const remedy = 'unpack it into a folder with tar -xf, or decompress it to a .tar';
+    throw new FormatUnsupportedError(path, 'compressed with bzip2, xz or zstd', remedy);
+  }
+  if (!magic.startsWith('1f8b')) return resolve(path);
+  const { size, mtimeMs } = await stat(path);
+  const key = createHash('sha256').update(`${await realpath(path)}\0${size}\0${mtimeMs}`);
+  const name = `${basename(path).replace(/\.(?:tgz|tar\.gz|tar)$/i, '')}.tar`;
+  const copy = join(cacheDir, `tar-${key.digest('hex').slice(0, 16)}`, name);
+  await buildFileOnce(copy, async function* () {
+    const source = createReadStream(path);
+    try {
+      // The loop receives the pipeline's errors.
+      for await (const chunk of pipeline(source, createGunzip({ chunkSize: 2 ** 20 }), () => undefined)) {
+        onProgress?.(source.bytesRead, size);
+        yield chunk as Buffer;
+      }
+    } catch (cause) {
+      if ('syscall' in (cause as Error)) throw asDataError(path, cause);
+      throw new FormatError(path, 'a whole gzip file', (cause as Error).message, { cause });
+    }
+  });
+  return copy;
+}

@@ -1,0 +1,167 @@
+import { isImageName } from '../../core/file-names.ts';
+import { READER_VERSION } from '../../core/reader-version.ts';
+import { DataOptionsError, DataTableError } from '../../errors.ts';
+
+/** Maps a role, such as `label`, to the name of its column or to its number from 1. An empty name switches the role off. */
+export type ColumnNames = Readonly<Record<string, string | number>>;
+
+const LANDMARKS = [
+  ['lefteye', 'eyeleft'],
+  ['righteye', 'eyeright'],
+  ['nose', 'nosetip'],
+  ['leftmouth', 'mouthleft'],
+  ['rightmouth', 'mouthright'],
+] as const;
+
+/** The ten roles of the landmark coordinates, in the order that face alignment takes them. */
+export const LANDMARK_ROLES: readonly string[] = LANDMARKS.flatMap(([name]) => [`${name}x`, `${name}y`]);
+
+const words = (text: string): string[] => text.split(' ');
+const boxWords = (text: string): string[] => words(text).flatMap((name) => [`bbox${name}`, `box${name}`, name]);
+
+/** The usual names for each role, best first, in lower case and without punctuation. */
+const USUAL_NAMES: Readonly<Record<string, readonly string[]>> = {
+  path: words(
+    'path filepath imagepath imgpath relativepath relpath fullpath paths filepaths imagepaths filename imagefilename imagefile ' +
+      'imgfile file fname filenames files image img imagename imgname images photo picture',
+  ),
+  label: words(
+    'label labels identity identityid personid pid person individualid individual subjectid subject vehicleid productid itemid ' +
+      'landmarkid labelgroup labelid labelname class classid classname classindex classlabel classes category categoryid target',
+  ),
+  split: words('split splits partition subset set dataset phase stage usage mode'),
+  camera: words('camera cameraid camid cam'),
+  isquery: ['isquery'],
+  isgallery: ['isgallery'],
+  istrain: words('istrain istraining istrainingimage istrainingimg'),
+  x1: boxWords('x1 xmin left x'),
+  y1: boxWords('y1 ymin top y'),
+  x2: boxWords('x2 xmax right'),
+  y2: boxWords('y2 ymax bottom'),
+  width: boxWords('w width'),
+  height: boxWords('h height'),
+  box: words('bbox box boundingbox'),
+  xywh: words('xywh bboxxywh boxxywh'),
+  xyxy: words('xyxy bboxxyxy boxxyxy'),
+  landmarks: words('landmarks landmark kps keypoints lmk'),
+  ...Object.fromEntries(
+    LANDMARKS.flatMap((names, index) =>
+      ['x', 'y'].map((axis) => [
+        `${names[0]}${axis}`,
+        [...names, `landmark${index + 1}`, `lm${index + 1}`].map((name) => `${name}${axis}`),
+      ]),
+    ),
+  ),
+};
+
+/** These names may mean either, so they are used only for a role that no other column has. */
+const FALLBACK_NAMES = {
+  path: words('imageid imgid name id'),
+  label: words('id name sku product species breed'),
+} as const;
+
+/** The columns of a table by role. */
+export interface Columns {
+  /** The index of each role's column. It always has `path` and `label`. */
+  readonly of: ReadonlyMap<string, number>;
+  /** Other columns that could be the label. The table is ambiguous unless they group the rows in the same way. */
+  readonly rivalLabels: readonly number[];
+  /** Whether the split column's name, such as `set`, could mean something else. */
+  readonly isSplitTentative: boolean;
+}
+
+function keyOf(name: string): string {
+  return name
+    .normalize('NFC')
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}]/gu, '');
+}
+
+/**
+ * Parses the text of `--columns`, such as `path=file,label=sku`.
+ *
+ * @throws DataOptionsError
+ */
+export function parseColumnNames(text: string): Record<string, string> {
+  const entries = text.split(/,(?=[^,]*=)/).map((entry) => {
+    const [, role, name = ''] = /^([^=]+)=(.*)$/.exec(entry) ?? [];
+    if (role !== undefined) return [role.trim(), name.trim()] as const;
+    throw new DataOptionsError([`--columns takes ROLE=NAME pairs such as path=file,label=sku, got '${entry}'`]);
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Counts how many of the two required columns a header has. */
+export function countRequired(header: readonly string[], names: ColumnNames): number {
+  const { of } = matchColumns(header, names);
+  return Number(of.has('path')) + Number(of.has('label'));
+}
+
+/** Names the columns of a table without a header by their numbers. Of two columns, one is the path and the other the label. */
+export function headerForData(cells: readonly string[]): string[] | null {
+  const pathColumn = cells.findIndex((cell) => isImageName(cell, READER_VERSION));
+  if (pathColumn < 0 || cells.length < 2) return null;
+  return cells.map((_, index) => (index === pathColumn ? 'path' : cells.length === 2 ? 'label' : String(index + 1)));
+}
+
+/** @throws DataTableError if a required or a named column is missing; DataOptionsError for an unknown role */
+export function findColumns(path: string, header: readonly string[], names: ColumnNames): Columns {
+  const columns = matchColumns(header, names);
+  const available = header.length === 0 ? 'It is empty' : `Its columns are: ${header.slice(0, 30).join(', ')}`;
+  for (const [role, name] of Object.entries(names)) {
+    if (name === '' || columns.of.has(roleOf(role))) continue;
+    throw new DataTableError(path, `It has no column "${name}". ${available}. Correct --columns=${role}=NAME.`);
+  }
+  const missing = ['path', 'label'].filter((role) => !columns.of.has(role));
+  if (missing.length > 0) {
+    const flag = `--columns=${missing.map((role) => `${role}=NAME`).join(',')}`;
+    throw new DataTableError(path, `No ${missing.join(' or ')} column was recognized. ${available}. Use ${flag}.`);
+  }
+  return columns;
+}
+
+function roleOf(text: string): string {
+  const key = keyOf(text);
+  const roles = Object.keys(USUAL_NAMES);
+  const role = roles.includes(key) ? key : roles.find((other) => USUAL_NAMES[other]?.includes(key));
+  if (role !== undefined) return role;
+  throw new DataOptionsError([`--columns has no role '${text}'; the roles are ${roles.join(', ')}`]);
+}
+
+function matchColumns(header: readonly string[], names: ColumnNames): Columns {
+  const keys = header.map(keyOf);
+  const of = new Map<string, number>();
+  const given = new Map(Object.entries(names).map(([role, name]) => [roleOf(role), String(name)]));
+  for (const [role, name] of given) {
+    if (name === '') continue;
+    const candidates = [header.indexOf(name), keys.indexOf(keyOf(name)), Number(name) - 1];
+    const column = candidates.find((index) => header[index] !== undefined);
+    if (column !== undefined) of.set(role, column);
+  }
+  const freeColumns = (usual: readonly string[]): number[] =>
+    usual
+      .flatMap((name) => keys.flatMap((key, index) => (key === name ? [index] : [])))
+      .filter((index) => ![...of.values()].includes(index));
+  const assign = (role: string, usual: readonly string[]): number[] => {
+    const [column, ...others] = of.has(role) || given.has(role) ? [] : freeColumns(usual);
+    if (column !== undefined) of.set(role, column);
+    return others;
+  };
+  // With a fifth point, x1 and y1 begin the landmarks and not a box.
+  if (keys.includes('x5') && keys.includes('y5')) {
+    LANDMARK_ROLES.forEach((role, index) => assign(role, [`${role.slice(-1)}${Math.floor(index / 2) + 1}`]));
+  }
+  const otherLabels = assign('label', USUAL_NAMES['label'] ?? []);
+  for (const [role, usual] of Object.entries(USUAL_NAMES)) assign(role, usual);
+  assign('path', FALLBACK_NAMES.path);
+  const fallbackLabels = assign('label', FALLBACK_NAMES.label);
+  const keyOfRole = (role: string): string | undefined => keys[of.get(role) ?? -1];
+  const isPlainLabel = /^labels?$/.test(keyOfRole('label') ?? '');
+  return {
+    of,
+    rivalLabels: [...otherLabels, ...fallbackLabels].filter(
+      (index) => !isPlainLabel || keys[index] === keyOfRole('label'),
+    ),
+    isSplitTentative: !given.has('split') && keyOfRole('split') !== 'split',
+  };
+}

@@ -1,0 +1,137 @@
+import { join } from 'node:path';
+import { buildIndex, type FoundFile, type IndexOptions, type Listing } from '../../core/build-index.ts';
+import { dataFolder } from '../../core/data-folder.ts';
+import { fileNameOf, isLitter, isTableName, parentOf } from '../../core/file-names.ts';
+import type { ImageDataset } from '../../core/image-dataset.ts';
+import { READER_VERSION } from '../../core/reader-version.ts';
+import {
+  DataError,
+  DataKindError,
+  DataLayoutError,
+  DataTableError,
+  EmptyClassError,
+  FormatError,
+} from '../../errors.ts';
+import { countRequired } from './columns.ts';
+import { openTables, partOfTable, type TableOptions } from './open-table.ts';
+import { openLabelTable } from './table-rows.ts';
+
+/** Tables are looked for this many folders below the root, as in `my-set/train/metadata.csv`. */
+const MAX_TABLE_DEPTH = 2;
+/** A folder with more tables than this has one for each image or class. Those are annotations, not a list of the data set. */
+const MAX_TABLES = 64;
+
+/** Hugging Face's name for the table of an image folder. */
+const METADATA = /^metadata\.\w+$/i;
+const SHARD = /-\d+-of-\d+/;
+
+/**
+ * Opens a folder whose labels may be in its subfolders and file names, or in tables. If both have labels and disagree, the user
+ * has to choose.
+ *
+ * @param isTableRequired - Whether the user asked for a table, by its kind or by naming its columns.
+ * @throws DataLayoutError, and whatever the chosen reading throws
+ */
+export async function openFolderOrTables<File extends FoundFile>(
+  listing: Listing<File>,
+  options: IndexOptions & TableOptions,
+  isTableRequired: boolean,
+): Promise<ImageDataset> {
+  const { root } = listing;
+  const { labeled, unlabeled } = await findTables(listing, options);
+  const readTables = (names: readonly string[]): Promise<ImageDataset> => {
+    mustBeOneSet(root, names);
+    return openTables(
+      root,
+      names.map((name) => join(root, name)),
+      options,
+    );
+  };
+  const metadata = labeled.filter((name) => METADATA.test(fileNameOf(name)));
+  if (metadata.length > 0) return await readTables(metadata);
+  const likeliest = labeled.length > 0 ? labeled : unlabeled.slice(0, 1);
+  if (likeliest.length === 0 && isTableRequired)
+    throw new DataKindError(root, 'a folder without a table that has such columns');
+  if (likeliest.length === 0) return buildIndex(listing, options);
+  if (isTableRequired) return await readTables(likeliest);
+
+  const byFolders = await attempt(() => buildIndex(listing, options));
+  const hasClasses =
+    byFolders instanceof DataError ? byFolders instanceof EmptyClassError : byFolders.classes.length > 1;
+  // Without other labels, the error of a table that lacks a label column is the helpful one.
+  if (!hasClasses) return await readTables(likeliest);
+  const byTables = labeled.length === 0 ? null : await attempt(() => readTables(labeled));
+  if (byTables === null || byTables instanceof DataError) {
+    if (byFolders instanceof DataError) throw byFolders;
+    if (byTables === null) return byFolders;
+  } else if (byFolders instanceof DataError || haveSameClasses(byFolders, byTables)) {
+    return byTables;
+  }
+  const problem = byTables instanceof DataError ? 'cannot be read as they are' : 'label the images differently';
+  throw new DataLayoutError(root, `has class folders, and tables (${labeled.join(', ')}) that ${problem}`, [
+    `Give ${join(root, labeled[0] as string)} as the data to use the table`,
+    `--layout=${byFolders.items.at(0)?.part === undefined ? 'classes' : 'splits'} uses the folders`,
+  ]);
+}
+
+/** Sorts the tables of a folder into those with a path and a label column, and those with only one of them. */
+async function findTables(
+  { root, files }: Listing<FoundFile>,
+  options: TableOptions,
+): Promise<{ readonly labeled: string[]; readonly unlabeled: string[] }> {
+  const { columns = {} } = options;
+  const candidates = files
+    .map(({ path }) => path)
+    .filter((path) => isTableName(path) && path.split('/').length <= MAX_TABLE_DEPTH + 1)
+    .filter((path) => !isLitter(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
+    .sort();
+  const names = candidates.length > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
+  const [labeled, unlabeled]: [string[], string[]] = [[], []];
+  const folder = dataFolder(root, options);
+  for (const name of names) {
+    try {
+      const numRequired = countRequired((await openLabelTable(folder.at(name), columns)).header, columns);
+      if (numRequired > 0) (numRequired === 2 ? labeled : unlabeled).push(name);
+    } catch (error) {
+      if (!(error instanceof DataTableError || error instanceof FormatError)) throw error;
+      unlabeled.push(name);
+    }
+  }
+  return { labeled, unlabeled };
+}
+
+/** Several tables make one data set if each has a split or a folder of its own, or if they are shards. */
+function mustBeOneSet(root: string, names: readonly string[]): void {
+  const tables = [...new Set(names.map((name) => name.replace(SHARD, '')))];
+  const parts = new Set(tables.flatMap((name) => partOfTable(name) ?? []));
+  const isOnePerFolder = new Set(tables.map(parentOf)).size === tables.length && parts.size === 0;
+  if (tables.length === 1 || parts.size === tables.length || isOnePerFolder) return;
+  throw new DataLayoutError(root, `has several tables of labels (${names.slice(0, 10).join(', ')})`, [
+    `Give one of them as the data, such as ${join(root, names[0] as string)}`,
+    '--layout=classes reads every folder of images as a class',
+  ]);
+}
+
+/** Tells whether two data sets group the same files into the same classes, whatever the classes are called. */
+function haveSameClasses(first: ImageDataset, second: ImageDataset): boolean {
+  const classOfFile = new Map(first.items.map(({ classIndex }, index) => [first.locate(index).path, classIndex]));
+  const files = new Set<string>();
+  const matches = new Set<string>();
+  second.items.forEach(({ classIndex }, index) => {
+    const { path } = second.locate(index);
+    files.add(path);
+    matches.add(`${classIndex} ${classOfFile.get(path)}`);
+  });
+  const { length } = first.classes;
+  const isCovered = [...classOfFile.keys()].every((path) => files.has(path));
+  return isCovered && matches.size === length && second.classes.length === length;
+}
+
+async function attempt(open: () => ImageDataset | Promise<ImageDataset>): Promise<ImageDataset | DataError> {
+  try {
+    return await open();
+  } catch (error) {
+    if (error instanceof DataError) return error;
+    throw error;
+  }
+}

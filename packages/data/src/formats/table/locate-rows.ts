@@ -1,0 +1,147 @@
+import { existsSync, statSync } from 'node:fs';
+import { isAbsolute, join, posix, relative } from 'node:path';
+import type { Part } from '../../contract.ts';
+import type { FileFinder } from '../../core/file-finder.ts';
+import { isImageName, isLitter, systemPath } from '../../core/file-names.ts';
+import { READER_VERSION } from '../../core/reader-version.ts';
+import { parseSplitName } from '../../core/split-names.ts';
+import { DataTableError } from '../../errors.ts';
+import type { TableRow } from './table-rows.ts';
+
+/** Where the images of a table are looked for. */
+export interface ImageSearch {
+  readonly table: string;
+  /** The absolute path of the folder that holds all images. */
+  readonly root: string;
+  /** The table's own folder below the root, or ''. */
+  readonly home: string;
+  readonly finder: FileFinder;
+  readonly outsideLinks: boolean;
+}
+
+/** One reading of a table's paths: drop leading folders, then look in a base folder, and perhaps in the class folder there. */
+interface PathRule {
+  readonly numDropped: number;
+  readonly base: string;
+  readonly isInClassFolder: boolean;
+}
+
+/** A rule is chosen by this many rows, spread over the table. */
+const SAMPLE_SIZE = 16;
+/** A folder with more entries than this holds images or classes, and is not searched for image folders. */
+const MAX_BASE_ENTRIES = 64;
+
+/**
+ * Finds the file of each row. Paths may be absolute or written on another machine, or be bare names of files in a subfolder such as
+ * `images`. One rule holds for all rows of a split, so that a missing file is never replaced by one of the same name elsewhere.
+ *
+ * @returns The path of each row's file, relative to the root.
+ * @throws DataTableError if a file is missing, outside the root, or in several places
+ */
+export function locateRows(rows: readonly TableRow[], search: ImageSearch): string[] {
+  const { table, root, finder } = search;
+  const rules = new Map<Part | undefined, PathRule>();
+  const missing: TableRow[] = [];
+  const files = rows.map((row) => {
+    const outside = outsidePath(row, search);
+    if (outside !== null) return outside;
+    const rule =
+      rules.get(row.part) ??
+      chooseRule(
+        rows.filter(({ part }) => part === row.part),
+        search,
+      );
+    rules.set(row.part, rule);
+    const file = applyRule(rule, row, root, finder);
+    if (file === null) missing.push(row);
+    return file ?? '';
+  });
+  if (missing.length === 0) return files;
+  const examples = missing.slice(0, 3).map(({ path, row }) => `${path} (row ${row})`);
+  const isAscii = missing.every(({ path }) => /^[ -~]*$/.test(path));
+  throw new DataTableError(
+    table,
+    `${missing.length} of its ${rows.length} images were not found in ${root}: ${examples.join(', ')}. ` +
+      `Correct or remove those rows, or give the images' folder with --image-root=FOLDER.` +
+      (isAscii ? '' : ' If the names look garbled, save the table as UTF-8.'),
+  );
+}
+
+/** Returns the path with `/` separators, and relative to the root if it is absolute and inside. */
+function cleanPath(written: string, root: string): string {
+  const path = posix.normalize(written.replace(/^file:\/\//, '').replaceAll('\\', '/'));
+  return path.startsWith(`${root}/`) ? path.slice(root.length + 1) : path;
+}
+
+/** Like a link, a table leads out of its folder only if the user allows it. */
+function outsidePath(row: TableRow, { table, root, home, outsideLinks }: ImageSearch): string | null {
+  const path = cleanPath(row.path, root);
+  if (!isAbsolute(path) && !path.startsWith('../')) return null;
+  const target = isAbsolute(path) ? path : join(root, home, path);
+  if (!existsSync(target)) return null;
+  const way = relative(root, target);
+  if (outsideLinks || !way.startsWith('../')) return way;
+  throw new DataTableError(
+    table,
+    `Row ${row.row} names ${row.path}, which is outside ${root}. Give a folder that holds all images with ` +
+      '--image-root=FOLDER, or allow any path with --outside-links (in training, --set=data.outsideLinks=true).',
+  );
+}
+
+function applyRule(rule: PathRule, row: TableRow, root: string, finder: FileFinder): string | null {
+  const parts = cleanPath(row.path, root).split('/').slice(rule.numDropped);
+  if (parts.length === 0) return null;
+  const all = [rule.base, rule.isInClassFolder ? row.label : '', ...parts];
+  return finder.find(all.filter((part) => part !== '').join('/'));
+}
+
+function chooseRule(rows: readonly TableRow[], { table, root, home, finder }: ImageSearch): PathRule {
+  const stride = Math.ceil(rows.length / SAMPLE_SIZE);
+  const sample = rows.filter((_, index) => index % stride === 0);
+  const countFound = (rule: PathRule): number =>
+    sample.filter((row) => {
+      const file = applyRule(rule, row, root, finder);
+      return file !== null && !isFolder(root, file);
+    }).length;
+  let best: PathRule[] = [{ numDropped: 0, base: home, isInClassFolder: false }];
+  let mostFound = countFound(best[0] as PathRule);
+  if (mostFound > sample.length / 2) return best[0] as PathRule;
+
+  const children = subfolders(root, home, finder);
+  const grandchildren = children.flatMap((child) => subfolders(root, child, finder));
+  const levels = [[home], [''], children, grandchildren];
+  const depth = Math.max(...sample.map((row) => cleanPath(row.path, root).split('/').length));
+  for (let numDropped = 0; numDropped < depth && mostFound < sample.length; numDropped++) {
+    for (const isInClassFolder of [false, true]) {
+      for (const bases of levels) {
+        const rules = bases.map((base) => ({ numDropped, base, isInClassFolder }));
+        const counts = rules.map(countFound);
+        const most = Math.max(0, ...counts);
+        if (most > mostFound) [best, mostFound] = [rules.filter((_, index) => counts[index] === most), most];
+      }
+    }
+  }
+  // The same names may be in train_images and test_images.
+  const part = rows[0]?.part ?? 'train';
+  const ofSplit = best.filter(({ base }) => base.split('/').some((name) => parseSplitName(name)?.part === part));
+  const [rule, another] = ofSplit.length > 0 ? ofSplit : best;
+  if (another === undefined) return rule as PathRule;
+  const flags = best.slice(0, 4).map(({ base }) => `--image-root=${join(root, base)}`);
+  throw new DataTableError(table, `Its file names are in several folders. Choose ${flags.join(' or ')}.`);
+}
+
+function subfolders(root: string, folder: string, finder: FileFinder): string[] {
+  const names = [...finder.list(folder)].filter(
+    (name) => !isImageName(name, READER_VERSION) && !isLitter(name, READER_VERSION),
+  );
+  if (names.length > MAX_BASE_ENTRIES) return [];
+  return names.map((name) => posix.join(folder, name)).filter((path) => isFolder(root, path));
+}
+
+function isFolder(root: string, path: string): boolean {
+  try {
+    return statSync(systemPath(join(root, path))).isDirectory();
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,149 @@
+import { basename, dirname, relative, resolve } from 'node:path';
+import type { Part } from '../../contract.ts';
+import { type IndexOptions, reasonToSkip } from '../../core/build-index.ts';
+import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
+import { similarClassWarnings } from '../../core/describe.ts';
+import { FileFinder } from '../../core/file-finder.ts';
+import { isUnsupportedImageName, parentOf, printablePath } from '../../core/file-names.ts';
+import type { ImageDataset } from '../../core/image-dataset.ts';
+import { patternReader } from '../../core/name-labels.ts';
+import { READER_VERSION } from '../../core/reader-version.ts';
+import { SkipLog } from '../../core/skipped-files.ts';
+import { parseSplitName, partOfName, settleParts } from '../../core/split-names.ts';
+import { DataTableError, NoImagesError } from '../../errors.ts';
+import { listedDataset, type ListedImage } from '../listed.ts';
+import type { ColumnNames } from './columns.ts';
+import { locateRows } from './locate-rows.ts';
+import { openLabelTable, readRows, type TableRow } from './table-rows.ts';
+
+export interface TableOptions extends LinkOptions, Pick<IndexOptions, 'sourcePattern'> {
+  /** Names the columns that are not recognized, for example `{ label: 'sku' }`. */
+  readonly columns?: ColumnNames;
+  /** The folder that holds the images of a table. Default: the table's folder. */
+  readonly imageRoot?: string;
+}
+
+interface LocatedRow {
+  readonly table: string;
+  readonly row: TableRow;
+  readonly file: string;
+}
+
+/**
+ * Opens the images that tables list, in the order of their rows. docs/formats.md describes the columns.
+ *
+ * @param source - What the user named: the only table, or the folder in which the tables were found.
+ * @throws DataTableError, DataOptionsError, DataMissingError, NoImagesError, FormatError, OutsideLinkError
+ */
+export async function openTables(
+  source: string,
+  tables: readonly string[],
+  options: TableOptions,
+): Promise<ImageDataset> {
+  const { columns = {}, imageRoot, outsideLinks = false, sourcePattern } = options;
+  const ownFolder = resolve(tables.includes(source) ? dirname(source) : source);
+  const root = imageRoot === undefined ? ownFolder : resolve(imageRoot);
+  const finder = new FileFinder(root);
+  const skipLog = new SkipLog();
+  const descriptions = new Set<string>();
+  let located: LocatedRow[] = [];
+  for (const table of tables) {
+    const { rows, description } = await readRows(await openLabelTable(table, columns), columns, skipLog);
+    descriptions.add(description);
+    const tablePart = partOfTable(relative(ownFolder, resolve(table)));
+    for (const row of rows) row.part ??= tablePart;
+    const way = relative(root, dirname(resolve(table)));
+    const files = locateRows(rows, { table, root, home: way.startsWith('..') ? '' : way, finder, outsideLinks });
+    located = located.concat(rows.map((row, index) => ({ table, row, file: files[index] as string })));
+  }
+  if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
+  if (columns['split'] !== '') takePartsFromFolders(located);
+  const settle = settleParts(partsOf(located));
+  const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
+  const images = withoutRepeats(located, skipLog).map(({ row, file, id }): ListedImage => {
+    const { label, part, box, landmarks } = row;
+    const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
+    return { id, file, className: label, source: camera, part: part && settle(part), box, landmarks };
+  });
+  logUnlisted(located, finder, skipLog);
+  const folder = dataFolder(root, options);
+  const dataset = listedDataset({
+    path: source,
+    name: basename(resolve(source)),
+    folder,
+    images,
+    skipLog,
+    isLocated: true,
+  });
+  const names = tables.map((table) => relative(ownFolder, resolve(table))).slice(0, 6);
+  const layout = `table ${names.join(', ')} (${[...descriptions].join('; ')})`;
+  return {
+    ...dataset,
+    layout,
+    notes: [...dataset.notes, `labels: ${layout}`],
+    caveats: [...dataset.caveats, ...similarClassWarnings(dataset.classes)],
+  };
+}
+
+/** Returns the split that a table's name or folder tells, as in `train_labels.csv` or `val/metadata.csv`. */
+export function partOfTable(path: string): Part | undefined {
+  return partOfName(basename(dirname(path))) ?? parseSplitName(basename(path))?.part;
+}
+
+/** A table without splits has those of its paths, if every path is in a folder such as `train` or `val`. */
+function takePartsFromFolders(located: readonly LocatedRow[]): void {
+  if (partsOf(located).size > 0) return;
+  const partOfFolder = new Map<string, Part | undefined>();
+  for (const folder of new Set(located.map(({ file }) => parentOf(file)))) {
+    const part = folder.split('/').flatMap((name) => partOfName(name) ?? [])[0];
+    if (part === undefined) return;
+    partOfFolder.set(folder, part);
+  }
+  for (const { row, file } of located) row.part = partOfFolder.get(parentOf(file));
+}
+
+/** @throws DataTableError if only some rows have a split */
+function partsOf(located: readonly LocatedRow[]): Set<Part> {
+  const parts = new Set(located.flatMap(({ row }) => row.part ?? []));
+  const without = located.find(({ row }) => row.part === undefined);
+  if (parts.size === 0 || without === undefined) return parts;
+  throw new DataTableError(without.table, `Row ${without.row.row} has no split, but others have. Add a split column.`);
+}
+
+/** Gives each row a unique id. A file may be listed again with another box or in another split, but not with another label. */
+function withoutRepeats(located: readonly LocatedRow[], skipLog: SkipLog): (LocatedRow & { readonly id: string })[] {
+  const rowsOfFile = new Map<string, TableRow[]>();
+  const regionOf = ({ box, landmarks }: TableRow): string => `${box?.join()} ${landmarks?.join()}`;
+  return located.flatMap(({ table, row, file }) => {
+    const path = printablePath(file);
+    if (isUnsupportedImageName(path)) {
+      skipLog.add('unsupportedImage', path);
+      return [];
+    }
+    const earlier = rowsOfFile.get(path) ?? [];
+    const same = earlier.filter((other) => regionOf(other) === regionOf(row));
+    const conflict = same.find(({ label }) => label !== row.label);
+    if (conflict !== undefined) {
+      const labels = `"${conflict.label}" in row ${conflict.row} and "${row.label}" in row ${row.row}`;
+      throw new DataTableError(table, `${path} has the label ${labels}. An image has one label, so remove one row.`);
+    }
+    if (same.some(({ part }) => part === row.part)) {
+      skipLog.add('duplicate', path);
+      return [];
+    }
+    rowsOfFile.set(path, earlier.concat(row));
+    return [{ table, row, file, id: earlier.length === 0 ? path : `${path}#${earlier.length + 1}` }];
+  });
+}
+
+/** Logs the images that lie beside listed ones and have no row. */
+function logUnlisted(located: readonly LocatedRow[], finder: FileFinder, skipLog: SkipLog): void {
+  const listed = new Set(located.map(({ file }) => file));
+  for (const folder of new Set(located.map(({ file }) => parentOf(file)))) {
+    for (const name of finder.list(folder)) {
+      const file = folder === '' ? name : `${folder}/${name}`;
+      if (!listed.has(file) && reasonToSkip(name, READER_VERSION) === null)
+        skipLog.add('notListed', printablePath(file));
+    }
+  }
+}

@@ -1,0 +1,129 @@
+import type { ImageDataset } from '../../core/image-dataset.ts';
+import { fileNameOf, isImageName } from '../../core/file-names.ts';
+import { READER_VERSION } from '../../core/reader-version.ts';
+import { DataTableError } from '../../errors.ts';
+import { DELIMITERS, forEachRow } from './delimited.ts';
+
+/** A verification pair that a list gives by the paths of its images. */
+export interface PathPair {
+  /** The line of the list, from 1. */
+  readonly line: number;
+  readonly paths: readonly [string, string];
+  readonly same: boolean;
+}
+
+const SAME = /^(?:\+?1(?:[.,]0+)?|true|yes|same)$/i;
+const DIFFERENT = /^(?:0(?:[.,]0+)?|-1|false|no|diff(?:erent)?)$/i;
+
+/** The first pair may follow this many title and header rows. */
+const MAX_TITLE_ROWS = 50;
+
+const isImage = (cell: string): boolean => isImageName(cell, READER_VERSION);
+
+/**
+ * Parses a list with `PATH PATH 0|1` on each line. The answer may come first, cells may be separated as in any table, and there may
+ * be a header.
+ *
+ * @param path - The list's file, for messages.
+ * @returns null if the text is not such a list
+ * @throws DataTableError for a line that is not a pair
+ */
+export async function parsePathPairs(path: string, text: string): Promise<PathPair[] | null> {
+  const lines = text.replace(/\r+\n?/g, '\n');
+  // Editors mix tabs and spaces, so the last attempt takes both for separators.
+  const sourceFor = (delimiter: string): string => (delimiter === ' ' ? lines.replace(/[\t\xa0]/g, ' ') : lines);
+  let failure: DataTableError | null = null;
+  for (const delimiter of DELIMITERS) {
+    const cellsOf = (cells: readonly string[]): readonly string[] =>
+      delimiter === ' ' ? joinSpacedPaths(cells) : cells.filter((cell) => cell !== '');
+    let hasPairs = false as boolean;
+    await forEachRow(sourceFor(delimiter), { delimiter, maxRows: MAX_TITLE_ROWS }, (cells) => {
+      hasPairs ||= cellsOf(cells).filter(isImage).length === 2;
+    });
+    if (!hasPairs) continue;
+    const pairs: PathPair[] = [];
+    let problem = null as DataTableError | null;
+    await forEachRow(sourceFor(delimiter), { delimiter }, (cells, line) => {
+      const pair = pairOf(cellsOf(cells), line);
+      const isTitle =
+        pairs.length === 0 &&
+        !cells
+          .join(' ')
+          .split(/[\s,;|]/)
+          .some(isImage);
+      if (pair !== null) pairs.push(pair);
+      else if (!isTitle && cells[0]?.startsWith('#') !== true) {
+        problem ??= new DataTableError(path, `Line ${line} is "${cells.join(' ')}". Write each pair as PATH PATH 0|1.`);
+      }
+    });
+    if (problem === null) return pairs;
+    failure ??= problem;
+  }
+  if (failure !== null) throw failure;
+  return null;
+}
+
+/** Where spaces separate the cells, a path with spaces ends at its extension. */
+function joinSpacedPaths(cells: readonly string[]): readonly string[] {
+  if (cells.length <= 3) return cells;
+  const joined: string[] = [];
+  let start = isImage(cells.at(-1) ?? '') ? 1 : 0;
+  joined.push(...cells.slice(0, start));
+  cells.forEach((cell, index) => {
+    if (index < start || !isImage(cell)) return;
+    joined.push(cells.slice(start, index + 1).join(' '));
+    start = index + 1;
+  });
+  return [...joined, ...cells.slice(start)];
+}
+
+function pairOf(cells: readonly string[], line: number): PathPair | null {
+  const [first, second, third] = cells.filter(isImage);
+  // pandas writes the row's index before the other columns.
+  const hasIndex = cells.length === 4 && /^\d+$/.test(cells[0] ?? '') && !isImage(cells[3] ?? '');
+  const [answer = '', extra] = cells.slice(hasIndex ? 1 : 0).filter((cell) => !isImage(cell));
+  if (first === undefined || second === undefined || third !== undefined || extra !== undefined) return null;
+  return SAME.test(answer) || DIFFERENT.test(answer) ? { line, paths: [first, second], same: SAME.test(answer) } : null;
+}
+
+/**
+ * Finds the images of the pairs in a data set. A path may have more or fewer leading folders than the image's own, as long as a
+ * single image fits.
+ *
+ * @returns Two item indices for each pair.
+ * @throws DataTableError if no image fits a path, or several do
+ */
+export function locatePathPairs(path: string, pairs: readonly PathPair[], dataset: ImageDataset): Int32Array {
+  const clean = (text: string): string =>
+    `/${text
+      .normalize('NFC')
+      .replaceAll('\\', '/')
+      .replace(/^(?:\.\/)+/, '')}`;
+  const ids = dataset.items.map(({ id }) => clean(id));
+  const exact = new Map(ids.map((id, index) => [id, index]));
+  // Every tail of every id, in lower case, with the images that have it.
+  const byTail = new Map<string, number[]>();
+  const tailsOf = (id: string): string[] => [...id.matchAll(/\//g)].map(({ index }) => id.slice(index).toLowerCase());
+  const wantedNames = new Set(pairs.flatMap(({ paths }) => paths.map((one) => fileNameOf(clean(one)).toLowerCase())));
+  ids.forEach((id, index) => {
+    if (!wantedNames.has(fileNameOf(id).toLowerCase())) return;
+    for (const tail of tailsOf(id)) {
+      const indices = byTail.get(tail) ?? [];
+      byTail.set(tail, indices);
+      indices.push(index);
+    }
+  });
+  const find = (written: string, line: number): number => {
+    const wanted = clean(written);
+    const [whole = '', ...shorter] = tailsOf(wanted);
+    const withTail = (tail: string): number[] => byTail.get(tail) ?? [];
+    const equalTo = (tail: string): number[] => withTail(tail).filter((index) => ids[index]?.toLowerCase() === tail);
+    const index = exact.get(wanted);
+    if (index !== undefined) return index;
+    const [found, another] = [withTail(whole), ...shorter.map(equalTo)].find(({ length }) => length > 0) ?? [];
+    if (found !== undefined && another === undefined) return found;
+    const problem = found === undefined ? `is not in ${dataset.name}` : `fits several images of ${dataset.name}`;
+    throw new DataTableError(path, `Line ${line} names ${written}, which ${problem}. Give its path below that folder.`);
+  };
+  return Int32Array.from(pairs.flatMap(({ paths, line }) => paths.map((written) => find(written, line))));
+}

@@ -1,0 +1,176 @@
+import { basename } from 'node:path';
+import type { Part } from '../../contract.ts';
+import type { SkipLog } from '../../core/skipped-files.ts';
+import { partOfName } from '../../core/split-names.ts';
+import { DataTableError } from '../../errors.ts';
+import {
+  type ColumnNames,
+  type Columns,
+  countRequired,
+  findColumns,
+  headerForData,
+  LANDMARK_ROLES,
+} from './columns.ts';
+import { openTableFile, type Table } from './read-table.ts';
+
+/** One image as a table lists it. */
+export interface TableRow {
+  /** The row's number, for messages. */
+  readonly row: number;
+  /** The path as it is written. */
+  readonly path: string;
+  readonly label: string;
+  part: Part | undefined;
+  readonly camera: string | undefined;
+  /** Left, top, right and bottom in pixels. */
+  readonly box: readonly number[] | undefined;
+  readonly landmarks: readonly number[] | undefined;
+}
+
+export interface TableRows {
+  readonly rows: readonly TableRow[];
+  /** Tells the user which column has which role. */
+  readonly description: string;
+}
+
+/** How spreadsheets, pandas and databases write a missing value. */
+const MISSING = /^(?:|nan|null|#?n\/a|<na>|\\N)$/i;
+const TRUE = /^(?:true|yes|1(?:[.,]0+)?)$/i;
+
+/** Opens a table and finds its header. @throws DataTableError, DataMissingError, DataUnreadableError, FormatError */
+export function openLabelTable(path: string, names: ColumnNames): Promise<Table> {
+  return openTableFile(path, (cells) => countRequired(cells, names), headerForData);
+}
+
+/** Reads the images that a table lists. Rows without a path or a label go to the log. @throws DataTableError, DataOptionsError */
+export async function readRows(table: Table, names: ColumnNames, skipLog: SkipLog): Promise<TableRows> {
+  const { path, header } = table;
+  const columns = findColumns(path, header, names);
+  const { of, rivalLabels } = columns;
+  const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
+  const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
+  const rows: TableRow[] = [];
+  let unknownSplit: string | undefined;
+  await table.read([...new Set([...of.values(), ...rivalLabels])], (cells, row) => {
+    const cell = (role: string): string => {
+      const text = cells[of.get(role) ?? -1] ?? '';
+      return MISSING.test(text) ? '' : text;
+    };
+    const numbers = (roles: readonly string[], count: number): number[] | undefined => {
+      const texts = roles.map(cell);
+      if (texts.every((text) => text === '' || text === '[]' || text === 'NA')) return undefined;
+      const values = texts.length === 1 ? numbersInList(texts[0] as string) : texts.map(numberOf);
+      if (values.length === count && values.every(Number.isFinite)) return values;
+      const found = `"${texts.join(' ')}" in ${roles.map((role) => header[of.get(role) ?? -1]).join(', ')}`;
+      throw new DataTableError(path, `Row ${row} has ${found}. Give ${count} numbers there, or none.`);
+    };
+    // A label in a list of one is a single label.
+    const label = cell('label').replace(/^\['?([^\s,']*)'?\]$/, '$1');
+    if (cell('path') === '' || label === '') return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
+    const rival = rivals.find(({ column, agrees }) => !agrees(label, cells[column] ?? ''));
+    if (rival !== undefined) throw ambiguousLabel(table, [of.get('label') as number, rival.column]);
+
+    let part = partOfName(cell('split'));
+    if (of.has('split') && part === undefined) unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
+    if (!of.has('split') && of.has('istrain')) part = TRUE.test(cell('istrain')) ? 'train' : 'test';
+    // In open-metric-learning's tables, an image that is both is searched among all the others.
+    const [isQuery, isGallery] = [TRUE.test(cell('isquery')), TRUE.test(cell('isgallery'))];
+    if (isQuery !== isGallery) part = isQuery ? 'query' : 'gallery';
+    else if (isQuery) part ??= 'validation';
+
+    const box = numbers(boxRoles, 4);
+    rows.push({
+      row,
+      path: cell('path'),
+      label: label.normalize('NFC'),
+      part,
+      camera: cell('camera') || undefined,
+      box: box && cornersOf(path, row, box, boxRoles),
+      landmarks: numbers(landmarkRoles, 10),
+    });
+  });
+  const hasSplits = rows.some(({ part }) => part !== undefined);
+  if (unknownSplit !== undefined && (hasSplits || !columns.isSplitTentative)) {
+    const remedy = 'Use train, val, test, query or gallery, or ignore the column with --columns=split=';
+    throw new DataTableError(path, `${unknownSplit} ${remedy}`);
+  }
+  if (of.has('isquery') && hasSplits) mustNotMixQueries(path, rows);
+  const used = ['path', 'label', ...(hasSplits ? ['split'] : []), 'camera'].filter((role) => of.has(role));
+  const description = [
+    ...used.map((role) => `${role}=${header[of.get(role) as number]}`),
+    ...(boxRoles.length > 0 ? ['boxes'] : []),
+    ...(landmarkRoles.length > 0 ? ['landmarks'] : []),
+  ];
+  return { rows, description: description.join(', ') };
+}
+
+/** Returns a check that two columns, seen row by row, map one to one. */
+function sameGrouping(): (first: string, second: string) => boolean {
+  const [forward, backward] = [new Map<string, string>(), new Map<string, string>()];
+  return (first, second) => {
+    const agrees = (forward.get(first) ?? second) === second && (backward.get(second) ?? first) === first;
+    forward.set(first, second);
+    backward.set(second, first);
+    return agrees;
+  };
+}
+
+function ambiguousLabel({ path, header }: Table, columns: readonly number[]): DataTableError {
+  const names = columns.map((column) => header[column] as string);
+  const flags = columns.map((column, at) => `--columns=label=${names[0] === names[1] ? column + 1 : names[at]}`);
+  return new DataTableError(path, `Both ${names.join(' and ')} could be the label. Choose ${flags.join(' or ')}.`);
+}
+
+function mustNotMixQueries(path: string, rows: readonly TableRow[]): void {
+  const both = rows.find(({ part }) => part === 'validation');
+  if (both === undefined || !rows.some(({ part }) => part === 'query' || part === 'gallery')) return;
+  throw new DataTableError(
+    path,
+    `Row ${both.row} is both query and gallery or neither, and other rows are only one. Give each image one role, ` +
+      'or search every image among all others with --columns=is_query=,is_gallery=',
+  );
+}
+
+function boxRolesOf(path: string, { of }: Columns): readonly string[] {
+  const forms = [['xyxy'], ['xywh'], ['x1', 'y1', 'x2', 'y2'], ['x1', 'y1', 'width', 'height']];
+  const roles = forms.find((form) => form.every((role) => of.has(role)));
+  if (roles !== undefined || !of.has('box')) return roles ?? [];
+  throw new DataTableError(
+    path,
+    'Its box column has two readings. Use --columns=xywh=NAME for left, top, width and height, ' +
+      '--columns=xyxy=NAME for left, top, right and bottom, or --columns=box= to ignore it.',
+  );
+}
+
+function landmarkRolesOf(path: string, { of }: Columns): readonly string[] {
+  if (of.has('landmarks')) return ['landmarks'];
+  const missing = LANDMARK_ROLES.filter((role) => !of.has(role));
+  if (missing.length === 0) return LANDMARK_ROLES;
+  if (missing.length >= LANDMARK_ROLES.length / 2) return [];
+  const flag = `--columns=${missing.map((role) => `${role}=NAME`).join(',')}`;
+  throw new DataTableError(path, `Face alignment needs five landmarks, and some are missing. Name them with ${flag}.`);
+}
+
+function cornersOf(path: string, row: number, box: readonly number[], roles: readonly string[]): number[] {
+  const [left = 0, top = 0, third = 0, fourth = 0] = box;
+  const hasSize = roles.includes('xywh') || roles.includes('width');
+  const [right, bottom] = hasSize ? [left + third, top + fourth] : [third, fourth];
+  if (right - left > 1 || bottom - top > 1) {
+    if (right > left && bottom > top) return [left, top, right, bottom];
+  }
+  const remedy = 'Give boxes in pixels, not as fractions, and leave the cells empty to use the whole image.';
+  throw new DataTableError(path, `The box in row ${row} (${box.join(' ')}) covers less than a pixel. ${remedy}`);
+}
+
+/** Accepts a decimal comma. `1,234` could also be a thousand, so it is not a number here. */
+function numberOf(text: string): number {
+  if (text === '' || /^-?[1-9]\d{0,2},\d{3}$/.test(text)) return Number.NaN;
+  return Number(text.replace(',', '.').replace('−', '-'));
+}
+
+function numbersInList(text: string): number[] {
+  return text
+    .split(/[\s,;()[\]]+/)
+    .filter((entry) => entry !== '')
+    .map(Number);
+}

@@ -1,0 +1,33 @@
+import type { Pixels } from '@circlet/pixels';
+import { alignFace } from './align/align-face.ts';
+
+/** The part of an image that a list or a table selects, in pixels of the image as it is shown. */
+export interface Region {
+  readonly landmarks?: readonly number[];
+  /** Left, top, right and bottom. */
+  readonly box?: readonly number[];
+}
+
+/**
+ * Aligns the face if the region has landmarks, and otherwise crops to its box. A box that reaches over the edge is clipped.
+ *
+ * @throws Error with a sentence if the region selects nothing
+ */
+export function cropRegion(image: Pixels, { landmarks, box }: Region): Pixels {
+  if (landmarks !== undefined) return alignFace(image, landmarks);
+  if (box === undefined) return image;
+  const { channels } = image;
+  const [left = 0, top = 0, right = 0, bottom = 0] = box.map((edge, index) =>
+    Math.min(Math.max(Math.round(edge), 0), index % 2 === 0 ? image.width : image.height),
+  );
+  const [width, height] = [right - left, bottom - top];
+  if (width < 1 || height < 1) {
+    throw new Error(`the box ${box.join(' ')} is outside the image of ${image.width}×${image.height} pixels`);
+  }
+  const values = new Uint8Array(height * width * channels);
+  for (let y = 0; y < height; y++) {
+    const start = ((top + y) * image.width + left) * channels;
+    values.set(image.values.subarray(start, start + width * channels), y * width * channels);
+  }
+  return { height, width, channels, values };
+}
