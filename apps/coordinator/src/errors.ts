@@ -3,11 +3,6 @@ import { CircletError, EXIT } from '@circlet/common';
 /** The training ended before it was complete; the message says whose fault it was and how to go on. */
 export class RunFailedError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_RUN_FAILED';
-
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'RunFailedError';
-  }
 }
 
 /** What a coordinator wrote for its successor is of another release. */
@@ -18,7 +13,6 @@ export class StateVersionError extends CircletError {
     super(
       `${path} was written by ${found}, this is ${supported}; take the run over with the release that began it, or go on from its last checkpoint with --resume`,
     );
-    this.name = 'StateVersionError';
   }
 }
 
@@ -28,7 +22,6 @@ export class StateDamagedError extends CircletError {
 
   constructor(path: string, problem: string) {
     super(`${path} is damaged: ${problem}; its run cannot be taken over, go on from its last checkpoint with --resume`);
-    this.name = 'StateDamagedError';
   }
 }
 
@@ -40,7 +33,6 @@ export class SupersededError extends CircletError {
     super(
       `coordinator ${seen} of this run has taken over, this is number ${own}; it ends and leaves everything to the other`,
     );
-    this.name = 'SupersededError';
   }
 }
 

@@ -6,7 +6,6 @@ export class CoordinatorUnreachableError extends CircletError {
 
   constructor(address: string, reason: string, options?: ErrorOptions) {
     super(`no coordinator at ${address}: ${reason}; check the address and that 'circlet serve' runs there`, options);
-    this.name = 'CoordinatorUnreachableError';
   }
 }
 
@@ -16,7 +15,6 @@ export class TurnedAwayError extends CircletError {
 
   constructor(address: string, reason: string) {
     super(`the coordinator at ${address} does not let this worker in: ${reason}`);
-    this.name = 'TurnedAwayError';
   }
 }
 
@@ -26,7 +24,6 @@ export class JoinRefusedError extends CircletError {
 
   constructor(reason: string) {
     super(`the coordinator refused this worker: ${reason}`);
-    this.name = 'JoinRefusedError';
   }
 }
 
@@ -36,7 +33,6 @@ export class RunAbortedError extends CircletError {
 
   constructor(reason: string) {
     super(`the run has ended: ${reason}`);
-    this.name = 'RunAbortedError';
   }
 }
 
@@ -44,7 +40,6 @@ export class RunAbortedError extends CircletError {
 export class CoordinatorGoneError extends RunAbortedError {
   constructor(waitedSeconds: number) {
     super(`the coordinator has gone and did not come back within ${waitedSeconds} s`);
-    this.name = 'CoordinatorGoneError';
   }
 }
 
@@ -54,7 +49,6 @@ export class LeftBehindError extends CircletError {
 
   constructor(reason: string) {
     super(`this worker was left behind: ${reason}`);
-    this.name = 'LeftBehindError';
   }
 }
 
@@ -64,7 +58,6 @@ export class AbandonedError extends CircletError {
 
   constructor(generation: number, reason: string) {
     super(`generation ${generation} was abandoned: ${reason}`);
-    this.name = 'AbandonedError';
   }
 }
 
@@ -78,7 +71,6 @@ export class NotFiniteError extends CircletError {
       `loss or gradient was not finite for ${inRow} batches in a row at step ${step}; none of them was applied, and ` +
         `${evidence} has their images: lower the learning rate, lengthen the warm-up or clip (optimizer.clipNorm)`,
     );
-    this.name = 'NotFiniteError';
   }
 }
 
@@ -89,7 +81,6 @@ export class OutOfMemoryError extends CircletError {
   constructor(cause: Error, whatToDo: string) {
     // TensorFlow says more on further lines, for whoever knows its programs.
     super(`ran out of memory (${cause.message.split('\n', 1).join()}); ${whatToDo}`, { cause });
-    this.name = 'OutOfMemoryError';
   }
 }
 
@@ -102,7 +93,6 @@ export class ReplicaUnsoundError extends CircletError {
       `expected the weights of the other workers before step ${step}, got others on rank ${rank} for the second time within ` +
         `${withinSteps} steps; it is set aside: test the memory and the processor of its host before it trains again`,
     );
-    this.name = 'ReplicaUnsoundError';
   }
 }
 
@@ -116,7 +106,6 @@ export class ReplicasUndecidedError extends CircletError {
       `expected the same weights on all workers before step ${step}, got ${found}, and no majority to believe; the evidence is in ` +
         `the run's folder: test the memory of these hosts, then go on from the last checkpoint, which was compared on all of them`,
     );
-    this.name = 'ReplicasUndecidedError';
   }
 }
 
@@ -130,7 +119,6 @@ export class OtherArithmeticError extends CircletError {
       'expected hosts that compute as those that wrote the checkpoint, because the recipe is deterministic, got ' +
         `${differing.join('; ')}; go on with hosts of that kind, or with --set=deterministic=false`,
     );
-    this.name = 'OtherArithmeticError';
   }
 }
 
@@ -143,7 +131,6 @@ export class TrainedFurtherError extends CircletError {
       `expected a run that is no shorter than its checkpoint, which has trained ${step} steps, got ${totalSteps}; ask for more ` +
         '(--steps, --epochs) or name an earlier checkpoint with --resume',
     );
-    this.name = 'TrainedFurtherError';
   }
 }
 
@@ -156,7 +143,6 @@ export class ReplicasUnsteadyError extends CircletError {
       `hashes of the weights differed at ${inRow} votes in a row before step ${step}, but not when all weights were compared; ` +
         'test the memory and the processors of the hosts, then go on from the last checkpoint',
     );
-    this.name = 'ReplicasUnsteadyError';
   }
 }
 

@@ -13,7 +13,7 @@ import { takePart, type TakePartOptions } from './elastic/take-part.ts';
 import { endAtOnce } from './end-at-once.ts';
 import { CoordinatorGoneError, CoordinatorUnreachableError, LeftBehindError, RunAbortedError } from './errors.ts';
 import { type ClockReadings, readClocks } from './telemetry/clock-readings.ts';
-import { tellTotals } from './telemetry/send-totals.ts';
+import { sendTotals } from './telemetry/send-totals.ts';
 import { stepTimeline } from './telemetry/step-timeline.ts';
 
 export interface JoinOptions extends Omit<TakePartOptions, 'strangers' | 'mode'>, BuildOptions {
@@ -69,7 +69,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         worker ??= await buildWorker(options, welcome, link);
         report(strangers, worker, link);
         relayMetrics(worker, link);
-        using _totals = tellTotals(worker.metrics, (totals) => link.send('totals', totals));
+        using _totals = sendTotals(worker.metrics, (totals) => link.send('totals', totals));
         options.say('joined');
         const { gpuId, gpuName } = worker.compute;
         if (gpuName !== '') options.say(`computing on GPU ${gpuId} (${gpuName})`);

@@ -12,7 +12,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
 import { noStanding } from '../src/elastic/rank-state.ts';
-import { replicaCare, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
+import { replicaCheck, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { replicaEvidence } from '../src/elastic/replica-evidence.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { freshProgress } from '../src/loop/progress.ts';
@@ -129,7 +129,7 @@ async function training(
           meanwhile: () => undefined,
           onSaveVoted: () => undefined,
           nextBallot: () => stepBallot(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),
-          replicas: replicaCare({
+          replicas: replicaCheck({
             trainer,
             group,
             standing: noStanding(),

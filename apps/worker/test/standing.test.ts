@@ -1,8 +1,8 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import type { Trainer } from '@circlet/training';
 import { describe, expect, it } from 'vitest';
-import { noStanding, takeStanding } from '../src/elastic/rank-state.ts';
-import { replicaCare, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
+import { noStanding, syncRankState } from '../src/elastic/rank-state.ts';
+import { replicaCheck, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { ReplicaUnsoundError } from '../src/errors.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
@@ -42,9 +42,9 @@ async function joined(members: readonly boolean[], standings = members.map(noSta
     const none = () => Promise.reject(new Error('somebody has the state'));
     const standing = standings[rank] ?? noStanding();
     const care = { trainer, group, standing, ended, onDifference: () => undefined, keepEvidence };
-    const { settle } = replicaCare(care);
+    const { settle } = replicaCheck(care);
     const how = { settle, goBack: none, begin: none, onShare: () => undefined };
-    await takeStanding(standing, trainer, group, { ...record, rank, receivers: [holders.length] }, how).catch(
+    await syncRankState(standing, trainer, group, { ...record, rank, receivers: [holders.length] }, how).catch(
       (error: unknown) => {
         // The others wait for it until its process ends; where nobody is believed, all come to that by themselves.
         if (error instanceof ReplicaUnsoundError) group.abort('it has ended');
@@ -81,7 +81,7 @@ describe('a worker that has the weights of a training which nobody can go on wit
       receivers: [],
       resumePath: '',
     };
-    await takeStanding(standing, trainer, group, record, {
+    await syncRankState(standing, trainer, group, record, {
       settle: () => Promise.reject(new Error('nobody gets a copy')),
       goBack: () => Promise.resolve(null),
       begin: () => Promise.resolve(),
@@ -103,7 +103,7 @@ describe('a rank that is a step behind', () => {
       trainer.restore = (state) => restore(state).then(() => group.abort('the source is lost'));
       const standing = { ...noStanding(), hasState: true };
       standing.progress.position = trainer.step;
-      await Promise.allSettled([takeStanding(standing, trainer, group, { ...record, rank }, how)]);
+      await Promise.allSettled([syncRankState(standing, trainer, group, { ...record, rank }, how)]);
       return [trainer.step, standing.progress.position];
     });
     expect((await Promise.all(places))[1]).toEqual([STEP, STEP]);

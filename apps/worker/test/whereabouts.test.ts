@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { tellWhereabouts } from '../src/control/heartbeat-status.ts';
+import { sendHeartbeatStatus } from '../src/control/heartbeat-status.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 
 describe('what a worker tells while it takes part', () => {
@@ -7,7 +7,7 @@ describe('what a worker tells while it takes part', () => {
     const over = new AbortController();
     const said: string[] = [];
     let ask: () => void = () => undefined;
-    const telling = tellWhereabouts(
+    const telling = sendHeartbeatStatus(
       {
         send: (kind: string) => void said.push(kind),
         ended: over.signal,

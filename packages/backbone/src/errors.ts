@@ -1,6 +1,8 @@
+import { CircletError } from '@circlet/common/errors';
+
 /** What every failure of this package shares: a stable code and a sentence that says what to do. */
-export abstract class BackboneError extends Error {
-  abstract readonly code: `CIRCLET_BACKBONE_${string}`;
+export abstract class BackboneError extends CircletError {
+  abstract override readonly code: `CIRCLET_BACKBONE_${string}`;
 }
 
 /** The options describe no network. `problems` lists everything that is wrong, not only the first. */
@@ -10,7 +12,6 @@ export class BackboneOptionsError extends BackboneError {
 
   constructor(network: string, problems: readonly string[]) {
     super(`${network}: ${problems.join('; ')}`);
-    this.name = 'BackboneOptionsError';
     this.problems = problems;
   }
 }
@@ -24,7 +25,6 @@ export class BackboneInputError extends BackboneError {
       `${network} expects images of shape [batch, ${expected.join(', ')}], got [${actual.join(', ')}]; ` +
         `resize the images or build the network with that inputShape`,
     );
-    this.name = 'BackboneInputError';
   }
 }
 
@@ -37,7 +37,6 @@ export class BackboneTensorMissingError extends BackboneError {
     super(
       `the forward pass needs the ${kind} ${tensorName}, the context has none; pass every entry of the network's table`,
     );
-    this.name = 'BackboneTensorMissingError';
     this.tensorName = tensorName;
   }
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isCount, isRecord } from '@circlet/common';
 import { CheckpointDamagedError, CheckpointVersionError } from './errors.ts';
 import { MAX_STATE_DEPTH } from './limits.ts';
 import type { FileDigest } from './safetensors-write.ts';
@@ -100,12 +101,4 @@ function fileDigestOf(files: unknown, name: string): FileDigests['model.safetens
   if (!isRecord(digest)) return null;
   const { bytes, sha256 } = digest;
   return isCount(bytes) && typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256) ? { bytes, sha256 } : null;
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

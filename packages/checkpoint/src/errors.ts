@@ -1,11 +1,11 @@
-import { readable } from '@circlet/common';
+import { CircletError, readable } from '@circlet/common';
 
 /** Names of tensors, and what the file system says. */
 const MOST_CHARACTERS = 1_500;
 
 /** What every failure around checkpoints shares: a stable code and the file or folder it is about. */
-export abstract class CheckpointError extends Error {
-  abstract readonly code: `CIRCLET_CHECKPOINT_${string}`;
+export abstract class CheckpointError extends CircletError {
+  abstract override readonly code: `CIRCLET_CHECKPOINT_${string}`;
   readonly path: string;
 
   constructor(path: string, message: string, options?: ErrorOptions) {
@@ -20,7 +20,6 @@ export class CheckpointDamagedError extends CheckpointError {
 
   constructor(path: string, difference: string, options?: ErrorOptions) {
     super(path, `${path} is damaged: ${difference}; use another checkpoint or restore this file from a copy`, options);
-    this.name = 'CheckpointDamagedError';
   }
 }
 
@@ -30,7 +29,6 @@ export class CheckpointMissingError extends CheckpointError {
 
   constructor(path: string, options?: ErrorOptions) {
     super(path, `expected a checkpoint at ${path}, found none; check the path or start without resuming`, options);
-    this.name = 'CheckpointMissingError';
   }
 }
 
@@ -46,7 +44,6 @@ export class CheckpointWriteError extends CheckpointError {
     super(path, `could not write the checkpoint ${path} (${reason}); earlier checkpoints are intact; ${space}`, {
       cause,
     });
-    this.name = 'CheckpointWriteError';
   }
 }
 
@@ -57,7 +54,6 @@ export class CheckpointUnreadableError extends CheckpointError {
   constructor(path: string, cause: unknown) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     super(path, `${path} cannot be read (${reason}); check the disk and the permissions`, { cause });
-    this.name = 'CheckpointUnreadableError';
   }
 }
 
@@ -67,7 +63,6 @@ export class CheckpointIncompleteError extends CheckpointError {
 
   constructor(path: string) {
     super(path, `${path} is incomplete: its writer was ended before the whole of it was written`);
-    this.name = 'CheckpointIncompleteError';
   }
 }
 
@@ -83,7 +78,6 @@ export class CheckpointNoneGoodError extends CheckpointError {
       .map(({ message }) => message)
       .join('; ');
     super(path, `none of the ${problems.length} checkpoints in ${path} is as it was written: ${shown}`);
-    this.name = 'CheckpointNoneGoodError';
     this.problems = problems;
   }
 }
@@ -98,7 +92,6 @@ export class CheckpointArchitectureError extends CheckpointError {
     const shown = differences.slice(0, 5).join('; ');
     const more = differences.length > 5 ? ` and ${differences.length - 5} more` : '';
     super(path, `${path} holds another model: ${shown}${more}; use the recipe it was trained with`);
-    this.name = 'CheckpointArchitectureError';
     this.differences = differences;
   }
 }
@@ -112,7 +105,6 @@ export class CheckpointVersionError extends CheckpointError {
       path,
       `${path} has checkpoint format ${formatOf(found)}, this version reads format ${supported}; use the version that wrote it`,
     );
-    this.name = 'CheckpointVersionError';
   }
 }
 
@@ -127,7 +119,6 @@ export class CheckpointContentError extends CheckpointError {
 
   constructor(path: string, problem: string) {
     super(path, `cannot store ${path}: ${problem}`);
-    this.name = 'CheckpointContentError';
   }
 }
 
@@ -138,7 +129,6 @@ export class RemoteCheckpointError extends CheckpointError {
   constructor(path: string, code: string, message: string) {
     super(path, message);
     this.code = code as this['code'];
-    this.name = 'RemoteCheckpointError';
   }
 }
 

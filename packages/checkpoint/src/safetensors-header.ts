@@ -1,3 +1,4 @@
+import { isRecord } from '@circlet/common';
 import { CheckpointContentError, CheckpointDamagedError } from './errors.ts';
 
 /** A named tensor in memory, row-major. */
@@ -144,10 +145,6 @@ function entriesOf(
     entries.push({ name, dtype, shape, begin: offsets[0] as number, end: offsets[1] as number });
   }
   return { metadata, entries };
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function isCounts(value: unknown): value is number[] {

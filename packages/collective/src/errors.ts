@@ -1,3 +1,4 @@
+import { CircletError } from '@circlet/common';
 import { readable } from '@circlet/protocol';
 
 /** Names of buckets, jobs and reasons come from other ranks. */
@@ -7,8 +8,8 @@ const MOST_CHARACTERS = 1_500;
  * What every failed collective has. The group is then unusable on all its ranks: form a new generation.
  * docs/errors.md has what to do for each code.
  */
-export abstract class CollectiveError extends Error {
-  abstract readonly code: `CIRCLET_COLLECTIVE_${string}`;
+export abstract class CollectiveError extends CircletError {
+  abstract override readonly code: `CIRCLET_COLLECTIVE_${string}`;
 
   constructor(message: string) {
     super(readable(message, MOST_CHARACTERS));
@@ -31,7 +32,6 @@ export class PeerLostError extends CollectiveError {
 
   constructor(peer: number, where: Whereabouts) {
     super(`rank ${peer} is gone (seen by ${at(where)}); form a new generation without it`);
-    this.name = 'PeerLostError';
     this.peer = peer;
   }
 }
@@ -45,7 +45,6 @@ export class PeerSilentError extends CollectiveError {
     super(
       `rank ${peer} sent nothing for ${Math.round(waitedMs)} ms (seen by ${at(where)}); form a new generation without it`,
     );
-    this.name = 'PeerSilentError';
     this.peer = peer;
   }
 }
@@ -59,7 +58,6 @@ export class GroupAbortedError extends CollectiveError {
 
   constructor(origin: number, reason: string) {
     super(`rank ${origin} ended the group: ${reason}`);
-    this.name = 'GroupAbortedError';
     this.origin = origin;
     this.reason = reason;
   }
@@ -73,7 +71,6 @@ export class CollectiveMismatchError extends CollectiveError {
     super(
       `rank ${rank} is in ${mine}, rank ${peer} in ${theirs}; all ranks must run the same program with the same recipe`,
     );
-    this.name = 'CollectiveMismatchError';
   }
 }
 
@@ -84,7 +81,6 @@ export class FramesLostError extends CollectiveError {
 
   constructor(peer: number) {
     super(`frames of rank ${peer} were lost on their way, which a sound network does not do; form a new generation`);
-    this.name = 'FramesLostError';
     this.peer = peer;
   }
 }
@@ -95,7 +91,6 @@ export class CollectiveArgumentError extends CollectiveError {
 
   constructor(problem: string) {
     super(problem);
-    this.name = 'CollectiveArgumentError';
   }
 }
 
@@ -108,7 +103,6 @@ export class ConnectError extends CollectiveError {
     super(
       `rank ${rank} cannot form a ring with rank ${peer}: ${problem}; check that the hosts reach each other on the addresses given`,
     );
-    this.name = 'ConnectError';
     this.peer = peer;
   }
 }

@@ -9,7 +9,7 @@ interface WebAssemblyNamespace {
 }
 
 /** By pages through WebAssembly SIMD; null where the runtime has none. */
-export function wasmReducer(): Reducer | null {
+function wasmReducer(): Reducer | null {
   const { WebAssembly: wasm } = globalThis as unknown as { WebAssembly?: WebAssemblyNamespace };
   if (wasm?.validate(MODULE) !== true) {
     return null;

@@ -15,17 +15,38 @@ export function writeDurably(path: string, bytes: Buffer, mode = 0o644): void {
   syncFolder(dirname(path));
 }
 
+/** Replaces a file with `contents` through {@link replaceFile}. After a power failure the previous file may be back. */
+export function writeWhole(path: string, contents: string | Uint8Array): Promise<void> {
+  return replaceFile(path, (partial) => writeFile(partial, contents, { flush: true }));
+}
+
 /**
- * The same beside the event loop, for what the run does without: after a power failure the file before it may be there again.
- * One at a time for each name.
+ * Has `write` create a file beside `path`, then renames it, so that readers see the old file or the whole new one.
+ * A process may run one call at a time for each path.
+ *
+ * @throws The error of `write` or of the rename, after removing the partial file.
  */
-export async function writeWhole(path: string, text: string): Promise<void> {
+export async function replaceFile(path: string, write: (partial: string) => Promise<unknown>): Promise<void> {
   const partial = partialOf(path);
   try {
-    await writeFile(partial, text, { flush: true });
+    await rm(partial, { force: true });
+    await write(partial);
     await rename(partial, path);
   } catch (error) {
     await rm(partial, { force: true });
+    throw error;
+  }
+}
+
+/** The synchronous form of {@link replaceFile}. */
+export function replaceFileSync(path: string, write: (partial: string) => void): void {
+  const partial = partialOf(path);
+  try {
+    rmSync(partial, { force: true });
+    write(partial);
+    renameSync(partial, path);
+  } catch (error) {
+    rmSync(partial, { force: true });
     throw error;
   }
 }
@@ -34,7 +55,7 @@ function partialOf(path: string): string {
   return `${path}.${process.pid}.partial`;
 }
 
-/** The first half of that: flushed, under a name that nobody looks for. */
+/** Writes and flushes the partial file of `path`, and returns its name. The caller renames or links it. */
 export function writePartial(path: string, bytes: Buffer, mode = 0o644): string {
   const partial = partialOf(path);
   rmSync(partial, { force: true });
@@ -53,7 +74,7 @@ export function writePartial(path: string, bytes: Buffer, mode = 0o644): string 
   return partial;
 }
 
-/** Those of processes that were killed at it. One that is still at it fails to write, as on a full disk. */
+/** Removes the partial files that killed processes left. A process that is still writing one fails, as on a full disk. */
 export function removePartials(folder: string): void {
   readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isFile() && /\.\d+\.partial$/.test(entry.name))

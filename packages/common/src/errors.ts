@@ -1,16 +1,16 @@
 /** The base of Circlet's errors. docs/errors.md says what to do about each code. */
 export abstract class CircletError extends Error {
   abstract readonly code: `CIRCLET_${string}`;
+
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = new.target.name;
+  }
 }
 
 /** The user's mistake: one clear sentence, exit code 2, nothing left behind. */
 export class UsageError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_USAGE';
-
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'UsageError';
-  }
 }
 
 /** An address that was asked for cannot be listened on. */
@@ -24,7 +24,6 @@ export class PortInUseError extends CircletError {
         ? 'another program does; choose another port or stop that program'
         : `${message || code}; choose an address of this host, for example 127.0.0.1`;
     super(`${what} cannot listen on ${address}: ${reason}`, options);
-    this.name = 'PortInUseError';
   }
 }
 

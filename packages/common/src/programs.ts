@@ -11,3 +11,13 @@ export function programPath(name: 'coordinator' | 'worker'): string {
 
 /** The coordinator's ends of a worker's standard output, standard error and IPC channel. Node makes a socket pair for each. */
 export const WORKER_PIPES = ['pipe', 'pipe', 'ipc'] as const;
+
+/** Returns whether this host has a process with that ID, whichever user owns it. */
+export function isAlive(processId: number): boolean {
+  try {
+    process.kill(processId, 0);
+    return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}

@@ -1,4 +1,4 @@
-import { readable } from '@circlet/common';
+import { CircletError, readable } from '@circlet/common';
 
 /** Names of files and folders, and what libraries say of them. */
 const MOST_CHARACTERS = 1_500;
@@ -7,12 +7,11 @@ const MOST_CHARACTERS = 1_500;
  * What can go wrong with data. Match on `code`; docs/errors.md says for each what to do.
  * Pattern of a message: who, what was expected, what came, what to do.
  */
-export abstract class DataError extends Error {
-  abstract readonly code: `CIRCLET_DATA_${string}`;
+export abstract class DataError extends CircletError {
+  abstract override readonly code: `CIRCLET_DATA_${string}`;
 
   constructor(message: string, options?: ErrorOptions) {
     super(readable(message, MOST_CHARACTERS), options);
-    this.name = new.target.name;
   }
 }
 

@@ -1,21 +1,17 @@
-import { readable } from '@circlet/common';
+import { CircletError } from '@circlet/common/errors';
+import { readable } from '@circlet/common/readable';
 
 /** Lines of the list may be as long as it is. */
 const MOST_CHARACTERS = 600;
 
 /** What every failure of this package shares: a stable code and a sentence that says what to do. */
-export abstract class EvaluationError extends Error {
-  abstract readonly code: `CIRCLET_EVALUATION_${string}`;
+export abstract class EvaluationError extends CircletError {
+  abstract override readonly code: `CIRCLET_EVALUATION_${string}`;
 }
 
 /** Arrays that do not belong together, or a set on which the measure is not defined. */
 export class EvaluationInputError extends EvaluationError {
   readonly code = 'CIRCLET_EVALUATION_INPUT';
-
-  constructor(message: string) {
-    super(message);
-    this.name = 'EvaluationInputError';
-  }
 }
 
 /** An embedding holds NaN or ±Infinity: every ranking it takes part in would be arbitrary. */
@@ -29,7 +25,6 @@ export class EmbeddingNotFiniteError extends EvaluationError {
       `${what} ${row} must be finite, its component ${component} is ${value}; ` +
         `check that the model's training did not diverge and that its running statistics are filled`,
     );
-    this.name = 'EmbeddingNotFiniteError';
     this.row = row;
   }
 }
@@ -40,7 +35,6 @@ export class SimilarityBlockError extends EvaluationError {
 
   constructor(message: string) {
     super(`similarityBlock ${message}; it must return queries · galleryᵀ, row-major`);
-    this.name = 'SimilarityBlockError';
   }
 }
 
@@ -52,7 +46,6 @@ export class PairListError extends EvaluationError {
 
   constructor(line: number, problem: string) {
     super(readable(`list of pairs, line ${line}: ${problem}`, MOST_CHARACTERS));
-    this.name = 'PairListError';
     this.line = line;
   }
 }

@@ -14,18 +14,12 @@ export class GpuUnusableError extends CircletError {
       `TensorFlow cannot use GPU ${gpu.id} (${gpu.name}): ${reason}. ${remedy}, or pass --device=cpu to compute on the CPU.`,
       options,
     );
-    this.name = 'GpuUnusableError';
   }
 }
 
 /** The command line of the worker is wrong. */
 export class WorkerUsageError extends CircletError {
   readonly code = 'CIRCLET_WORKER_USAGE';
-
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'WorkerUsageError';
-  }
 }
 
 /** Embeddings cannot be written. What was written stays, and is gone on with. */
@@ -37,7 +31,6 @@ export class EmbeddingsWriteError extends CircletError {
       `cannot write ${path}: ${reason}; free space or check permissions, then give the same command again: it goes on`,
       options,
     );
-    this.name = 'EmbeddingsWriteError';
   }
 }
 
@@ -47,6 +40,5 @@ export class EmbeddingsDamagedError extends CircletError {
 
   constructor(path: string, problem: string, options?: ErrorOptions) {
     super(`${path} is not as circlet embed wrote it: ${problem}; remove it and embed the images again`, options);
-    this.name = 'EmbeddingsDamagedError';
   }
 }

@@ -6,6 +6,5 @@ export class LedgerVersionError extends CircletError {
 
   constructor(path: string, supported: number, found: number) {
     super(`${path} has ledger format ${found}, this release reads format ${supported}; use the release that wrote it`);
-    this.name = 'LedgerVersionError';
   }
 }

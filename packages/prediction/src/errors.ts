@@ -1,11 +1,12 @@
-import { readable } from '@circlet/common';
+import { CircletError } from '@circlet/common/errors';
+import { readable } from '@circlet/common/readable';
 
 /** A profile may have as many problems as it has values. */
 const MOST_CHARACTERS = 1_500;
 
 /** What every failure of this package has; docs/errors.md has what to do for each code. */
-export abstract class PredictionError extends Error {
-  abstract readonly code: `CIRCLET_PREDICTION_${string}`;
+export abstract class PredictionError extends CircletError {
+  abstract override readonly code: `CIRCLET_PREDICTION_${string}`;
 }
 
 /** What was read is no step profile. All its problems are in one message. */
@@ -17,7 +18,6 @@ export class ProfileInvalidError extends PredictionError {
       readable(`${source}: expected a step profile as a run writes it, got ${problems.join('; ')}`, MOST_CHARACTERS),
       options,
     );
-    this.name = 'ProfileInvalidError';
   }
 }
 
@@ -27,6 +27,5 @@ export class ScenarioError extends PredictionError {
 
   constructor(problems: readonly string[]) {
     super(problems.join('; '));
-    this.name = 'ScenarioError';
   }
 }

@@ -1,6 +1,8 @@
+import { CircletError } from '@circlet/common';
+
 /** What every failure of this package has; docs/errors.md has what to do for each code. */
-export abstract class ProtocolError extends Error {
-  abstract readonly code: `CIRCLET_PROTOCOL_${string}`;
+export abstract class ProtocolError extends CircletError {
+  abstract override readonly code: `CIRCLET_PROTOCOL_${string}`;
 }
 
 /** The other side speaks another version of the protocol. */
@@ -10,7 +12,6 @@ export class ProtocolVersionError extends ProtocolError {
 
   constructor(received: number, expected: number) {
     super(`expected protocol version ${expected}, got ${received}; run the same release of circlet on all hosts`);
-    this.name = 'ProtocolVersionError';
     this.received = received;
   }
 }
@@ -21,7 +22,6 @@ export class ProtocolMessageError extends ProtocolError {
 
   constructor(problem: string, options?: ErrorOptions) {
     super(`${problem}; is something else talking to this port?`, options);
-    this.name = 'ProtocolMessageError';
   }
 }
 
@@ -31,6 +31,5 @@ export class ProtocolBodyError extends ProtocolError {
 
   constructor(kind: string, problem: string) {
     super(`cannot send a '${kind}' message: ${problem}`);
-    this.name = 'ProtocolBodyError';
   }
 }

@@ -1,12 +1,12 @@
-import { readable } from '@circlet/common';
+import { CircletError, readable } from '@circlet/common';
 import { MAX_RECIPE_PROBLEMS } from './limits.ts';
 
 /** Of one problem, which may quote what was written. */
 const MOST_CHARACTERS = 400;
 
 /** What every failure of this package has; docs/errors.md has what to do for each code. */
-export abstract class RecipeError extends Error {
-  abstract readonly code: `CIRCLET_RECIPE_${string}`;
+export abstract class RecipeError extends CircletError {
+  abstract override readonly code: `CIRCLET_RECIPE_${string}`;
 }
 
 /** A recipe does not fit the schema. All its problems are in one message, the first ones where they are very many. */
@@ -23,7 +23,6 @@ export class RecipeInvalidError extends RecipeError {
         : `the recipe needs correcting in ${problems.length} places:\n${shown.map((problem) => `  ${problem}`).join('\n')}${rest}`,
       options,
     );
-    this.name = 'RecipeInvalidError';
     this.problems = shown;
   }
 }
@@ -35,7 +34,6 @@ export class RecipeNotFoundError extends RecipeError {
   constructor(name: string, presets: readonly string[], meant?: string) {
     const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
     super(`expected a recipe file or one of ${presets.join(', ')}, got "${readable(name, MOST_CHARACTERS)}"${hint}`);
-    this.name = 'RecipeNotFoundError';
   }
 }
 
@@ -45,6 +43,5 @@ export class RecipeBatchError extends RecipeError {
 
   constructor(problem: string) {
     super(problem);
-    this.name = 'RecipeBatchError';
   }
 }

@@ -1,6 +1,8 @@
+import { CircletError } from '@circlet/common';
+
 /** What every failure of this package has; docs/errors.md has what to do for each code. */
-export abstract class SecurityError extends Error {
-  abstract readonly code: `CIRCLET_SECURITY_${string}`;
+export abstract class SecurityError extends CircletError {
+  abstract override readonly code: `CIRCLET_SECURITY_${string}`;
 }
 
 /** A text that should be a join token is none. The text itself is never in the message. */
@@ -9,7 +11,6 @@ export class JoinTokenError extends SecurityError {
 
   constructor(problem: string, options?: ErrorOptions) {
     super(`${problem}; copy the whole of the token that the coordinator wrote for this job`, options);
-    this.name = 'JoinTokenError';
   }
 }
 
@@ -19,6 +20,5 @@ export class PageOptionsError extends SecurityError {
 
   constructor(problem: string, options?: ErrorOptions) {
     super(problem, options);
-    this.name = 'PageOptionsError';
   }
 }

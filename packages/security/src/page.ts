@@ -5,7 +5,6 @@ import { isLoopback } from './mode.ts';
 import type { PageAccess } from './page-access.ts';
 import { DEFAULT_PAGE_LIMITS, type PageLimits } from './page-limits.ts';
 import { PageOptionsError } from './errors.ts';
-import { requestRate } from './request-rate.ts';
 import { bearerCheck } from './bearer-token.ts';
 import { actionBody, actionRefusal, type PageAction } from './page-action.ts';
 
@@ -187,4 +186,21 @@ function hasBody(headers: IncomingMessage['headers']): boolean {
 /** Without the port. */
 function hostOf(header = ''): string {
   return header.replace(/:\d+$/, '');
+}
+
+/** Whether one more request fits: a bucket of `burst` that fills with `requestsPerSecond`. */
+function requestRate(
+  { requestsPerSecond, burst }: { readonly requestsPerSecond: number; readonly burst: number },
+  nowMs: () => number,
+): () => boolean {
+  let left = burst;
+  let atMs = nowMs();
+  return () => {
+    const now = nowMs();
+    left = Math.min(burst, left + ((now - atMs) / 1000) * requestsPerSecond);
+    atMs = now;
+    if (left < 1) return false;
+    left--;
+    return true;
+  };
 }

@@ -1,8 +1,8 @@
-import { commandLine, readable } from '@circlet/common';
+import { CircletError, commandLine, readable } from '@circlet/common';
 
 /** What every failure of this package has: a stable code to match on (docs/errors.md has what to do for each). */
-export abstract class TensorFlowError extends Error {
-  abstract readonly code: `CIRCLET_TENSORFLOW_${string}`;
+export abstract class TensorFlowError extends CircletError {
+  abstract override readonly code: `CIRCLET_TENSORFLOW_${string}`;
 }
 
 /** TensorFlow's shared libraries are missing or cannot be opened. */
@@ -12,7 +12,6 @@ export class RuntimeLoadError extends TensorFlowError {
 
   constructor(directory: string, reason: string, options?: ErrorOptions) {
     super(`TensorFlow cannot be loaded from ${directory}: ${reason}; run '${commandLine('install')}'`, options);
-    this.name = 'RuntimeLoadError';
     this.directory = directory;
   }
 }
@@ -20,11 +19,6 @@ export class RuntimeLoadError extends TensorFlowError {
 /** The GPUs cannot be listed, or the requested device is not available. */
 export class DeviceError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_DEVICE';
-
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'DeviceError';
-  }
 }
 
 /** TensorFlow refused or failed an operation; `status` is its TF_Code. */
@@ -35,7 +29,6 @@ export class OperationError extends TensorFlowError {
 
   constructor(operation: string, status: number, message: string) {
     super(`${operation}: ${message}`);
-    this.name = 'OperationError';
     this.operation = operation;
     this.status = status;
   }
@@ -50,7 +43,6 @@ export class RuntimeStartedError extends TensorFlowError {
       `TensorFlow already runs in this process with ${JSON.stringify(current)}, not ${JSON.stringify(wanted)}; ` +
         `use a process of its own for other options`,
     );
-    this.name = 'RuntimeStartedError';
   }
 }
 
@@ -63,7 +55,6 @@ export class TraceValueError extends TensorFlowError {
       `the traced function ${problem} (${where}); ` +
         `keep dataSync, data, masks, data-dependent shapes and control flow on values out of it`,
     );
-    this.name = 'TraceValueError';
   }
 }
 
@@ -76,7 +67,6 @@ export class TraceConstantError extends TensorFlowError {
       `the traced function has a constant of shape [${shape.join(', ')}], ${bytes} bytes (${where}); ` +
         `at most ${limit} are allowed: make it an input of the program`,
     );
-    this.name = 'TraceConstantError';
   }
 }
 
@@ -89,7 +79,6 @@ export class TraceRandomError extends TensorFlowError {
       `the traced function draws random numbers that no seed of the program decides (${where}); ` +
         `use dropout of @circlet/ops with a seed that is an input`,
     );
-    this.name = 'TraceRandomError';
   }
 }
 
@@ -102,7 +91,6 @@ export class TraceAssignError extends TensorFlowError {
       `the traced function assigns the tfjs variable '${variable}', as tf.train optimisers do (${where}); only this trace ` +
         `would see it: use the scope's assign, applyMomentum or applyAdam`,
     );
-    this.name = 'TraceAssignError';
   }
 }
 
@@ -117,7 +105,6 @@ export class TraceGradientError extends TensorFlowError {
         `compute it from ops that have one, or keep it off the path with stopGradient of @circlet/ops`,
       options,
     );
-    this.name = 'TraceGradientError';
     this.op = op;
   }
 }
@@ -132,7 +119,6 @@ export class TraceUnusedError extends TensorFlowError {
       `the result does not depend on ${parameters.join(', ')}, of which the traced function wants the gradient (${where}); ` +
         `use them in the forward pass, or leave them out of the list of what is differentiated`,
     );
-    this.name = 'TraceUnusedError';
     this.parameters = parameters;
   }
 }
@@ -143,7 +129,6 @@ export class ProgramDefinitionError extends TensorFlowError {
 
   constructor(program: string, problem: string) {
     super(`program '${program}': ${problem}`);
-    this.name = 'ProgramDefinitionError';
   }
 }
 
@@ -161,7 +146,6 @@ export class RunAbandonedError extends TensorFlowError {
           : 'nothing has changed, run it again'),
       options,
     );
-    this.name = 'RunAbandonedError';
     this.updatesVariables = updatesVariables;
   }
 }
@@ -175,7 +159,6 @@ export class BackendMissingError extends TensorFlowError {
     super(
       `expected the tfjs backend '${backend}' to be ready; import its package and await tf.setBackend('${backend}') first`,
     );
-    this.name = 'BackendMissingError';
     this.backend = backend;
   }
 }
@@ -189,7 +172,6 @@ export class RuntimeMissingError extends TensorFlowError {
     whatToDo = `run '${commandLine('install')}', or name a folder with the libraries in CIRCLET_TENSORFLOW_DIR`,
   ) {
     super(`${problem}; ${whatToDo}`);
-    this.name = 'RuntimeMissingError';
   }
 }
 
@@ -204,7 +186,6 @@ export class InstallError extends TensorFlowError {
 
   constructor(problem: string, whatToDo: string, options?: ErrorOptions & { readonly fault?: DownloadFault }) {
     super(readable(`TensorFlow cannot be installed: ${problem}; ${whatToDo}`, 1_500), options);
-    this.name = 'InstallError';
     this.fault = options?.fault;
   }
 }
@@ -216,7 +197,6 @@ export class RuntimeOptionsError extends TensorFlowError {
 
   constructor(problems: readonly string[]) {
     super(`TensorFlow's options: ${problems.join('; ')}`);
-    this.name = 'RuntimeOptionsError';
     this.problems = problems;
   }
 }

@@ -1,8 +1,8 @@
-import { commandLine } from '@circlet/common';
+import { CircletError, commandLine } from '@circlet/common';
 
 /** What every failure of this package (outside checkpoint/) has; docs/errors.md has what to do for each code. */
-export abstract class TrainingError extends Error {
-  abstract readonly code: `CIRCLET_TRAINING_${string}`;
+export abstract class TrainingError extends CircletError {
+  abstract override readonly code: `CIRCLET_TRAINING_${string}`;
 }
 
 /** A recipe asks for what cannot be built. */
@@ -11,7 +11,6 @@ export class TrainingPlanError extends TrainingError {
 
   constructor(problem: string) {
     super(`the training cannot be built: ${problem}`);
-    this.name = 'TrainingPlanError';
   }
 }
 
@@ -21,7 +20,6 @@ export class BatchShapeError extends TrainingError {
 
   constructor(problem: string) {
     super(`the batch does not fit the plan: ${problem}`);
-    this.name = 'BatchShapeError';
   }
 }
 
@@ -35,7 +33,6 @@ export class TrainingStateError extends TrainingError {
     super(
       `the state does not fit the model: expected ${first}${others}; use the recipe that the state was trained with`,
     );
-    this.name = 'TrainingStateError';
   }
 }
 
@@ -49,7 +46,6 @@ export class ReplicasDifferError extends TrainingError {
       `expected the weights of rank 0 on all ranks before step ${step}, got others on rank ${ranks.join(', ')}; ` +
         'resume all of them from the same checkpoint',
     );
-    this.name = 'ReplicasDifferError';
     this.ranks = ranks;
   }
 }
@@ -63,7 +59,6 @@ export class StateCopyError extends TrainingError {
       `rank ${rank} expected the state of rank ${source} with SHA-256 ${sent.slice(0, 16)}…, got ${own.slice(0, 16)}…; ` +
         'start that worker anew, and test the memory and network of its host if it happens again',
     );
-    this.name = 'StateCopyError';
   }
 }
 
@@ -81,6 +76,5 @@ export class AllReduceCheckError extends TrainingError {
         `instead of ${expected}. Gradients would be wrong too, so this worker does not train. Run ` +
         `'${commandLine('doctor')}' on each node (with --gpus if it has GPUs) to find the faulty device.`,
     );
-    this.name = 'AllReduceCheckError';
   }
 }

@@ -1,4 +1,4 @@
-import { readable } from '@circlet/common';
+import { CircletError, readable } from '@circlet/common';
 
 /** Names of tensors, and what the file system says. */
 const MOST_CHARACTERS = 3_000;
@@ -8,8 +8,8 @@ const MOST_NAME_CHARACTERS = 120;
 const MOST_NAMES = 10;
 
 /** What every failure of this package shares: a stable code and the file it is about. */
-export abstract class WeightsError extends Error {
-  abstract readonly code: `CIRCLET_WEIGHTS_${string}`;
+export abstract class WeightsError extends CircletError {
+  abstract override readonly code: `CIRCLET_WEIGHTS_${string}`;
   readonly path: string;
 
   constructor(path: string, message: string, options?: ErrorOptions) {
@@ -24,7 +24,6 @@ export class WeightsUnreadableError extends WeightsError {
 
   constructor(path: string, reason: string, options?: ErrorOptions) {
     super(path, `expected a file of weights at ${path}, got ${reason}; check the path and its permissions`, options);
-    this.name = 'WeightsUnreadableError';
   }
 }
 
@@ -38,7 +37,6 @@ export class WeightsFormatError extends WeightsError {
       `${path} is no ${format} that can be read: ${problem}; copy it again, or have it written anew`,
       options,
     );
-    this.name = 'WeightsFormatError';
   }
 }
 
@@ -48,7 +46,6 @@ export class WeightsUnsupportedError extends WeightsError {
 
   constructor(path: string, what: string, remedy: string, options?: ErrorOptions) {
     super(path, `${path} ${what}; ${remedy}`, options);
-    this.name = 'WeightsUnsupportedError';
   }
 }
 
@@ -72,7 +69,6 @@ export class WeightsMismatchError extends WeightsError {
       `${path} does not fit ${network} with names as ${names} gives them: ${describe(differences)}; ` +
         'choose the recipe of the network it holds, or whose names they are',
     );
-    this.name = 'WeightsMismatchError';
     this.differences = differences;
   }
 }
@@ -91,7 +87,6 @@ export class WeightsStructureError extends WeightsError {
         (byNames === undefined ? '' : `by names, ${describe(byNames)}; `) +
         'choose the recipe of the network it holds, or take the weights as PyTorch saves them',
     );
-    this.name = 'WeightsStructureError';
     this.place = place;
   }
 }
@@ -102,7 +97,6 @@ export class WeightsWriteError extends WeightsError {
 
   constructor(path: string, reason: string, options?: ErrorOptions) {
     super(path, `could not write ${path} (${reason}); name another place, or free some space`, options);
-    this.name = 'WeightsWriteError';
   }
 }
 

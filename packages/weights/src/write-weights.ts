@@ -1,6 +1,6 @@
-import { rename, rm } from 'node:fs/promises';
 import type { Network } from '@circlet/backbone';
 import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
+import { replaceFile } from '@circlet/common';
 import { WeightsWriteError } from './errors.ts';
 import { flattenedChannels, toTorch, withInputsReversed } from './layout.ts';
 import { NAME_MAPS, type WeightNames } from './name-maps.ts';
@@ -29,13 +29,9 @@ export async function writeWeights(
 
 /** Makes a file beside its place and moves it there when it is whole. @throws WeightsWriteError */
 export async function writing(path: string, write: (partial: string) => Promise<void>): Promise<void> {
-  const partial = `${path}.partial`;
   try {
-    await rm(partial, { force: true });
-    await write(partial);
-    await rename(partial, path);
+    await replaceFile(path, write);
   } catch (cause) {
-    await rm(partial, { force: true });
     throw new WeightsWriteError(path, (cause as Error).message, { cause });
   }
 }

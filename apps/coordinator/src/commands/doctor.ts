@@ -85,7 +85,7 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
     process.stdout.write(`${JSON.stringify({ host: hostname(), isFit, findings, gpuTrial: tried?.trial })}\n`);
   } else {
     say(formatFindings(findings, styleFor(process.stdout, process.env)));
-    if (tried !== null) say(`\n${formatGpuTrial(tried.trial, tried.gpus, gpuFacts().gpus)}`);
+    if (tried !== null) say(`\n${formatGpuTrial(tried.trial, tried.gpus, (await gpuFacts(process.env)).gpus)}`);
   }
   return isFit ? EXIT.OK : EXIT.FAILURE;
 }

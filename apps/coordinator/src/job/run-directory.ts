@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { UsageError } from '@circlet/common';
+import { replaceFileSync, UsageError } from '@circlet/common';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { PICTURES_FILE } from '../dashboard/pictures-format.ts';
 import { KEYS_FILE } from '../failover/keys-file.ts';
@@ -75,12 +75,9 @@ export function runDirectoryAt(
     path: directory,
     write(name, text) {
       const file = join(directory, name);
-      const partial = `${file}.partial`;
       try {
-        writeFileSync(partial, text);
-        renameSync(partial, file);
+        replaceFileSync(file, (partial) => writeFileSync(partial, text));
       } catch (cause) {
-        rmSync(partial, { force: true });
         throw new UsageError(
           `cannot write ${file}: ${(cause as Error).message}; free some space or check the folder's permissions`,
           { cause },

@@ -1,9 +1,9 @@
 import type { ControlLink } from '../control/control-link.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
-import type { CheckpointNews } from './checkpoints.ts';
+import type { CheckpointEvents } from './checkpoints.ts';
 
 /** Tells the coordinator and the metrics what becomes of checkpoints. */
-export function checkpointNews(link: ControlLink, metrics: WorkerMetrics): CheckpointNews {
+export function checkpointEvents(link: ControlLink, metrics: WorkerMetrics): CheckpointEvents {
   return {
     saved(step, path, seconds) {
       metrics.checkpoint('saved', seconds);

@@ -8,13 +8,13 @@ import {
 } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
-import { formatRecipe, type Recipe } from '@circlet/recipe';
+import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
 import { beginCheckpoint, type Trainer } from '@circlet/training';
 import { ofRankZero } from '../loop/from-rank-zero.ts';
 import { encodeProgress, type Progress } from '../loop/progress.ts';
 import { unlessEnded } from '../loop/unless-ended.ts';
+import { isMultiple } from '../loop/validation.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
-import { dueCheckpoints } from './due-checkpoints.ts';
 
 /** due: by the recipe; best: of the best validation; asked: by the user; complete, stopped: the last one of a run. */
 export type Occasion = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
@@ -57,11 +57,11 @@ export interface SavesDependencies {
   readonly nowMs: () => number;
   /** How long one that is only due waits for the one before. Default: a second. */
   readonly patienceMs?: number;
-  readonly tell: CheckpointNews;
+  readonly tell: CheckpointEvents;
 }
 
 /** What is told of checkpoints, on the rank that writes. */
-export interface CheckpointNews {
+export interface CheckpointEvents {
   saved(step: number, path: string, seconds: number): void;
   missed(step: number, hasFailed: boolean, reason: string): void;
   warn(text: string): void;
@@ -144,4 +144,18 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
     },
     finish: async () => void (await unlessEnded(saves.settled(), ended)),
   };
+}
+
+/** Which steps' checkpoints are saved and which are kept for good, as a recipe says. */
+export interface DueCheckpoints {
+  isDue(step: number): boolean;
+  isKept(step: number): boolean;
+}
+
+function dueCheckpoints(recipe: CheckpointsRecipe, stepsPerEpoch: number): DueCheckpoints {
+  const { everySteps, keepEverySteps, keepEveryEpochs } = recipe;
+  const interval = everySteps > 0 ? everySteps : stepsPerEpoch;
+  const isKept = (step: number): boolean =>
+    isMultiple(step, keepEverySteps) || isMultiple(step, keepEveryEpochs * stepsPerEpoch);
+  return { isKept, isDue: (step) => isMultiple(step, interval) || isKept(step) };
 }

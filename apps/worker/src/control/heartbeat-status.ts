@@ -8,7 +8,7 @@ const INTERVAL_MS = 1_000;
  * Tells the coordinator every second what this worker does and waits for, and of the last that it did when it is asked or when
  * the run is ended from outside, be that between two generations: whoever is stuck has no other moment for it.
  */
-export function tellWhereabouts(
+export function sendHeartbeatStatus(
   link: Pick<ControlLink, 'send' | 'ended' | 'onFlightWanted'>,
   flight: FlightRecord,
 ): Disposable {

@@ -7,7 +7,7 @@ import type { RefusedBatch } from '../loop/step-facts.ts';
 type Prepare = ControlBodies['prepare'];
 
 /** Where this worker stands in the training, beside its weights. */
-export interface Standing {
+export interface RankState {
   /** Whether the trainer has the run's state: it was in a generation, and has done nothing to it since. */
   hasState: boolean;
   readonly progress: Progress;
@@ -17,18 +17,18 @@ export interface Standing {
   refused: ControlBodies['available']['refused'][number][];
 }
 
-export function noStanding(): Standing {
+export function noStanding(): RankState {
   return { hasState: false, progress: freshProgress(), healedAt: -Infinity, refused: [] };
 }
 
 /** Whoever is left tells of it when the generation ends: rank 0 may be lost with its word. */
-export function noteRefused({ refused }: Standing, { step, batch, pending }: RefusedBatch): void {
+export function noteRefused({ refused }: RankState, { step, batch, pending }: RefusedBatch): void {
   refused.push({ step, batch, loss: pending.loss, gradientNorm: pending.gradientNorm });
 }
 
 /** What a worker says of itself between two generations, but for its host. */
 export function whereItStands(
-  { hasState, progress, refused }: Standing,
+  { hasState, progress, refused }: RankState,
   { step }: Pick<Trainer, 'step'>,
 ): Omit<ControlBodies['available'], 'generation' | 'endpoints' | 'arithmetic' | 'metricsAddress'> {
   return { hasState, step, batches: progress.position, refused };
@@ -56,8 +56,8 @@ export interface StandingDependencies {
  *
  * Before that, those that have it make sure that it is the same on all of them: a copy of a wrong one would be one more voice for it.
  */
-export async function takeStanding(
-  standing: Standing,
+export async function syncRankState(
+  standing: RankState,
   trainer: Trainer,
   group: Group,
   record: Prepare,

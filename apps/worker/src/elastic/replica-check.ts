@@ -2,14 +2,14 @@ import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { compareReplicas, copyState, type ReplicaComparison, type TensorRange, type Trainer } from '@circlet/training';
 import { ReplicasUndecidedError, ReplicaUnsoundError } from '../errors.ts';
-import type { Standing } from './rank-state.ts';
+import type { RankState } from './rank-state.ts';
 import { judgeReplicas } from './replica-verdict.ts';
 
 /**
  * Keeps the replicas of all ranks equal: what follows when hashes differ at a vote, before every checkpoint, and before somebody gets
  * a copy.
  */
-export interface ReplicaCare {
+export interface ReplicaCheck {
   /**
    * Compares whole replicas and settles what differs. Every rank must call it at the same step.
    *
@@ -24,7 +24,7 @@ export interface ReplicaCareDependencies {
   readonly trainer: Trainer;
   readonly group: Group;
   /** Outlives the group: with more or fewer workers a bad memory is no better. */
-  readonly standing: Pick<Standing, 'healedAt'>;
+  readonly standing: Pick<RankState, 'healedAt'>;
   readonly ended: AbortSignal;
   /** Tells all who want to know of a difference; of one rank, because all see the same. */
   readonly onDifference: (difference: ControlBodies['replicasDiffered']) => void;
@@ -52,7 +52,7 @@ export interface ReplicaEvidence {
 /** A rank that differs twice within so many steps has no bad luck: it has a bad memory. */
 const WINDOW_STEPS = 1_000;
 
-export function replicaCare(dependencies: ReplicaCareDependencies): ReplicaCare {
+export function replicaCheck(dependencies: ReplicaCareDependencies): ReplicaCheck {
   const { trainer, group, standing, ended, onDifference, keepEvidence } = dependencies;
 
   /** Whether each rank was healed within the window. */

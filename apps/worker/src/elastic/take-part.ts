@@ -6,12 +6,12 @@ import type { ControlBodies } from '@circlet/protocol';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck, type Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
-import { checkpointNews } from '../checkpoint/checkpoint-events.ts';
+import { checkpointEvents } from '../checkpoint/checkpoint-events.ts';
 import { checkpointSaves } from '../checkpoint/checkpoints.ts';
 import { mustComputeAlike, restoreAll, type RestoredState, type TellOfRestoring } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { fileRequests } from '../control/file-requests.ts';
-import { tellWhereabouts } from '../control/heartbeat-status.ts';
+import { sendHeartbeatStatus } from '../control/heartbeat-status.ts';
 import type { Strangers } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
 import { ofRankZero } from '../loop/from-rank-zero.ts';
@@ -29,8 +29,8 @@ import { watchSendQueues } from '../telemetry/step-timing/send-queues.ts';
 import { tellPace } from '../telemetry/step-timing/tell-pace.ts';
 import { drivePart, type GenerationWork } from './drive-part.ts';
 import { formGroup } from './generation.ts';
-import { noStanding, takeStanding, whereItStands } from './rank-state.ts';
-import { type ReplicaCare, replicaCare } from './replica-check.ts';
+import { noStanding, syncRankState, whereItStands } from './rank-state.ts';
+import { type ReplicaCheck, replicaCheck } from './replica-check.ts';
 import { replicaEvidence } from './replica-evidence.ts';
 
 export interface TakePartOptions {
@@ -79,7 +79,7 @@ export async function takePart(
     progress: standing.progress,
     runFolder,
     nowMs,
-    tell: checkpointNews(link, metrics),
+    tell: checkpointEvents(link, metrics),
   });
   const tell: TellOfRestoring = (level, text) => link.send('note', { level, text });
   const sampled = timeline === null ? sampledTimeline(link) : null;
@@ -123,7 +123,7 @@ export async function takePart(
     const bound = lanes as BoundLanes;
     lanes = null;
     let group: Group | null = null;
-    let replicas: ReplicaCare | null = null;
+    let replicas: ReplicaCheck | null = null;
     return {
       async form() {
         link.setPhase(here().step, 'forming the group');
@@ -157,7 +157,7 @@ export async function takePart(
           const isReceiver = record.receivers.includes(rank);
           link.setPhase(here().step, isReceiver ? 'receiving the state' : 'passing the state on');
         }
-        const care = replicaCare({
+        const care = replicaCheck({
           trainer: own,
           group: formed,
           standing,
@@ -166,7 +166,7 @@ export async function takePart(
           keepEvidence: replicaEvidence(runFolder),
         });
         replicas = care;
-        await takeStanding(standing, own, formed, record, {
+        await syncRankState(standing, own, formed, record, {
           settle: care.settle,
           goBack,
           begin: () => takeInitialWeights(own, formed, recipe, tell),
@@ -206,7 +206,7 @@ export async function takePart(
           saves,
           runFolder,
           group: group as Group,
-          replicas: replicas as ReplicaCare,
+          replicas: replicas as ReplicaCheck,
           wishes,
           signal,
         }),
@@ -234,7 +234,7 @@ export async function takePart(
   link.setPhase(0, 'building');
   trainer = await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize });
   while (trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
-  using _telling = tellWhereabouts(link, flight);
+  using _telling = sendHeartbeatStatus(link, flight);
   try {
     await drivePart({
       link,

@@ -1,3 +1,4 @@
+import { isCount } from '@circlet/common';
 import type { JsonValue } from '@circlet/training';
 import { TrainedFurtherError } from '../errors.ts';
 
@@ -64,8 +65,4 @@ function fieldsOf(value: JsonValue | undefined): Readonly<Record<string, JsonVal
   return typeof value === 'object' && value !== null && !Array.isArray(value)
     ? (value as Readonly<Record<string, JsonValue>>)
     : {};
-}
-
-function isCount(value: JsonValue | undefined): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -12,8 +12,8 @@ import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
 import { compileForNext } from '../elastic/compile-for-next.ts';
-import { noteRefused, type Standing } from '../elastic/rank-state.ts';
-import type { ReplicaCare } from '../elastic/replica-check.ts';
+import { noteRefused, type RankState } from '../elastic/rank-state.ts';
+import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { densityTeller } from '../telemetry/dashboard/density-teller.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
 import { recordSteps } from '../telemetry/record-steps.ts';
@@ -30,11 +30,11 @@ export interface GenerationOptions {
   readonly welcome: ControlBodies['welcome'];
   readonly link: ControlLink;
   readonly observers: StepObservers;
-  readonly standing: Standing;
+  readonly standing: RankState;
   readonly saves: BackgroundSaves;
   readonly runFolder: RunFolder;
   readonly group: Group;
-  readonly replicas: ReplicaCare;
+  readonly replicas: ReplicaCheck;
   readonly wishes: () => Wishes;
   /** Aborted when the generation is abandoned. */
   readonly signal: AbortSignal;

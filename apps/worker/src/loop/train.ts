@@ -1,7 +1,7 @@
 import type { TrainingData } from '@circlet/inference';
 import type { StepBallot, Trainer, Vote } from '@circlet/training';
 import type { Checkpoints } from '../checkpoint/checkpoints.ts';
-import type { ReplicaCare } from '../elastic/replica-check.ts';
+import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';
 import type { Phases } from './phases.ts';
 import type { Progress } from './progress.ts';
@@ -19,7 +19,7 @@ export interface TrainingLoop {
   readonly meet: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
-  readonly replicas: ReplicaCare;
+  readonly replicas: ReplicaCheck;
   /** Whenever the gradients of a step have begun. */
   readonly meanwhile: () => void;
   readonly ended: AbortSignal;

@@ -83,7 +83,7 @@ async function read({ metric, labels, of, series }: Source): Promise<Total[]> {
 }
 
 /** Tells the totals now and then. */
-export function tellTotals(metrics: WorkerMetrics, send: (totals: ControlBodies['totals']) => void): Disposable {
+export function sendTotals(metrics: WorkerMetrics, send: (totals: ControlBodies['totals']) => void): Disposable {
   let isOver = false;
   const tell = async (): Promise<void> => {
     const totals = await totalsOf(metrics);

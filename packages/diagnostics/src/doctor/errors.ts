@@ -6,6 +6,5 @@ export class PeerUnreachableError extends CircletError {
 
   constructor(peer: string, seen: string, remedy: string) {
     super(`no doctor at ${peer}: ${seen}; ${remedy}`);
-    this.name = 'PeerUnreachableError';
   }
 }

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { isCount } from '@circlet/common';
 import type { ReaderVersion } from '@circlet/data';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_ABOUT_BYTES } from '../limits.ts';
@@ -109,10 +110,6 @@ export function isSettings(value: unknown): value is EmbeddingSettings {
     [undefined, 1, 2].includes(ofData['readerVersion'] as number) &&
     isCount(ofData['images'])
   );
-}
-
-export function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 /** None for anything but an object. */

@@ -1,6 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { syncFolder } from '@circlet/common';
 import { WorkerUsageError } from '../errors.ts';
 import { differenceOf, type EmbeddingFiles, type EmbeddingsAbout, type EmbeddingSettings, readAbout } from './about.ts';
 
@@ -50,20 +51,10 @@ export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Pr
   if (files.items !== null) await moveIfThere(join(folder, PARTS.items), files.items);
   if (about.broken > 0) await moveIfThere(join(folder, PARTS.broken), files.broken);
   await moveIfThere(join(folder, PARTS.embeddings), files.embeddings);
-  await syncFolder(dirname(files.embeddings));
+  syncFolder(dirname(files.embeddings));
   await moveIfThere(join(folder, PARTS.about), files.about);
-  await syncFolder(dirname(files.embeddings));
+  syncFolder(dirname(files.embeddings));
   await rm(folder, { recursive: true, force: true });
-}
-
-/** Makes the names in it survive a power failure; a file's own flush does not. */
-export async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 async function moveIfThere(from: string, to: string): Promise<void> {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { isAlive } from '@circlet/common';
 import { fieldsOf } from './about.ts';
 
 /** A process that writes: by when it began as well, since numbers of processes come again. */
@@ -18,11 +19,7 @@ export function thisOwner(): Owner {
 export function otherOwner(written: unknown): number | null {
   const { host, process: id, began } = fieldsOf(written);
   if (host !== hostname() || typeof id !== 'number' || id === process.pid) return null;
-  try {
-    process.kill(id, 0); // sends nothing, only asks
-  } catch {
-    return null;
-  }
+  if (!isAlive(id)) return null;
   return began === null || began === beganOf(id) ? id : null;
 }
 

@@ -1,3 +1,5 @@
+import { duration } from '@circlet/common';
+
 /** How far the images of a data set are dealt with. */
 export interface EmbedProgress {
   readonly numDone: number;
@@ -58,12 +60,4 @@ export function count(value: number): string {
 
 export function rateText(rate: number): string {
   return rate < 10 ? rate.toFixed(1) : count(Math.round(rate));
-}
-
-function duration(seconds: number): string {
-  const whole = Math.round(seconds);
-  const minutes = Math.floor(whole / 60);
-  const hours = Math.floor(minutes / 60);
-  if (hours > 0) return `${count(hours)} h ${minutes % 60} min`;
-  return minutes > 0 ? `${minutes} min ${whole % 60} s` : `${whole} s`;
 }

@@ -1,9 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isCount, syncFolder, writeWhole } from '@circlet/common';
 import { EmbeddingsDamagedError } from '../errors.ts';
-import { type EmbeddingFiles, type EmbeddingSettings, fieldsOf, isCount, isSettings } from './about.ts';
-import { syncFolder } from './finished.ts';
+import { type EmbeddingFiles, type EmbeddingSettings, fieldsOf, isSettings } from './about.ts';
 import { LAYOUTS } from './layout.ts';
 import { type Owner, thisOwner } from './owner.ts';
 
@@ -56,13 +55,11 @@ function isConsistent({ settings, next, rows, broken, bytes }: SavedProgress): b
 }
 
 export async function writeProgress(files: EmbeddingFiles, progress: SavedProgress): Promise<void> {
-  await writeWhole(files, PROGRESS, { ...progress, owner: thisOwner() });
+  await writeJson(files, PROGRESS, { ...progress, owner: thisOwner() });
 }
 
 /** In the folder of what is unfinished: whole under its name, or as it was before. */
-export async function writeWhole({ unfinished }: EmbeddingFiles, name: string, value: unknown): Promise<void> {
-  const path = join(unfinished, name);
-  await writeFile(`${path}.part`, `${JSON.stringify(value, null, 2)}\n`, { flush: true });
-  await rename(`${path}.part`, path);
-  await syncFolder(unfinished);
+export async function writeJson({ unfinished }: EmbeddingFiles, name: string, value: unknown): Promise<void> {
+  await writeWhole(join(unfinished, name), `${JSON.stringify(value, null, 2)}\n`);
+  syncFolder(unfinished);
 }

@@ -23,7 +23,7 @@ import {
   readProgress,
   type SavedProgress,
   writeProgress,
-  writeWhole,
+  writeJson,
 } from './saved-progress.ts';
 
 /** A file of embeddings in the making: killed at any time, it goes on where it last saved. */
@@ -138,7 +138,7 @@ async function writing(
           await handles[part].truncate(bytes[part]);
           await handles[part].sync();
         }
-        await writeWhole(files, PARTS.about, about);
+        await writeJson(files, PARTS.about, about);
         await publish(files, about);
         return about;
       }),

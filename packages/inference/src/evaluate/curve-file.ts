@@ -1,5 +1,5 @@
 import { curvePoints, type RocCurve } from '@circlet/evaluation';
-import { writeAsked } from './output-file.ts';
+import { writeOutput } from './output-file.ts';
 
 /**
  * Writes the points of a ROC (false and true accepts) and DET curve (false accepts and rejects) as a table.
@@ -8,5 +8,5 @@ import { writeAsked } from './output-file.ts';
  */
 export function writeCurve(path: string, curve: RocCurve | undefined): void {
   const rows = curve === undefined ? [] : curvePoints(curve).map((point) => Object.values(point).join(','));
-  writeAsked('--curve', path, ['threshold,falseAccept,trueAccept,falseReject', ...rows, ''].join('\n'));
+  writeOutput('--curve', path, ['threshold,falseAccept,trueAccept,falseReject', ...rows, ''].join('\n'));
 }

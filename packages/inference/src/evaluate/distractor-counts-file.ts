@@ -3,7 +3,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
 import { WorkerUsageError } from '../errors.ts';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
-import { writeAsked } from './output-file.ts';
+import { writeOutput } from './output-file.ts';
 
 /** What counts must share to be put together. */
 export interface CountsOrigin {
@@ -31,7 +31,7 @@ export function writeCounts(path: string, origin: CountsOrigin, counts: Distract
   const { sizes, ranges, numZero, ahead_MS, impostors } = counts;
   const header: Header = { format: FORMAT, ...origin, sizes, ranges, numZero, numAhead: ahead_MS.length };
   const parts = [Buffer.from(`${JSON.stringify(header)}\n`), bytesOf(ahead_MS), bytesOf(impostors)];
-  writeAsked('--counts', path, gzipSync(Buffer.concat(parts), { level: 1 }));
+  writeOutput('--counts', path, gzipSync(Buffer.concat(parts), { level: 1 }));
 }
 
 /** @throws WorkerUsageError where the file is damaged, or of something else */

@@ -1,8 +1,9 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { replaceFileSync } from '@circlet/common';
 import { WorkerUsageError } from '../errors.ts';
 
 /** Writes the file that a flag such as `--gallery` asks for. @throws WorkerUsageError */
-export function writeAsked(flag: string, path: string, content: string | Uint8Array): void {
+export function writeOutput(flag: string, path: string, content: string | Uint8Array): void {
   writing(flag, () => writeFileSync(path, content));
 }
 
@@ -16,5 +17,15 @@ function writing(flag: string, write: () => void): void {
     write();
   } catch (cause) {
     throw new WorkerUsageError(`${flag}: expected a file that can be written, ${(cause as Error).message}`, { cause });
+  }
+}
+
+/** Replaces the file that a command was asked to write, atomically. @throws WorkerUsageError */
+export function replaceOutput(path: string, text: string): void {
+  try {
+    replaceFileSync(path, (partial) => writeFileSync(partial, text));
+  } catch (cause) {
+    const { message } = cause as Error;
+    throw new WorkerUsageError(`cannot write ${path}: ${message}; free some space or check the folder`, { cause });
   }
 }

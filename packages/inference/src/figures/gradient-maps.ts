@@ -1,8 +1,7 @@
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { amSoftmaxLoss, classCircleLoss, type ClassLevelLoss, tripletLoss } from '@circlet/loss';
 import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
 import { locateTensorflow, startTensorflow } from '../device/start-tensorflow.ts';
-import { WorkerUsageError } from '../errors.ts';
+import { replaceOutput } from '../evaluate/output-file.ts';
 import { classGradients, pairGradients, type State, type ToyGradients } from './toy-gradients.ts';
 
 /** What the figure of gradients is drawn from (Sun et al., CVPR 2020, Fig. 2). */
@@ -62,17 +61,7 @@ export async function gradientMaps({ out, threads, print }: GradientMapOptions):
   const runtime = startTensorflow({ directory, threads });
   await using engine = tensorflowEngine(runtime);
   const maps = await computeGradientMaps(engine, NUM_PARTS);
-  const partial = `${out}.${process.pid}.partial`;
-  try {
-    writeFileSync(partial, `${JSON.stringify(maps)}\n`);
-    renameSync(partial, out);
-  } catch (cause) {
-    rmSync(partial, { force: true });
-    throw new WorkerUsageError(
-      `cannot write ${out}: ${(cause as Error).message}; free some space or check the folder`,
-      { cause },
-    );
-  }
+  replaceOutput(out, `${JSON.stringify(maps)}\n`);
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);
   print(`gradients of ${maps.losses.length} losses at ${NUM_PARTS ** 2} states each, ${seconds} s`);
 }

@@ -1,6 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { embeddingFiles, type EmbeddingsAbout, fieldsOf, isCount, metadataOf, readAbout } from '../embed/about.ts';
+import { isCount } from '@circlet/common';
+import { embeddingFiles, type EmbeddingsAbout, fieldsOf, metadataOf, readAbout } from '../embed/about.ts';
 import { jsonLines } from '../embed/json-lines.ts';
 import { type EmbeddedItem, LAYOUTS } from '../embed/layout.ts';
 import { EmbeddingsDamagedError, WorkerUsageError } from '../errors.ts';

@@ -1,6 +1,6 @@
 import type { ImageDataset } from '@circlet/data';
 import { count } from '../embed/progress-line.ts';
-import { writeAsked } from '../evaluate/output-file.ts';
+import { writeOutput } from '../evaluate/output-file.ts';
 import { MAX_GALLERY_PICTURES } from '../limits.ts';
 import type { EmbeddingIndex } from './embedding-index.ts';
 import { galleryPage } from './gallery-page.ts';
@@ -14,7 +14,7 @@ export async function writeGallery(
   results: readonly SearchResult[],
   datasets: { readonly queries: ImageDataset; readonly images: ImageDataset },
 ): Promise<void> {
-  writeAsked('--gallery', path, await pageOf(index, results, datasets));
+  writeOutput('--gallery', path, await pageOf(index, results, datasets));
 }
 
 async function pageOf(

@@ -1,4 +1,3 @@
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { imageLoader, openDataset } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import type { Trainer } from '@circlet/training';
@@ -9,6 +8,7 @@ import { locateTensorflow } from '../device/start-tensorflow.ts';
 import { progressTeller } from '../embed/progress-line.ts';
 import { WorkerUsageError } from '../errors.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
+import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { putInitialWeights } from '../load-pretrained.ts';
@@ -99,7 +99,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
     gallery: await gallery(source, labels, similarityBlock),
     seconds: (performance.now() - begun) / 1000,
   };
-  write(out, `${JSON.stringify(summary)}\n`);
+  replaceOutput(out, `${JSON.stringify(summary)}\n`);
   print(
     `${summary.images} images of ${summary.classes} unseen classes in ${summary.data}, ${summary.seconds.toFixed(1)} s`,
   );
@@ -124,21 +124,4 @@ function tellerOf(numImages: number, when: string, print: (line: string) => void
   };
   const progress = progressTeller({ write, isTTY: false }, () => performance.now());
   return (share) => progress.tell({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });
-}
-
-/** Whole under its name, or not there. @throws WorkerUsageError */
-function write(out: string, text: string): void {
-  const partial = `${out}.${process.pid}.partial`;
-  try {
-    writeFileSync(partial, text);
-    renameSync(partial, out);
-  } catch (cause) {
-    rmSync(partial, { force: true });
-    throw new WorkerUsageError(
-      `cannot write ${out}: ${(cause as Error).message}; free some space or check the folder`,
-      {
-        cause,
-      },
-    );
-  }
 }

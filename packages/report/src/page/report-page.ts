@@ -1,15 +1,15 @@
 import { sheetsOf } from '../chart/svg.ts';
 import type { Picture } from '../chart/picture.ts';
 import { markup, type Markup } from '../markup.ts';
+import { counted, duration } from '../numbers.ts';
+import { recipeDifference } from '../recipe-difference.ts';
 import type { RunFacts } from '../run-facts.ts';
 import { embeddingSection } from './embedding-section.ts';
 import { effortSection } from './effort-section.ts';
-import { factsSection } from './facts-section.ts';
 import { figureOf, pageOf } from './frame.ts';
-import { figures, headline } from './headline.ts';
-import { historySection } from './history-section.ts';
-import { recipeSection } from './recipe-section.ts';
+import { ENDINGS, figures, headline } from './headline.ts';
 import { scoresSection } from './scores-section.ts';
+import { runTable } from './table.ts';
 
 export interface PageOptions {
   /** The colours of the live page. */
@@ -54,4 +54,78 @@ function curveSection(pictures: readonly Picture[]): Markup | null {
 function figuresOf(label: string, pictures: readonly Picture[]): Markup | null {
   if (pictures.length === 0) return null;
   return markup`<section aria-label="${label}" class="pair">${pictures.map(figureOf)}</section>`;
+}
+
+/** What was trained on what, with what. */
+function factsSection(runs: readonly RunFacts[]): Markup {
+  const names = [...new Set(runs.flatMap(({ facts }) => facts.map(({ name }) => name)))];
+  const rows = names.map((name) => ({
+    name,
+    cells: runs.map(({ facts }) => facts.find((fact) => fact.name === name)?.value ?? '–'),
+  }));
+  const ended =
+    runs.length === 1
+      ? []
+      : [
+          {
+            name: 'Ended',
+            cells: runs.map(
+              ({ outcome }) => `${ENDINGS[outcome.kind]}${outcome.text === '' ? '' : `: ${outcome.text}`}`,
+            ),
+          },
+        ];
+  const notes = [...new Set(runs.flatMap((run) => run.notes))];
+  return markup`<section class="card"><h2>What was trained on what</h2>${runTable(
+    'What was trained on what',
+    runs.map(({ name }) => name),
+    [...rows, ...ended],
+  )}${
+    notes.length === 0 ? null : markup`<ul class="aside">${notes.map((note) => markup`<li>${note}</li>`)}</ul>`
+  }</section>`;
+}
+
+/** What happened to the cluster: how often, and of each run what and when. */
+function historySection(runs: readonly RunFacts[]): Markup {
+  const names = [...new Set(runs.flatMap(({ history }) => history.counts.map(({ name }) => name)))];
+  const counts = names.map((name) => ({
+    name,
+    cells: runs.map(({ history }) => history.counts.find((fact) => fact.name === name)?.value ?? '0'),
+  }));
+  return markup`<section class="card"><h2>Cluster history</h2>${runTable(
+    'Cluster history',
+    runs.map(({ name }) => name),
+    counts,
+  )}${runs.map((run) =>
+    runs.length === 1 ? events(run) : markup`<details><summary>Events of ${run.name}</summary>${events(run)}</details>`,
+  )}</section>`;
+}
+
+function events({ history }: RunFacts): Markup {
+  const { numLeftOut } = history;
+  return markup`${numLeftOut === 0 ? null : markup`<p class="aside">After ${counted(numLeftOut, 'earlier event')}; events.jsonl in the run’s folder has them all.</p>`}<ol class="events">${history.events.map(
+    ({ seconds, kind, text, reason }) =>
+      markup`<li><span>${duration(Math.max(0, seconds))}</span><span data-kind="${kind}">${text}</span>${reason === '' ? null : markup`<span class="reason">${reason}</span>`}</li>`,
+  )}</ol>`;
+}
+
+/** The effective recipe of every run, and of several where they differ. */
+function recipeSection(runs: readonly RunFacts[]): Markup {
+  return markup`<section class="card"><h2>${runs.length === 1 ? 'Effective recipe' : 'Effective recipes'}</h2>${runs.length === 1 ? null : difference(runs)}${runs.map(
+    ({ name, recipe }) =>
+      markup`<details><summary>${runs.length === 1 ? 'recipe.yaml' : `recipe.yaml of ${name}`}: every default written out</summary><pre>${recipe.text}</pre></details>`,
+  )}</section>`;
+}
+
+function difference(runs: readonly RunFacts[]): Markup {
+  const differences = recipeDifference(runs.map(({ recipe }) => recipe.values));
+  if (differences.length === 0) return markup`<p class="aside">All were trained by the same recipe.</p>`;
+  return runTable(
+    'Where the recipes differ',
+    runs.map(({ name }) => name),
+    differences.map(({ key, values }) => ({
+      name: key,
+      isCode: true,
+      cells: values.map((value) => (value === null ? '–' : markup`<code>${value}</code>`)),
+    })),
+  );
 }

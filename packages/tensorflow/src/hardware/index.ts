@@ -12,4 +12,4 @@ export {
   isDeviceChoice,
   listGpus,
 } from './gpus.ts';
-export { type Gpu, installedGpus } from './nvidia-smi.ts';
+export { type Gpu, installedGpus, runNvidiaSmi } from './nvidia-smi.ts';

@@ -66,8 +66,8 @@ function migSlices(gpu: Gpu, listing: string): Gpu[] {
   );
 }
 
-/** Returns what nvidia-smi prints, or an empty string when the host has no GPU. */
-function runNvidiaSmi(
+/** Returns what nvidia-smi prints, or an empty string when the host has no GPU. @throws DeviceError */
+export function runNvidiaSmi(
   args: readonly string[],
   environment: NodeJS.ProcessEnv,
   { timeoutMs = 60_000, deviceFolder = '/dev' }: QueryOptions,

@@ -1,7 +1,7 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { commandLine } from '@circlet/common';
+import { commandLine, replaceFileSync } from '@circlet/common';
 import { RuntimeMissingError } from '../errors.ts';
 
 /** The TensorFlow release whose libraries are installed. */
@@ -99,9 +99,7 @@ export function writeChoice(choice: Choice | null, cache: string = cacheDirector
       ? choice.flavour
       : mustHaveLibraries(resolve(choice.directory), 'the option', 'name a folder that has it');
   mkdirSync(dirname(file), { recursive: true });
-  const written = `${file}.${process.pid}`;
-  writeFileSync(written, `${text}\n`);
-  renameSync(written, file);
+  replaceFileSync(file, (partial) => writeFileSync(partial, `${text}\n`));
 }
 
 /** One line: a flavour, or the absolute path of a folder. */

@@ -1,4 +1,3 @@
-import { rename, rm } from 'node:fs/promises';
 import {
   type CheckpointDraft,
   type CheckpointReference,
@@ -13,6 +12,7 @@ import {
   writeSafetensors,
 } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
+import { replaceFile } from '@circlet/common';
 import { broadcastJson } from '../replica/broadcast-json.ts';
 import { LOSS_SCALING } from '../step/loss-scaling.ts';
 import type { HeldState, HeldTensor, StateTensor, Trainer } from '../trainer.ts';
@@ -154,13 +154,9 @@ export async function saveModel(trainer: Trainer, group: Group | null, path: str
   const model: TensorSources = new Map(
     scored.map(([name, tensor]) => [name, { shape: wholeShape(tensor), values: continued(rowsOf(tensor, group)) }]),
   );
-  const partial = `${path}.partial`;
   try {
-    await rm(partial, { force: true });
-    await writeSafetensors(partial, model, { format: 'circlet', step: String(step) });
-    await rename(partial, path);
+    await replaceFile(path, (partial) => writeSafetensors(partial, model, { format: 'circlet', step: String(step) }));
   } catch (cause) {
-    await rm(partial, { force: true });
     // The others send their rows, whether somebody writes them or not.
     await passOver(new Map(scored), (name) => model.get(name)?.values as AsyncIterable<Float32Array>);
     throw new CheckpointWriteError(path, cause);

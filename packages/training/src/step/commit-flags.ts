@@ -6,7 +6,7 @@ import type { Ballot } from '../trainer.ts';
  *
  * @param ballot undefined: they stay as they are
  */
-export function carryingBallot(collectives: Collectives, { ports }: Program, ballot: Ballot | undefined): Collectives {
+export function withCommitFlags(collectives: Collectives, { ports }: Program, ballot: Ballot | undefined): Collectives {
   if (ballot === undefined) return collectives;
   const last = ports.findLast(({ kind, lane }) => kind === 'allReduce' && lane === 'bulk');
   return {

@@ -9,7 +9,7 @@ import { HEAD } from '../plan/model.ts';
 import { passesOf, type RunTimes } from '../plan/passes.ts';
 import { planHash, type TrainingPlan } from '../plan/training-plan.ts';
 import type { Ballot, PendingStep } from '../trainer.ts';
-import { carryingBallot } from './commit-flags.ts';
+import { withCommitFlags } from './commit-flags.ts';
 import { type CachedGradients, type GradientCache, gradientCache, type Waited } from './gradient-cache.ts';
 import {
   FORWARD_SECONDS,
@@ -22,7 +22,7 @@ import {
 } from './gradient-programs.ts';
 import { groupCollectives } from './group-collectives.ts';
 import { concatenatedLabels, disposeAll, joinedBatch, readAndDispose } from './host-arrays.ts';
-import { shardTree } from './micro-batch-tree.ts';
+import { microBatchTree } from './micro-batch-tree.ts';
 import { exchangeTimes, overlapOf } from './overlap.ts';
 import type { ProgramStore } from './program-store.ts';
 import { similaritySampling } from './similarity-sample.ts';
@@ -129,7 +129,7 @@ export function gradientStep(
       const ports: PortTimes[] = [];
       // Whoever sums or gathers with nobody has no exchanges.
       const onPort = (times: PortTimes): void => void (plan.ranks.length > 1 && ports.push(times));
-      const tree = reducer === null ? null : shardTree(plan, group, reducer);
+      const tree = reducer === null ? null : microBatchTree(plan, group, reducer);
       let sums: Record<string, DeviceTensor> = {};
       try {
         for (const [index, batch] of runs.entries()) {
@@ -148,7 +148,7 @@ export function gradientStep(
           const program = programs[index] as Program;
           const outputs = await program.run(values, {
             ...options,
-            ...(served === undefined ? {} : { collectives: carryingBallot(served, program, ballot) }),
+            ...(served === undefined ? {} : { collectives: withCommitFlags(served, program, ballot) }),
             ...(last ? { onPort } : {}),
           });
           disposeAll(sums);

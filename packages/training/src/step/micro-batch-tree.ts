@@ -3,7 +3,7 @@ import type { Collectives } from '@circlet/tensorflow';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 
 /** The sums of one step, port by port. */
-export interface ShardTree {
+export interface MicroBatchTree {
   /**
    * Serves the ports of the program that runs this rank's n-th shard. What leaves is kept, and added up along the tree; the last one
    * gets the sums over all shards of all ranks back, the others what they gave.
@@ -21,11 +21,11 @@ type Values = readonly Float32Array[];
  * All additions are made here and in the group, none by TensorFlow, which rounds numbers below 2⁻¹²⁶ to 0: with another number of
  * ranks, others would be rounded so.
  */
-export function shardTree(
+export function microBatchTree(
   { own, ranks, numShards, numRuns }: TrainingPlan,
   group: Group | null,
   reducer: Reducer,
-): ShardTree {
+): MicroBatchTree {
   const kept = new Map<string, SubtreeSum<Values>[]>();
   const addInto = (target: Values, source: Values): Values => {
     target.forEach((values, index) => reducer.add(values, source[index] as Float32Array));

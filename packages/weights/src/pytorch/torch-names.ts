@@ -1,3 +1,4 @@
+import { isCount } from '@circlet/common';
 import {
   isArray,
   OpaqueObject,
@@ -195,10 +196,6 @@ export function loadStorage(id: PickleValue): StorageReference | OpaqueObject {
   if (part !== null) throw new Error('a storage that is a part of another');
   const [dtype, bytesPerValue] = kind;
   return new StorageReference({ key, dtype, bytesPerValue, numValues });
-}
-
-function isCount(value: PickleValue | undefined): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
 function isCounts(value: PickleValue | undefined): value is number[] {

@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { stepBallot, type Wishes } from '@circlet/training';
-import { noteRefused, ofRankZero, type Standing, train, unlessEnded, untilRecorded } from '@circlet/worker/simulation';
+import { noteRefused, ofRankZero, type RankState, train, unlessEnded, untilRecorded } from '@circlet/worker/simulation';
 import type { Disk } from './disk.ts';
 import type { SimulatedLink } from './link.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -12,7 +12,7 @@ export interface SimulatedTraining {
   readonly trainer: SimulatedTrainer;
   readonly group: Group;
   readonly link: SimulatedLink;
-  readonly standing: Standing;
+  readonly standing: RankState;
   readonly signal: AbortSignal;
   readonly saves: SimulatedSaves;
   readonly disk: Disk;

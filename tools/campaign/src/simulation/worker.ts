@@ -7,7 +7,7 @@ import {
   type GenerationWork,
   LeftBehindError,
   noStanding,
-  takeStanding,
+  syncRankState,
   whereItStands,
 } from '@circlet/worker/simulation';
 import type { Connection, ConnectionEnds } from './connection.ts';
@@ -250,7 +250,7 @@ export function startWorker(
           return { progress: encodeProgress({ ...own.progress, position }) };
         };
         const told = isLying ? { ...record, receivers: [] } : record;
-        await takeStanding(own, trainer, formed, told, {
+        await syncRankState(own, trainer, formed, told, {
           settle: () => Promise.resolve(),
           goBack,
           begin: () => Promise.resolve(),

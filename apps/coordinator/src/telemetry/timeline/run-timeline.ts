@@ -1,9 +1,10 @@
+import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFileSync } from '@circlet/common';
 import type { ControlBodies } from '@circlet/protocol';
 import type { MemberState } from '../../membership/state.ts';
 import { chromeTrace } from './chrome-trace.ts';
 import { stepWindow } from './step-window.ts';
-import { writePieces } from './write-trace.ts';
 
 /** A timeline that was asked for. */
 export interface TraceOptions {
@@ -41,4 +42,26 @@ export function runTimeline({ path, numSteps }: TraceOptions): RunTimeline {
 /** Beside collectives, which there are while a group forms. */
 function isOfStep({ track }: { readonly track: string }): boolean {
   return track === 'step';
+}
+
+/** Large enough that writing costs few calls. */
+const BLOCK_CHARACTERS = 1_048_576;
+
+/** Writes a file so that readers see the whole of it or nothing. @throws the system's error, with nothing left behind */
+function writePieces(path: string, pieces: Iterable<string>): void {
+  replaceFileSync(path, (partial) => {
+    const file = openSync(partial, 'w');
+    try {
+      let block = '';
+      for (const piece of pieces) {
+        block += piece;
+        if (block.length < BLOCK_CHARACTERS) continue;
+        writeSync(file, block);
+        block = '';
+      }
+      writeSync(file, block);
+    } finally {
+      closeSync(file);
+    }
+  });
 }

@@ -1,9 +1,9 @@
-import { mkdir, open, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { mkdir, open, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
+import { isAlive, replaceFile } from '@circlet/common';
 import { DataCacheError, DataError } from '../../errors.ts';
-import { isAlive } from '../../is-alive.ts';
 
 /** A builder that has not touched its lock for this long is taken for dead, whatever its process number says. */
 const staleLockMs = 60_000;
@@ -87,12 +87,9 @@ async function isAbandoned(lockPath: string): Promise<boolean> {
 }
 
 async function writeWhole(path: string, contents: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
-  const aside = `${path}.${process.pid}.part`;
   try {
-    await writeFile(aside, contents, { flush: true });
-    await rename(aside, path);
+    await replaceFile(path, (partial) => writeFile(partial, contents, { flush: true }));
   } catch (error) {
-    await rm(aside, { force: true });
     throw error instanceof DataError ? error : cacheError(path, error);
   }
 }

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isCount, isRecord } from '@circlet/common';
 import type { IgnoredReason } from '../../core/image-dataset.ts';
 import { FormatError, FormatUnsupportedError } from '../../errors.ts';
 import { MAX_MANIFEST_BYTES } from '../../limits.ts';
@@ -89,16 +90,8 @@ function problemOf(found: unknown): string | null {
   return null;
 }
 
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function isListOf(value: unknown, isOne: (entry: unknown) => boolean): value is unknown[] {
   return Array.isArray(value) && value.every(isOne);
-}
-
-function isCount(value: unknown): boolean {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 function isShard(value: unknown): boolean {

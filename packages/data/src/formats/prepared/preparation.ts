@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { isAlive, writeWhole } from '@circlet/common';
 import type { ImageShape, Item } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { DataError, PrepareError, PrepareWriteError } from '../../errors.ts';
 import type { ResizeOptions } from '../../image/decode.ts';
-import { isAlive } from '../../is-alive.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
 import { findDuplicates } from './duplicates.ts';
 import { encodeEntry } from './index-entry.ts';
@@ -217,8 +217,7 @@ async function unfinishedPreparation(
             pairs: pairs === null ? null : await digestOf(join(folder, PAIRS)),
           },
         };
-        await writeFile(join(folder, `${MANIFEST}.part`), `${JSON.stringify(manifest, null, 2)}\n`, { flush: true });
-        await rename(join(folder, `${MANIFEST}.part`), join(folder, MANIFEST));
+        await writeWhole(join(folder, MANIFEST), `${JSON.stringify(manifest, null, 2)}\n`);
         await rm(join(folder, UNFINISHED), { force: true });
         return manifest;
       }),

@@ -25,7 +25,7 @@ export interface Examination {
 /** Looks at this machine and tries what a training needs of it: TensorFlow, memory between two workers, sockets. */
 export async function examineMachine(environment: NodeJS.ProcessEnv, runs: string): Promise<Examination> {
   const readClock = watchClock();
-  const { gpus, failure } = gpuFacts();
+  const { gpus, failure } = await gpuFacts(environment);
   // A failure of nvidia-smi is one of the GPU findings.
   const selection = await listGpus(environment).catch((error: Error) => ({
     gpus: [],

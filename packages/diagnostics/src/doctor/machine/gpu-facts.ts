@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
 
 /** One GPU as nvidia-smi describes it. */
 export interface GpuFacts {
@@ -24,18 +24,18 @@ export interface GpuProcess {
 const GPU_FIELDS = 'index,uuid,name,driver_version,memory.total,memory.free,compute_cap';
 const PROCESS_FIELDS = 'pid,gpu_uuid,used_gpu_memory,process_name';
 
-/** This host's NVIDIA GPUs; none where there is no nvidia-smi, and why where it fails. */
-export function gpuFacts(): { readonly gpus: readonly GpuFacts[]; readonly failure: string | null } {
+/** Returns this host's NVIDIA GPUs with their memory and processes, or the reason why nvidia-smi cannot list them. */
+export async function gpuFacts(
+  environment: NodeJS.ProcessEnv,
+): Promise<{ readonly gpus: readonly GpuFacts[]; readonly failure: string | null }> {
+  const query = (fields: string): Promise<string> =>
+    runNvidiaSmi([fields, '--format=csv,noheader,nounits'], environment, {});
   try {
-    const gpus = query('--query-gpu', GPU_FIELDS);
-    return {
-      gpus: parseGpus(gpus, gpus.trim() === '' ? '' : query('--query-compute-apps', PROCESS_FIELDS)),
-      failure: null,
-    };
+    const gpus = await query(`--query-gpu=${GPU_FIELDS}`);
+    const processes = gpus.trim() === '' ? '' : await query(`--query-compute-apps=${PROCESS_FIELDS}`);
+    return { gpus: parseGpus(gpus, processes), failure: null };
   } catch (error) {
-    const { code, stdout, message } = error as NodeJS.ErrnoException & { stdout?: string | null };
-    const said = (stdout ?? '').trim().split('\n')[0] ?? '';
-    return { gpus: [], failure: code === 'ENOENT' ? null : said === '' ? message : said };
+    return { gpus: [], failure: (error as Error).message };
   }
 }
 
@@ -55,14 +55,6 @@ export function parseGpus(gpus: string, processes: string): GpuFacts[] {
     capability,
     processes: running.filter((entry) => entry.uuid === uuid).map(({ process }) => process),
   }));
-}
-
-function query(option: string, fields: string): string {
-  return execFileSync('nvidia-smi', [`${option}=${fields}`, '--format=csv,noheader,nounits'], {
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'ignore'],
-    timeout: 10_000,
-  });
 }
 
 function rows(text: string): string[][] {

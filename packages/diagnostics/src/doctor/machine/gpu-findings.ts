@@ -17,9 +17,7 @@ export function gpuFindings(
   failure: string | null,
   visible: Pick<GpuSelection, 'gpus' | 'problem'>,
 ): Finding[] {
-  if (failure !== null) {
-    return [gpu.error(`nvidia-smi fails: ${failure}; mend the driver, or restart the host where it was just updated`)];
-  }
+  if (failure !== null) return [gpu.error(failure)];
   if (gpus.length === 0) return [gpu.ok('there is no NVIDIA GPU: the processor trains')];
   const used = gpus.filter(({ index }) => visible.gpus.some(({ board }) => board.index === index));
   const problems = visible.problem === null ? [] : [gpu.error(visible.problem)];
