@@ -38,7 +38,7 @@ function namesIn(text: string): string[] {
 
 describe('dashboard and rules', () => {
   it('ask for metrics that there are', () => {
-    expect(metrics.size).toBe(68);
+    expect(metrics.size).toBe(69);
     expect(asked.flatMap(namesIn).filter((name) => !metrics.has(name))).toEqual([]);
   });
 

@@ -91,7 +91,10 @@ export class CheckpointArchitectureError extends CheckpointError {
   constructor(path: string, differences: readonly string[]) {
     const shown = differences.slice(0, 5).join('; ');
     const more = differences.length > 5 ? ` and ${differences.length - 5} more` : '';
-    super(path, `${path} holds another model: ${shown}${more}; use the recipe it was trained with`);
+    const advice = differences.every((difference) => /^\S*head\.weight\S* should be/.test(difference))
+      ? `it was trained on another number of classes. To fine-tune it on this data, replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=RUN`
+      : 'use the recipe it was trained with';
+    super(path, `${path} holds another model: ${shown}${more}; ${advice}`);
     this.differences = differences;
   }
 }

@@ -266,7 +266,7 @@ export class DataChangedError extends DataError {
 
   constructor(dataset: string, expected: string, found: string) {
     super(
-      `data: the saved state belongs to fingerprint ${expected}, ${dataset} has ${found}: files were added, removed or changed; resume with the same files, or start a new run from the model`,
+      `data: the saved state belongs to fingerprint ${expected}, ${dataset} has ${found}: files were added, removed or changed; resume with the same files, or fine-tune on these: replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=RUN`,
     );
   }
 }
@@ -301,7 +301,7 @@ export class TooManyBrokenImagesError extends DataError {
   constructor(limit: number, broken: readonly { readonly id: string; readonly reason: string }[]) {
     const named = broken.map((b) => `${b.id} (${b.reason})`);
     super(
-      `loader: at most ${limit} broken images are skipped, found ${broken.length}: ${someOf(named)}; repair or remove them, or raise maxBroken`,
+      `loader: at most ${limit} broken images are skipped, found ${broken.length}: ${someOf(named)}; repair or remove them, or raise the limit: in training --set=data.maxBroken=N`,
     );
   }
 }

@@ -1,5 +1,6 @@
 import { commandLine } from '@circlet/common';
 import type { RunEvent } from '@circlet/dashboard';
+import { COLLAPSE_ADVICE } from '../health/collapse.ts';
 import { workers } from '../membership/describe.ts';
 
 export type EventWords = Omit<RunEvent, 'id' | 'timeMs'>;
@@ -112,6 +113,17 @@ const WORDS: Readonly<Record<string, (fields: Fields) => Some>> = {
     kind: 'warning',
     text: `No worker applied the batch at step ${said(step)}: loss or gradient was not finite.`,
     advice: 'refused.jsonl has its images. If it goes on, lower the learning rate or clip the gradient.',
+  }),
+  'embeddings collapsed': ({ step, reason }) => ({
+    kind: 'failure',
+    text: `The embeddings have collapsed at step ${said(step)}: the model no longer tells classes apart.`,
+    reason: said(reason),
+    advice: COLLAPSE_ADVICE,
+  }),
+  'embeddings recovered': ({ step, reason }) => ({
+    kind: 'good',
+    text: `The embeddings have recovered at step ${said(step)}.`,
+    reason: said(reason),
   }),
   'replicas differed': ({ step, outcome, ranks }) => ({
     kind: 'warning',

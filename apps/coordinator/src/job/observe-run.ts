@@ -3,6 +3,7 @@ import { readTextFile } from '@circlet/common';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
+import { COLLAPSE_ADVICE, collapseDetector, describeCollapse } from '../health/collapse.ts';
 import { agreedBy, goneBetween, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';
@@ -76,6 +77,18 @@ export function observeRun(
     reporter.warn(
       `step ${step}: ${notFiniteOf(message).join(' and ')} not finite; no worker applied it, batch ${batch} is passed over, ${REFUSED_FILE} has its images`,
     );
+  };
+
+  const detectCollapse = collapseDetector();
+  const watchCollapse = (progress: ControlBodies['progress']): void => {
+    const change = detectCollapse(progress);
+    if (change === null) return;
+    const { isCollapsed } = change;
+    const [step, reason] = [progress.step + 1, describeCollapse(change)];
+    metrics.collapsed(isCollapsed);
+    directory.log(isCollapsed ? 'embeddings collapsed' : 'embeddings recovered', { step, reason });
+    if (isCollapsed) reporter.warn(`the embeddings have collapsed at step ${step}: ${reason}. ${COLLAPSE_ADVICE}`);
+    else reporter.note(`the embeddings have recovered at step ${step}: ${reason}`);
   };
 
   /** A full disk must not end a training that is under way. */
@@ -157,6 +170,7 @@ export function observeRun(
           metrics.progress(message.body);
           metrics.cluster.applied(performance.now());
           if (shape !== null) reporter.progress(message.body, shape);
+          watchCollapse(message.body);
           break;
         case 'evaluation':
           evaluations[message.body.what] = message.body;

@@ -17,6 +17,7 @@ export interface CoordinatorMetrics {
   failure(code: string): void;
   stranger(reason: StrangerReason): void;
   refused(): void;
+  collapsed(isCollapsed: boolean): void;
   checkpoint(outcome: 'saved' | 'failed' | 'left out'): void;
   evaluation(evaluation: ControlBodies['evaluation']): void;
   replicasDiffered(difference: ControlBodies['replicasDiffered']): void;
@@ -74,6 +75,10 @@ export function coordinatorMetrics(): CoordinatorMetrics {
   const hangs = counter('circlet_hangs_total', 'Times that nothing moved for longer than the deadline, by cause', [
     'cause',
   ]);
+  const collapsed = gauge(
+    'circlet_embeddings_collapsed',
+    '1 while all embeddings point in nearly one direction, else 0',
+  );
   const hangSeconds = gauge('circlet_hang_seconds', 'How long nothing has moved; 0 while something does');
   const scores = gauge('circlet_validation_score', 'Last score on unseen classes, 0 to 1', ['score']);
   const stragglers = gauge('circlet_straggler', 'How many times as slow as the median the rank is that holds all up', [
@@ -123,6 +128,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
       if (straggler === null) return;
       stragglers.set({ straggler: String(straggler.rank), cause: straggler.cause }, straggler.ratio);
     },
+    collapsed: (isCollapsed) => collapsed.set(Number(isCollapsed)),
     refused: () => refused.inc(),
     checkpoint: (outcome) => checkpoints.inc({ outcome }),
     evaluation({ what, scores: values }) {

@@ -166,6 +166,7 @@ export async function takePart(
           keepEvidence: replicaEvidence(runFolder),
         });
         replicas = care;
+        if (rank === 0 && record.source < 0) data.warnings.forEach((text) => tell('warn', text));
         await syncRankState(standing, own, formed, record, {
           settle: care.settle,
           goBack,

@@ -18,12 +18,15 @@ import {
 } from '@circlet/data';
 import { type Recipe, totalSteps } from '@circlet/recipe';
 import type { JsonValue, RankShards } from '@circlet/training';
+import { checkTrainingData } from './check-training-data.ts';
 import { datasetOptionsOf } from './recipe-options.ts';
 import { type ReplacedImage, replacedImages } from './replaced-images.ts';
 
 /** The data of a run as this rank sees it. */
 export interface TrainingData extends AsyncDisposable {
   readonly split: DatasetSplit;
+  /** What the user should know before the first step, such as that the run cannot be evaluated. */
+  readonly warnings: readonly string[];
   /** Of the whole data set: compared by the ranks before the first step. */
   readonly fingerprint: string;
   readonly sampler: PlannedSampler;
@@ -64,21 +67,23 @@ export async function openTrainingData(
     onProgress: (numDone, numAll) => onShare(numDone / numAll),
   });
   const upright = splitDataset(dataset, recipe.data);
-  const split = recipe.data.quarterTurns ? { ...upright, train: withQuarterTurns(upright.train) } : upright;
+  const turned = recipe.data.quarterTurns ? { ...upright, train: withQuarterTurns(upright.train) } : upright;
   const { global } = recipe.batch;
   const { sampler: kind, augmentation, maxBroken, resize } = recipe.data;
   const shared = { seed: recipe.seed, shardSize: global / numShards };
-  const sampler = createSampler(
-    split.train,
-    typeof kind === 'string'
-      ? { ...shared, kind, globalBatch: global }
-      : {
-          ...shared,
-          kind: 'pk',
-          classesPerBatch: kind.P,
-          imagesPerClass: kind.K,
-          ...(kind.cameras === true && { acrossSources: true }),
-        },
+  const { sampler, split, warnings } = checkTrainingData(recipe, turned, () =>
+    createSampler(
+      turned.train,
+      typeof kind === 'string'
+        ? { ...shared, kind, globalBatch: global }
+        : {
+            ...shared,
+            kind: 'pk',
+            classesPerBatch: kind.P,
+            imagesPerClass: kind.K,
+            ...(kind.cameras === true && { acrossSources: true }),
+          },
+    ),
   );
   const shape = shapeOf(recipe);
   const extraShards = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / shared.shardSize);
@@ -108,6 +113,7 @@ export async function openTrainingData(
   const lastStep = totalSteps(recipe, sampler.stepsPerEpoch);
   return {
     split,
+    warnings,
     fingerprint: dataset.fingerprint,
     sampler,
     shape,

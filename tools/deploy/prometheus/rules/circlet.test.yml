@@ -26,6 +26,8 @@ tests:
         values: '0+1000x60'
       - series: 'circlet_workers_collective_seconds_total{run="r", instance="c", algorithm="ring"}'
         values: '0+2x60'
+      - series: 'circlet_embeddings_collapsed{run="r", instance="c"}'
+        values: '0x6 1x60'
     promql_expr_test:
       - expr: circlet:images_per_second
         eval_time: 2m
@@ -56,3 +58,13 @@ tests:
       - alertname: CircletInputTooSlow
         eval_time: 1m
         exp_alerts: []
+      - alertname: CircletEmbeddingsCollapsed
+        eval_time: 20s
+        exp_alerts: []
+      - alertname: CircletEmbeddingsCollapsed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { run: r, instance: c, severity: critical }
+            exp_annotations:
+              summary: 'r: the embeddings have collapsed, and the model no longer tells classes apart'
+              action: lower the learning rate, add a warm-up, or start from pretrained weights

@@ -60,6 +60,12 @@ groups:
         annotations:
           summary: '{{ $labels.run }}: loss or gradient is not finite again and again'
           action: lower the learning rate, or lengthen its warm-up; refused.jsonl has the images of these batches
+      - alert: CircletEmbeddingsCollapsed
+        expr: circlet_embeddings_collapsed == 1
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.run }}: the embeddings have collapsed, and the model no longer tells classes apart'
+          action: lower the learning rate, add a warm-up, or start from pretrained weights
       - alert: CircletReplicasDiffer
         expr: increase(circlet_replica_differences_total[1h]) > 0
         labels: { severity: critical }

@@ -1,0 +1,155 @@
+import type { DatasetSplit, ImageDataset, PlannedSampler } from '@circlet/data';
+import { isPairLevel, memoryOf, type Recipe } from '@circlet/recipe';
+import { type DataProblem, TrainingDataError } from '../errors.ts';
+
+/** The sampler's first batches are searched for positive pairs, up to this many. */
+const MAX_SAMPLED_STEPS = 200;
+/** A pair-level loss gets a warning if a smaller fraction of its anchors has a positive. */
+const MIN_ANCHOR_FRACTION = 0.1;
+
+/** What the checks found, short of an error. */
+export interface CheckedData {
+  readonly sampler: PlannedSampler;
+  /** Its `unseen` is null if no metric can be computed on the held-out images. */
+  readonly split: DatasetSplit;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Checks all that the index shows about a training, without decoding an image: whether batches can be drawn, whether the losses
+ * find positives and negatives in them, and whether the held-out images can be evaluated.
+ *
+ * @param createSampler Called once it is known that the data fills a batch.
+ * @throws TrainingDataError with all problems, if training cannot start or cannot learn
+ */
+export function checkTrainingData(
+  recipe: Recipe,
+  split: DatasetSplit,
+  createSampler: () => PlannedSampler,
+): CheckedData {
+  const unscorable = split.unseen === null ? null : evaluationProblem(split.unseen);
+  const warnings = unscorable === null ? [] : [`the run will not be evaluated: ${unscorable}`];
+  const problems = batchProblems(recipe, split);
+  if (problems.length > 0) throw new TrainingDataError(problems, warnings);
+
+  const sampler = createSampler();
+  const pairLoss = recipe.losses.find(isPairLevel);
+  // A cross-batch memory finds positives in earlier batches.
+  if (pairLoss !== undefined && typeof recipe.data.sampler === 'string' && memoryOf(recipe) === null) {
+    const fraction = anchorFraction(split.train, sampler, recipe.batch.global);
+    const share = fraction === 0 ? 'no anchor has' : `only ${(100 * fraction).toFixed(1)}% of the anchors have`;
+    const text =
+      `${share} a positive (another image of its class) in the ${recipe.data.sampler} batches, which ${pairLoss.kind} needs. ` +
+      positivesAdvice(split.train, recipe.batch.global);
+    if (fraction === 0 && recipe.losses.every(isPairLevel)) {
+      const code = 'CIRCLET_DATA_NO_POSITIVES';
+      throw new TrainingDataError([{ code, text }], warnings);
+    }
+    if (fraction < MIN_ANCHOR_FRACTION) warnings.push(text);
+  }
+  return { sampler, split: unscorable === null ? split : { ...split, unseen: null }, warnings };
+}
+
+const CLASS_LEVEL_ADVICE =
+  "Add a second image to the classes, or train a class-level loss: --set=data.sampler=shuffled '--set=losses=[{kind: class-circle, gamma: 64, margin: 0.25}]'";
+
+function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: DatasetSplit): DataProblem[] {
+  const problems: DataProblem[] = [];
+  const numImages = train.items.length;
+  const numPaired = countPairedClasses(train);
+  const isCutByClass = unseen !== null && train.items.at(0)?.part === undefined;
+  const orAll = isCutByClass
+    ? `, or also train the ${unseen.classes.length} held-out classes with --set=data.unseenEvery=0`
+    : '';
+  const tooFewClasses = (text: string): number => problems.push({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text });
+  if (train.classes.length < 2) {
+    tooFewClasses(`${train.name} has one class, so no image has a negative. Add classes${orAll}`);
+  }
+  const needsPairs = typeof data.sampler === 'object' || (losses.every(isPairLevel) && memoryOf({ losses }) === null);
+  if (needsPairs && numPaired === 0) {
+    problems.push({
+      code: 'CIRCLET_DATA_ONE_IMAGE_PER_CLASS',
+      text: `every class of ${train.name} has one image, so no anchor has a positive. ${CLASS_LEVEL_ADVICE}`,
+    });
+  }
+  if (typeof data.sampler === 'object') {
+    const { P, K } = data.sampler;
+    if (numPaired > 0 && numPaired < P && train.classes.length >= 2) {
+      const advice = numPaired < 2 ? CLASS_LEVEL_ADVICE : `Pass --batch-size=${numPaired * K} or add classes${orAll}`;
+      tooFewClasses(
+        `a P×K batch takes ${P} classes (data.sampler.P) with at least 2 images each, and ${train.name} has ${numPaired}. ${advice}`,
+      );
+    }
+  } else if (numImages < batch.global) {
+    problems.push({
+      code: 'CIRCLET_DATA_TOO_FEW_IMAGES',
+      text: `a global batch takes ${batch.global} images, and ${train.name} has ${numImages}. Pass --batch-size=${numImages} or add images${orAll}`,
+    });
+  }
+  return problems;
+}
+
+function positivesAdvice(train: ImageDataset, globalBatch: number): string {
+  const P = Math.min(countPairedClasses(train), Math.floor(globalBatch / 2));
+  if (P < 2) return CLASS_LEVEL_ADVICE;
+  const batch = 2 * P === globalBatch ? '' : ` --batch-size=${2 * P}`;
+  return `Draw P×K batches with '--set=data.sampler={P: ${P}, K: 2}'${batch}, or train a class-level loss`;
+}
+
+/** Counts the classes that have at least two images. */
+function countPairedClasses({ classes, items }: ImageDataset): number {
+  const sizes = new Int32Array(classes.length);
+  items.forEach(({ classIndex }) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
+  return sizes.reduce((count, size) => count + Number(size >= 2), 0);
+}
+
+/** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
+function anchorFraction({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
+  let numAnchors = 0;
+  for (let position = 0; position < MAX_SAMPLED_STEPS; position++) {
+    const [epoch, step] = [Math.floor(position / sampler.stepsPerEpoch), position % sampler.stepsPerEpoch];
+    const sizes = new Map<number | undefined, number>();
+    for (let shard = 0; shard < globalBatch / sampler.shardSize; shard++) {
+      for (const item of sampler.shard(epoch, step, shard)) {
+        const label = items.at(item)?.classIndex;
+        sizes.set(label, (sizes.get(label) ?? 0) + 1);
+      }
+    }
+    for (const size of sizes.values()) if (size >= 2) numAnchors += size;
+  }
+  return numAnchors / (MAX_SAMPLED_STEPS * globalBatch);
+}
+
+/** Says why `scoreUnseen` has no meaningful metric for these images; null if it has one. */
+function evaluationProblem(heldOut: ImageDataset): string | null {
+  const { name, classes, items } = heldOut;
+  if (classes.length < 2) return `${name} has one class, on which every model scores 100%. Add classes`;
+  const galleryCameras = new Map<number, Set<number | undefined>>();
+  const queries: { readonly classIndex: number; readonly sourceIndex?: number }[] = [];
+  let hasCameras = true;
+  items.forEach((item) => {
+    const { part, classIndex, sourceIndex } = item;
+    if (part !== 'query' && part !== 'gallery') return;
+    hasCameras &&= sourceIndex !== undefined;
+    if (part === 'query') queries.push(item);
+    else
+      galleryCameras.set(
+        classIndex,
+        (galleryCameras.get(classIndex) ?? new Set<number | undefined>()).add(sourceIndex),
+      );
+  });
+  if (queries.length === 0) {
+    if (countPairedClasses(heldOut) > 0) return null;
+    return `every class of ${name} has one image, so no query has a match. Add a second image to these classes`;
+  }
+  if (!queries.some(({ classIndex }) => galleryCameras.has(classIndex))) {
+    return `no query of ${name} has its class in the gallery. Give a class the same name in both`;
+  }
+  const hasOtherCamera = ({ classIndex, sourceIndex }: (typeof queries)[number]): boolean =>
+    [...(galleryCameras.get(classIndex) ?? [])].some((camera) => camera !== sourceIndex);
+  if (!hasCameras || queries.some(hasOtherCamera)) return null;
+  return (
+    `every match of a query in ${name} is from the query's own camera, and the re-ID protocol ignores those. ` +
+    'Give the queries another camera number than the gallery'
+  );
+}

@@ -1,0 +1,91 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { applyOverrides, type OverrideValue, parseRecipe } from '@circlet/recipe';
+import { afterAll, describe, expect, it } from 'vitest';
+import { failure, naming } from '../../../vitest.matchers.ts';
+import { openTrainingData } from '../src/data/training-data.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'circlet-checks-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const recipe = parseRecipe(`name: test
+model: { backbone: iresnet, inputShape: [4, 4, 1] }
+losses: [{ kind: pair-circle, gamma: 80, margin: 0.4 }]
+data: { unseenEvery: 2, sampler: { P: 2, K: 2 } }
+batch: { global: 4 }
+optimizer: { kind: sgd, learningRate: 0.1 }
+epochs: 1`);
+
+const classCircle = { kind: 'class-circle', gamma: 64, margin: 0.25 };
+
+/** The files of class folders with these numbers of images. Every second class is held out. */
+const classesOf = (...sizes: number[]): string[] =>
+  sizes.flatMap((size, index) => Array.from({ length: size }, (_, image) => `id${100 + index}/${image}.png`));
+
+function market(queryCamera: number, firstQuery = 3): string[] {
+  const name = (person: number, camera: number, shot = 0): string => `000${person}_c${camera}s1_00000${shot}_00.jpg`;
+  return [0, 1].flatMap((index) => [
+    ...[0, 1].map((shot) => `bounding_box_train/${name(1 + index, 1, shot)}`),
+    `bounding_box_test/${name(3 + index, 1)}`,
+    `query/${name(firstQuery + index, queryCamera, 1)}`,
+  ]);
+}
+
+async function check(files: readonly string[], overrides: Record<string, OverrideValue> = {}) {
+  const folder = mkdtempSync(join(root, 'set-'));
+  for (const file of files) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), file);
+  }
+  await using data = await openTrainingData(applyOverrides(recipe, overrides), folder, 1);
+  return { warnings: data.warnings, isEvaluated: data.split.unseen !== null };
+}
+
+describe('before the first step', () => {
+  it.each([
+    ['class folders', classesOf(2, 2, 2, 1)],
+    ['queries of another camera', market(2)],
+  ])('%s pass', async (_, files) => {
+    expect(await check(files)).toEqual({ warnings: [], isEvaluated: true });
+  });
+
+  it.each([
+    ['camera', market(1)],
+    ['gallery', market(2, 5)],
+    ['one image', classesOf(2, 1, 2, 1)],
+    ['one class', classesOf(2, 2, 2)],
+  ])('an evaluation that cannot be computed is dropped with a warning: %s', async (cause, files) => {
+    expect(await check(files)).toEqual({ warnings: [naming(cause)], isEvaluated: false });
+  });
+
+  it('all problems are in one error', async () => {
+    await expect(check(classesOf(1, 1, 1, 1), { 'data.sampler': 'shuffled' })).rejects.toThrow(
+      failure('CIRCLET_DATA_ONE_IMAGE_PER_CLASS', 'positive', '--batch-size=2', 'evaluated'),
+    );
+  });
+
+  it('one training class is refused for any loss', async () => {
+    await expect(check(classesOf(4, 4), { 'data.sampler': 'shuffled', losses: [classCircle] })).rejects.toThrow(
+      failure('CIRCLET_DATA_TOO_FEW_CLASSES', 'data.unseenEvery=0'),
+    );
+  });
+
+  it('a class-level loss needs no positives', async () => {
+    const overrides = { 'data.sampler': 'shuffled', 'data.unseenEvery': 0, losses: [classCircle] };
+    expect((await check(classesOf(1, 1, 1, 1), overrides)).warnings).toEqual([]);
+  });
+
+  it('batches without positives are refused, and the advised sampler is accepted', async () => {
+    const files = classesOf(2, 2, 2, 2, 2, 2, 2, 2);
+    await expect(check(files, { 'data.sampler': 'class-balanced' })).rejects.toThrow(
+      failure('CIRCLET_DATA_NO_POSITIVES', 'data.sampler={P: 2, K: 2}'),
+    );
+    expect((await check(files, { 'data.sampler': '{P: 2, K: 2}' })).warnings).toEqual([]);
+  });
+
+  it('batches with few positives get a warning', async () => {
+    const { warnings } = await check(classesOf(...Array<number>(100).fill(2)), { 'data.sampler': 'shuffled' });
+    expect(warnings).toEqual([naming('positive', 'data.sampler')]);
+  });
+});
