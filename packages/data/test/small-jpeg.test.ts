@@ -37,7 +37,7 @@ describe('maybeDecodeSmallJpeg', () => {
     expect(Buffer.compare(Buffer.from((await maybeDecodeSmallJpeg(grey))?.values ?? []), await bySharp(grey))).toBe(0);
   });
 
-  it('takes no notice of turning marks, as sharp does here', async () => {
+  it('ignores the EXIF orientation, which is left to sharp', async () => {
     const plain = await noise(8, 16).jpeg().toBuffer();
     // APP1 of 34 bytes; in little endian a directory at 8 with one entry: tag 0x112, one short, 6 for a quarter turn.
     const turned = Buffer.from(

@@ -1,5 +1,6 @@
 import { flatten, type Pixels } from '@circlet/pixels';
 import { EmbedderImageError } from './errors.ts';
+import { applyOrientation, takeWebpOrientation } from './webp-orientation.ts';
 
 /**
  * An image, of any size: pixels row by row, of one (grey), three (RGB) or four channels (RGB and opacity), as `ImageData` and sharp's
@@ -14,7 +15,7 @@ export type EmbedderImage =
   | OffscreenCanvas
   | ImageBitmap;
 
-/** Its pixels on white. Turning marks (EXIF) and colour profiles are ignored, as in training. @throws EmbedderImageError */
+/** Its pixels on white. As in training, the EXIF orientation is applied and color profiles are ignored. @throws EmbedderImageError */
 export async function imagePixels(image: EmbedderImage, index: number): Promise<Pixels> {
   if (typeof image === 'object' && image !== null && 'data' in image) return given(image, index);
   if (typeof createImageBitmap === 'undefined') {
@@ -49,13 +50,18 @@ function given(image: Extract<EmbedderImage, { data: unknown }>, index: number):
 }
 
 async function drawn(image: Exclude<EmbedderImage, { data: unknown }>): Promise<Pixels> {
-  const source = image instanceof Blob ? await withoutTurningMark(image) : image;
-  const bitmap = await createImageBitmap(source, { premultiplyAlpha: 'none', colorSpaceConversion: 'none' });
+  const { file, orientation } =
+    image instanceof Blob ? await takeWebpOrientation(image) : { file: image, orientation: 1 };
+  const bitmap = await createImageBitmap(file, {
+    imageOrientation: 'from-image',
+    premultiplyAlpha: 'none',
+    colorSpaceConversion: 'none',
+  });
   try {
     const { width, height } = bitmap;
     const isMaybeTransparent = image instanceof Blob && image.type !== 'image/jpeg';
     const rgba = (isMaybeTransparent ? rgbaByTexture(bitmap) : null) ?? rgbaByCanvas(bitmap);
-    return flatten(height, width, rgba);
+    return applyOrientation(flatten(height, width, rgba), orientation);
   } finally {
     bitmap.close();
   }
@@ -98,27 +104,3 @@ function rgbaByTexture(bitmap: ImageBitmap): Uint8Array | null {
     gl.getExtension('WEBGL_lose_context')?.loseContext(); // browsers have few of them
   }
 }
-
-/**
- * A JPEG without what says how to turn it (EXIF), because browsers obey that and training does not. Other files are returned as they are.
- * Layout: ITU T.81, annex B; EXIF lies in segments APP1.
- */
-async function withoutTurningMark(file: Blob): Promise<Blob> {
-  const bytes = new Uint8Array(await file.arrayBuffer());
-  if (bytes[0] !== 0xff || bytes[1] !== 0xd8) return file;
-  const parts: Uint8Array<ArrayBuffer>[] = [bytes.subarray(0, 2)];
-  let at = 2;
-  // Segments up to the first scan: a mark, two bytes of length that count themselves, and what it holds.
-  while (bytes[at] === 0xff && at + 4 <= bytes.length) {
-    const [mark, high, low] = [bytes[at + 1] as number, bytes[at + 2] as number, bytes[at + 3] as number];
-    if (mark === START_OF_SCAN) break;
-    const end = at + 2 + 256 * high + low;
-    const isExif = mark === APP1 && String.fromCharCode(...bytes.subarray(at + 4, at + 8)) === 'Exif';
-    if (!isExif) parts.push(bytes.subarray(at, end));
-    at = end;
-  }
-  return new Blob([...parts, bytes.subarray(at)], { type: file.type });
-}
-
-const START_OF_SCAN = 0xda;
-const APP1 = 0xe1;

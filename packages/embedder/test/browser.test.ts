@@ -86,16 +86,18 @@ describe.skipIf(chromium === null)('loadEmbedder in a browser', () => {
           .jpeg({ quality: 90 })
           .toBuffer(),
     ],
-    [
-      'a JPEG with a mark that turns it',
-      'image/jpeg',
-      async () =>
-        sharp(await noise(30, 22, 3))
-          .blur(2)
-          .withMetadata({ orientation: 6 })
-          .jpeg()
-          .toBuffer(),
-    ],
+    // Upright they have the model's size: libvips resizes before it turns, which rounds differently.
+    ...([['jpeg', 6], ['png', 8], ...[2, 3, 4, 5, 6, 7, 8].map((value) => ['webp', value] as const)] as const).map(
+      ([format, orientation]): [string, string, () => Promise<Buffer>] => [
+        `a ${format} with EXIF orientation ${orientation}`,
+        `image/${format}`,
+        async () =>
+          sharp(await (orientation < 5 ? noise(20, 24, 3) : noise(24, 20, 3)))
+            .withMetadata({ orientation })
+            .toFormat(format, { lossless: true })
+            .toBuffer(),
+      ],
+    ),
     [
       'a JPEG with a colour profile',
       'image/jpeg',

@@ -2,10 +2,22 @@ import { createHash } from 'node:crypto';
 import type { Dataset, Items } from '../contract.ts';
 import type { IgnoredReason, SkippedFiles } from './skipped-files.ts';
 
+/**
+ * How an image file becomes pixels.
+ *
+ * - `viewer`: as an image viewer shows it, with the EXIF orientation applied.
+ * - `reference`: as the loaders of published benchmarks read it, which ignore the EXIF orientation.
+ * - `version-1`: as reader version 1 does. It ignores the orientation, takes BMP and AVIF for corrupt, and converts CMYK by a
+ *   generic print profile.
+ */
+export type Decoding = 'viewer' | 'reference' | 'version-1';
+
 /** All that a decoding process needs to know of an image, and a plain object so that it can be sent there. */
 export type ImageLocation = StoredAt & {
   /** Clockwise, once it has the square shape that is wanted. Default: none. */
   readonly quarterTurns?: 1 | 2 | 3;
+  /** Default: `viewer`. */
+  readonly decoding?: Decoding;
 };
 
 /** Where an image's bytes are. */

@@ -3,8 +3,8 @@ import { decodeText } from '@circlet/common';
 import { buildIndex, type IndexOptions } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import { isImageName } from '../core/file-names.ts';
-import type { ImageDataset } from '../core/image-dataset.ts';
-import { READER_VERSION } from '../core/reader-version.ts';
+import type { Decoding, ImageDataset } from '../core/image-dataset.ts';
+import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
 import { openWindow } from '../core/window.ts';
 import { openZip } from '../core/zip.ts';
 import { DataKindError, FormatUnsupportedError } from '../errors.ts';
@@ -72,9 +72,37 @@ const OPEN: Readonly<Record<DatasetKind, Open>> = {
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
   if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && (await isFile(source))) {
-    return await openImageFile(source, options);
+    return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));
   }
-  return OPEN[kind === 'auto' ? await kindOf(source, options) : kind](source, options);
+  const found = kind === 'auto' ? await kindOf(source, options) : kind;
+  const dataset = await OPEN[found](source, options);
+  // A prepared set records its own decoding.
+  return found === 'prepared' ? dataset : withDecoding(dataset, decodingOf(found, readerVersion));
+}
+
+/** The layouts of published benchmarks, whose scores are comparable only if the images are decoded as their references do. */
+const BENCHMARK_KINDS: readonly DatasetKind[] = [
+  'recordio',
+  'verification-bin',
+  'market1501',
+  'msmt17',
+  'cuhk03',
+  'cub',
+  'cars196',
+  'sop',
+  'in-shop',
+  'ijb',
+  'megaface',
+];
+
+function decodingOf(kind: DatasetKind, readerVersion: ReaderVersion): Decoding {
+  if (readerVersion === 1) return 'version-1';
+  return BENCHMARK_KINDS.includes(kind) ? 'reference' : 'viewer';
+}
+
+function withDecoding(dataset: ImageDataset, decoding: Decoding): ImageDataset {
+  if (decoding === 'viewer') return dataset;
+  return { ...dataset, locate: (itemIndex) => ({ ...dataset.locate(itemIndex), decoding }) };
 }
 
 /** Only a folder that nothing is said about is searched for tables and splits. The kind `folder` means class folders. */

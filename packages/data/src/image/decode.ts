@@ -2,11 +2,13 @@ import { readable } from '@circlet/common';
 import { fitPixels as fitPlainly, type Pixels, type ResizeKernel, toChannels } from '@circlet/pixels';
 import type { Sharp } from 'sharp';
 import type { ImageShape } from '../contract.ts';
+import type { Decoding } from '../core/image-dataset.ts';
 import { MAX_IMAGE_PIXELS } from '../limits.ts';
 import { alignFace } from '../transforms/align/align-face.ts';
+import { maybeDecodeBmp } from './bmp.ts';
 import { maybeDecodeNetpbm } from './netpbm.ts';
 import { loadSharp } from './sharp.ts';
-import { maybeDecodeSmallJpeg } from './small-jpeg.ts';
+import { maybeDecodeSmallJpeg, maybeJpegTraits } from './small-jpeg.ts';
 import { maybeDecodeSmallPng } from './small-png.ts';
 
 /** How an image of another size becomes the wanted one. */
@@ -20,9 +22,14 @@ export interface ResizeOptions {
   readonly kernel?: ResizeKernel;
 }
 
+interface DecodeOptions extends ResizeOptions {
+  /** Default: `viewer`. */
+  readonly decoding?: Decoding | undefined;
+}
+
 /**
- * Decodes to exactly `shape`. Transparent parts become white, 16 bits become 8, CMYK becomes RGB; turning marks (EXIF) and
- * colour profiles are ignored, as the loaders of the published results do: PIL and OpenCV.
+ * Decodes to exactly `shape`. Transparent parts become white, 16 bits become 8, and CMYK becomes RGB. The color profile of an RGB
+ * image is ignored, as PIL and OpenCV do.
  *
  * @param landmarks of a face, which is then aligned: docs/formats.md
  * @throws Error with a sentence when the bytes are not a whole image
@@ -30,15 +37,18 @@ export interface ResizeOptions {
 export async function decodeImage(
   bytes: Uint8Array,
   shape: ImageShape,
-  options: ResizeOptions,
+  options: DecodeOptions,
   landmarks?: readonly number[],
 ): Promise<Uint8Array> {
-  if (landmarks !== undefined) return fitPixels(alignFace(await decodePixels(bytes), landmarks), shape, options);
-  const plain = maybeDecodePlain(bytes);
+  const { decoding = 'viewer' } = options;
+  if (landmarks !== undefined)
+    return fitPixels(alignFace(await decodePixels(bytes, decoding), landmarks), shape, options);
+  const plain = await maybeDecodePlain(bytes, decoding);
   if (plain !== null) return fitPixels(plain, shape, options);
-  if (isOfPil(options.kernel)) return fitPixels(await decodePixels(bytes), shape, options);
+  if (isOfPil(options.kernel)) return fitPixels(await decodePixels(bytes, decoding), shape, options);
   const pixels =
-    (await maybeDecodeSmallJpeg(bytes, shape)) ?? (await reading(() => finish(sourceOf(bytes), shape, options)));
+    (await maybeDecodeUprightJpeg(bytes, decoding, shape)) ??
+    (await reading(() => finish(flattened(bytes, decoding), shape, options)));
   return toChannels(pixels, shape.channels);
 }
 
@@ -46,27 +56,63 @@ export async function decodeImage(
  * Decodes in the image's own size, to RGB, or grey where a PGM is.
  * @throws Error with a sentence when the bytes are not a whole image
  */
-export async function decodePixels(bytes: Uint8Array): Promise<Pixels> {
+export async function decodePixels(bytes: Uint8Array, decoding: Decoding = 'viewer'): Promise<Pixels> {
   return (
-    maybeDecodePlain(bytes) ?? (await maybeDecodeSmallJpeg(bytes)) ?? (await reading(() => toPixels(sourceOf(bytes))))
+    (await maybeDecodePlain(bytes, decoding)) ??
+    (await maybeDecodeUprightJpeg(bytes, decoding)) ??
+    (await reading(() => toPixels(flattened(bytes, decoding))))
   );
 }
 
-function maybeDecodePlain(bytes: Uint8Array): Pixels | null {
-  return maybeDecodeNetpbm(bytes) ?? maybeDecodeSmallPng(bytes);
+/** Decodes the files whose pixels do not come out of sharp's usual pipeline. */
+async function maybeDecodePlain(bytes: Uint8Array, decoding: Decoding): Promise<Pixels | null> {
+  const pixels = maybeDecodeNetpbm(bytes) ?? maybeDecodeSmallPng(bytes);
+  if (pixels !== null || decoding === 'version-1') return pixels;
+  return maybeDecodeBmp(bytes) ?? (await reading(() => maybeDecodeCmyk(bytes, decoding)));
+}
+
+/** The fast decoder knows nothing of orientations, so it leaves files with EXIF data to sharp. */
+async function maybeDecodeUprightJpeg(
+  bytes: Uint8Array,
+  decoding: Decoding,
+  size?: ImageShape,
+): Promise<Pixels | null> {
+  if (decoding === 'viewer' && maybeJpegTraits(bytes)?.hasExif === true) return null;
+  return await maybeDecodeSmallJpeg(bytes, size);
+}
+
+/**
+ * libvips converts CMYK by a generic print profile. PIL multiplies the inks instead, and so do browsers if the file has no profile.
+ * A viewer uses the file's own profile where there is one.
+ */
+async function maybeDecodeCmyk(bytes: Uint8Array, decoding: Decoding): Promise<Pixels | null> {
+  if (maybeJpegTraits(bytes)?.isCmyk !== true && !TIFF.test(headOf(bytes))) return null;
+  const { space, channels, depth, hasProfile } = await sourceOf(bytes, decoding).metadata();
+  if (space !== 'cmyk' || channels !== 4 || depth !== 'uchar') return null;
+  if (hasProfile && decoding === 'viewer') return await toPixels(sourceOf(bytes, decoding, false));
+  const inks = sourceOf(bytes, decoding).pipelineColourspace('cmyk').toColourspace('cmyk');
+  const { data, info } = await inks.raw().toBuffer({ resolveWithObject: true });
+  const values = new Uint8Array(info.height * info.width * 3).map((_, at) => {
+    const pixel = 4 * Math.floor(at / 3);
+    return Math.round(((255 - (data[pixel + (at % 3)] as number)) * (255 - (data[pixel + 3] as number))) / 255);
+  });
+  return { height: info.height, width: info.width, channels: 3, values };
+}
+
+function flattened(bytes: Uint8Array, decoding: Decoding): Sharp {
+  return sourceOf(bytes, decoding).flatten({ background: '#ffffff' });
 }
 
 /** @throws Error where the bytes are of no format that is decoded */
-function sourceOf(bytes: Uint8Array): Sharp {
-  if (!isPixelFormat(bytes)) throw new Error('expected a PNG, JPEG, PGM or PPM image, got something else');
+function sourceOf(bytes: Uint8Array, decoding: Decoding, ignoreIcc = true): Sharp {
+  mustBePixelFormat(headOf(bytes), decoding);
   // 'error' takes truncation and damage for errors, and lets pass what decoders merely warn about.
-  const image = loadSharp()(bytes, {
+  return loadSharp()(bytes, {
     failOn: 'error',
-    autoOrient: false,
-    ignoreIcc: true,
+    autoOrient: decoding === 'viewer',
+    ignoreIcc,
     limitInputPixels: MAX_IMAGE_PIXELS,
   });
-  return image.flatten({ background: '#ffffff' });
 }
 
 async function reading<T>(read: () => Promise<T>): Promise<T> {
@@ -79,13 +125,25 @@ async function reading<T>(read: () => Promise<T>): Promise<T> {
   }
 }
 
-/**
- * What data sets are made of: PNG, JPEG, and by mistake in files named so GIF, WebP and TIFF. Not SVG, PDF and whatever else libvips
- * would take, in which a document says what is to be read and computed.
- */
-function isPixelFormat(bytes: Uint8Array): boolean {
-  const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(12, bytes.length)).toString('latin1');
-  return /^(\x89PNG\r\n\x1a\n|\xff\xd8\xff|GIF8|RIFF[^]{4}WEBP|II\*\0|MM\0\*)/.test(head);
+/** How files start: PNG, JPEG, GIF, WebP and classic TIFF. */
+const VERSION_1_FORMATS = /^(\x89PNG\r\n\x1a\n|\xff\xd8\xff|GIF8|RIFF[^]{4}WEBP|II\*\0|MM\0\*)/;
+/** Classic TIFF and BigTIFF. */
+const TIFF = /^(II[*+]\0|MM\0[*+])/;
+/** The brand may be the major one or a compatible one. */
+const AVIF = /^[^]{4}ftyp([^]{4})*avi[fs]/;
+const HEIC = /^[^]{4}ftyp(hei[cxms]|hev[cx]|mif1|msf1)/;
+
+function headOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(32, bytes.length)).toString('latin1');
+}
+
+/** Refuses SVG and whatever else libvips would take in which a document says what is to be read and computed. */
+function mustBePixelFormat(head: string, decoding: Decoding): void {
+  if (VERSION_1_FORMATS.test(head)) return;
+  if (decoding !== 'version-1' && (TIFF.test(head) || AVIF.test(head))) return;
+  if (HEIC.test(head)) throw new Error('a HEIC image, which is not decoded; convert it to JPEG');
+  const newer = decoding === 'version-1' ? '' : ' AVIF, BMP,';
+  throw new Error(`expected a PNG, JPEG, WebP, GIF, TIFF,${newer} PGM or PPM image, got something else`);
 }
 
 /**

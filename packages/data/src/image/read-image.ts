@@ -72,11 +72,12 @@ export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageRea
     if (known) return known;
     const image = await stored(location);
     if (image.kind === 'pixels') return fitPixels(image.pixels, shape, options);
+    const { decoding } = location;
     const landmarks = location.kind === 'file' ? location.landmarks : undefined;
     const values =
       location.kind === 'file' && location.box !== undefined
-        ? await fitPixels(cropRegion(await decodePixels(image.bytes), location), shape, options)
-        : await decodeImage(image.bytes, shape, options, landmarks);
+        ? await fitPixels(cropRegion(await decodePixels(image.bytes, decoding), location), shape, options)
+        : await decodeImage(image.bytes, shape, { ...options, decoding }, landmarks);
     kept?.keep(location, values);
     return values;
   };

@@ -66,6 +66,20 @@ async function loadDecoder(): Promise<Decoder> {
   return { jpeg: new JPEGDecoder(), numFailures: 0 };
 }
 
+/** What a JPEG's header says that a viewer heeds; null for other files. */
+export function maybeJpegTraits(bytes: Uint8Array): { readonly hasExif: boolean; readonly isCmyk: boolean } | null {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (bytes.length < 4 || view.getUint16(0) !== START) return null;
+  const traits = { hasExif: false, isCmyk: false };
+  for (let at = 2; at + 10 <= bytes.length; at += 2 + view.getUint16(at + 2)) {
+    const marker = view.getUint16(at);
+    if (marker === START_OF_SCAN) break;
+    if (marker === EXIF) traits.hasExif = true;
+    if (marker >= BASELINE_FRAME && marker <= PROGRESSIVE_FRAME) traits.isCmyk = view.getUint8(at + 9) === 4;
+  }
+  return traits;
+}
+
 /** What the header promises, where it is baseline JPEG of 8 bits, grey or in three colours, with nothing that libvips heeds besides. */
 function maybePlainFrame(bytes: Uint8Array): Frame | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -88,7 +102,10 @@ function maybePlainFrame(bytes: Uint8Array): Frame | null {
 /** Markers of ITU T.81, table B.1. */
 const START = 0xffd8;
 const BASELINE_FRAME = 0xffc0;
+const PROGRESSIVE_FRAME = 0xffc2;
 const START_OF_SCAN = 0xffda;
+/** APP1. */
+const EXIF = 0xffe1;
 /** Huffman tables, quantisation tables, restart interval, comment. */
 const TABLES: readonly number[] = [0xffc4, 0xffdb, 0xffdd, 0xfffe];
 /** What applications add: APP0 to APP15. */

@@ -58,7 +58,13 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
   const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
   const index = maybeLayoutOf(flags.index) === null ? null : openIndex(flags.index);
   const { directory } = locateTensorflow();
-  await using queries = await openImages(flags.query, 'auto', flags);
+  // Queries are decoded as the index's images were.
+  await using queries = await openImages(
+    flags.query,
+    'auto',
+    flags,
+    index === null ? undefined : (index.about.data.readerVersion ?? 1),
+  );
   if (queries.items.length * k > MAX_SEARCH_RESULTS) {
     throw new WorkerUsageError(
       `--query: expected at most ${count(MAX_SEARCH_RESULTS)} results, got ${count(queries.items.length)} images of which each has ${count(k)}; lower --k, or search in parts`,

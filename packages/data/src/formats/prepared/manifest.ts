@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isCount, isRecord } from '@circlet/common';
-import type { IgnoredReason } from '../../core/image-dataset.ts';
+import type { Decoding, IgnoredReason } from '../../core/image-dataset.ts';
 import { FormatError, FormatUnsupportedError } from '../../errors.ts';
 import { MAX_MANIFEST_BYTES } from '../../limits.ts';
 import { IJB_LIST } from '../faces/ijb-lists.ts';
@@ -32,6 +32,8 @@ export interface Manifest {
   readonly name: string;
   /** The fingerprint of what was prepared, and how images are stored: `as encoded`, or their size as pixels. */
   readonly from: { readonly fingerprint: string; readonly stored: string };
+  /** How the source's images are decoded. A set that does not say was made by reader version 1. */
+  readonly decoding?: Decoding;
   readonly images: number;
   readonly classes: number;
   readonly sources: readonly string[];
@@ -75,6 +77,9 @@ function problemOf(found: unknown): string | null {
     if (!isCount(found[key])) return `${key}: expected a whole number from 0`;
   }
   if (typeof found['name'] !== 'string') return 'name: expected a text';
+  if (![undefined, 'viewer', 'reference', 'version-1'].includes(found['decoding'] as string)) {
+    return 'decoding: expected viewer, reference or version-1';
+  }
   const { sources, shards, sha256, from, lists = [], ignored = {} } = found;
   if (!isListOf(sources, (source) => typeof source === 'string')) return 'sources: expected a list of texts';
   if (!isListOf(shards, isShard)) return 'shards: expected a list of file, bytes and images';

@@ -60,6 +60,7 @@ export function openPrepared(path: string, options: LinkOptions): ImageDataset {
       path: shardPath(index),
       offset: table.offsetOf(index),
       bytes: table.bytesOf(index),
+      decoding: manifest.decoding ?? 'version-1',
     }),
   });
 }

@@ -201,6 +201,7 @@ async function unfinishedPreparation(
           version: PREPARED_VERSION,
           name: dataset.name,
           from: { fingerprint: dataset.fingerprint, stored: pixels },
+          decoding: dataset.locate(0).decoding ?? 'viewer',
           images: numImages,
           classes: dataset.classes.length,
           sources: dataset.sources,

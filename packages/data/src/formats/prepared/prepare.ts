@@ -83,14 +83,14 @@ async function imageToStore(
 ): Promise<StoredImage> {
   const location = dataset.locate(place);
   const stored = await reader.stored(location);
-  let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes);
+  let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, location.decoding);
   const hasRegion = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
   if (hasRegion) pixels = cropRegion(pixels, location);
   if (shape !== null) {
     // Where it is to become smaller by libvips, decoding and shrinking are one: the same pixels as in training.
     const values =
       stored.kind === 'encoded' && !hasRegion
-        ? await decodeImage(stored.bytes, shape, resize)
+        ? await decodeImage(stored.bytes, shape, { ...resize, decoding: location.decoding })
         : await fitPixels(pixels, shape, resize);
     return { kind: 'pixels', pixels: { ...shape, values } };
   }
