@@ -74,13 +74,15 @@ export class CollectiveMismatchError extends CollectiveError {
   }
 }
 
-/** Sealed frames came of which those before are missing: somebody on the way has taken them out. */
+/** Protected frames are missing or were changed on their way. */
 export class FramesLostError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_FRAMES_LOST';
   readonly peer: number;
 
   constructor(peer: number) {
-    super(`frames of rank ${peer} were lost on their way, which a sound network does not do; form a new generation`);
+    super(
+      `frames of rank ${peer} were lost or changed on their way, which a sound network does not do; form a new generation`,
+    );
     this.peer = peer;
   }
 }

@@ -280,14 +280,12 @@ describe('encrypted connections', () => {
   it('are made with members alone: who has no keys, or others, gets nowhere, and the run goes on', async () => {
     await using run = await pair('encrypted');
     const [address = ''] = run.endpoints;
-    const { publicKey, secretKey } = newKeyPair();
-    const keys = { curvePublicKey: publicKey, curveSecretKey: secretKey };
     using _withoutKeys = stranger(address);
     await run.counted(1);
-    using _ofAnotherJob = stranger(address, { ...keys, curveServerKey: newKeyPair().publicKey });
+    using _ofAnotherJob = stranger(address, passwordOptions(newKeyPair(), newKeyPair().publicKey, 0));
     await run.counted(2);
     // The public key of a rank is no secret.
-    using _withOwnKeys = stranger(address, { ...keys, curveServerKey: run.endpoints[KEY_AT] });
+    using _withOwnKeys = stranger(address, passwordOptions(newKeyPair(), run.endpoints[KEY_AT] ?? '', 0));
     await run.counted(3);
     const [, port = ''] = /:(\d+)$/.exec(address) ?? [];
     const connection = createConnection(Number(port), '127.0.0.1');
@@ -297,6 +295,39 @@ describe('encrypted connections', () => {
     connection.destroy();
     expect(run.strangers).toEqual(['no-keys', 'no-keys', 'unknown-key', 'no-keys']);
     await run.mustSum();
+  });
+
+  it('show neither values nor names to a reader, whose copy of the password opens nothing', async () => {
+    using relay = await startRelay();
+    await using run = await pair('encrypted', 1, relay);
+    await run.mustSum();
+    const wire = Buffer.concat(relay.seen.flat());
+    expect(wire.length).toBeGreaterThan(20_000);
+    const values = [1, 3].map((value) => Buffer.from(new Float32Array(4).fill(value).buffer));
+    expect([...values, Buffer.from('bucket')].filter((text) => wire.includes(text))).toEqual([]);
+    using _reader = stranger(run.endpoints[0] ?? '', relay.password);
+    await run.counted(1);
+    expect(run.strangers).toEqual(['no-keys']);
+    await run.mustSum();
+  });
+
+  it.each<[string, (message: Message, earlier: Message) => Message]>([
+    ['changed', ([head, payload]) => [head as Buffer, Buffer.alloc(payload?.length ?? 0)]],
+    ['replayed', (_message, earlier) => earlier],
+    ['cut short', ([head]) => [(head as Buffer).subarray(0, 5)]],
+  ])('end the group when a frame is %s on its way', async (_how, change) => {
+    using relay = await startRelay();
+    await using run = await pair('encrypted', 1, relay);
+    await run.mustSum();
+    const earlier = relay.seen.at(-1) as Message;
+    relay.change = (message) => change(message, earlier);
+    const sums = run.groups.map((group) => group.allReduce(new Float32Array(5_000), { name: 'bucket' }));
+    const [, ofReceiver] = await Promise.allSettled(sums);
+    expect(ofReceiver).toEqual({
+      status: 'rejected',
+      reason: failure({ code: 'CIRCLET_COLLECTIVE_FRAMES_LOST', peer: 0 }),
+    });
+    expect(run.strangers).toEqual(['forged']);
   });
 
   it('wait for a rank that is told later who the members are', async () => {

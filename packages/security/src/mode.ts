@@ -4,7 +4,7 @@
  * - `plain`: nothing is checked. For one host, or a network that nobody else is on.
  * - `authenticated`: control messages are encrypted (CURVE), data connections made with members alone (PLAIN) and frames sealed: read by
  *   anybody, changed by nobody.
- * - `encrypted`: everything is encrypted (CURVE).
+ * - `encrypted`: control messages (CURVE) and frames (AES-256-GCM) are encrypted.
  */
 export type SecurityMode = (typeof SECURITY_MODES)[number];
 

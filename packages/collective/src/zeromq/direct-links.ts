@@ -49,7 +49,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   async function connect(index: number, lane: Lane, peer: number): Promise<void> {
     const at = placeOf(index);
     const keys = bound.guard.pushOptions(endpoints[peer]?.[KEY_AT] ?? '');
-    const push = pushLane({ lingerMs: 0, peerTimeoutMs: bound.peerTimeoutMs, keys, sealer: seals.sealer(peer, at) });
+    const push = pushLane({ lingerMs: 0, peerTimeoutMs: bound.peerTimeoutMs, keys, protect: seals.sender(peer, at) });
     linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
     waitingFor.add(`${lane} ${peer}`);
     push.onDisconnect(() => onDisconnect(peer));
@@ -68,6 +68,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
         {
           ...{ ranks: peers, job, generation, size, guard: bound.guard },
           inspector: (peer) => seals.inspector(peer, placeOf(index)),
+          decryptor: (peer) => seals.decryptor(peer, placeOf(index)),
         },
         {
           greeted(peer) {

@@ -1,8 +1,6 @@
 import { type FrameHeader, decodeFrame } from '@circlet/protocol';
 import {
-  allowList,
   commonSecret,
-  type FrameSealer,
   frameSealer,
   isPublicKey,
   type KeyPair,
@@ -15,6 +13,8 @@ import {
   type SecurityMode,
   unsealed,
 } from '@circlet/security';
+import { CollectiveArgumentError } from '../errors.ts';
+import { type DecryptFrame, frameDecryptor, frameEncryptor, type ProtectFrame } from './frame-cipher.ts';
 
 /** How a rank's lanes are kept from strangers. */
 export interface LaneSecurity {
@@ -49,11 +49,14 @@ export interface LaneGuard extends Disposable {
   admit(identity: GroupIdentity): GroupGuard | null;
 }
 
-/** Seals of the frames between the ranks of a group. */
+/** Protects the frames between the ranks of a group. `at` is the connection's place among the receiver's endpoints. */
 export interface GroupGuard {
-  /** @param at the connection's place among the receiver's endpoints */
-  sealer(peer: number, at: number): FrameSealer | null;
+  /** Each connection may ask once, because a second sender would repeat its nonces. */
+  sender(peer: number, at: number): ProtectFrame;
+  /** Null unless the mode is `authenticated`. */
   inspector(peer: number, at: number): SealInspector | null;
+  /** Null unless the mode is `encrypted`. */
+  decryptor(peer: number, at: number): DecryptFrame | null;
 }
 
 export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<LaneGuard> {
@@ -63,20 +66,20 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
   const members = new Promise<ReadonlySet<string>>((resolve) => (admit = resolve));
   const isEncrypted = mode === 'encrypted';
   const onUnproven = (): void => onStranger('no-keys');
-  const list = await (isEncrypted ? allowList(isMember) : passwordList({ keys: own, admit: isMember, onUnproven }));
+  // Passwords travel in the clear. Where nobody may gain by reading along, each is valid for one connection.
+  const list = await passwordList({ keys: own, admit: isMember, onUnproven, isSingleUse: isEncrypted });
+  let numConnections = 0;
+  const purposesInUse = new Set<string>();
   return {
     mode,
     publicKey: own.publicKey,
     onStranger,
-    pullOptions: { ...(isEncrypted ? { curveSecretKey: own.secretKey } : {}), ...list.socketOptions },
-    pushOptions: (peerKey) =>
-      isEncrypted
-        ? { curveServerKey: peerKey, curvePublicKey: own.publicKey, curveSecretKey: own.secretKey }
-        : passwordOptions(own, peerKey),
+    pullOptions: list.socketOptions,
+    pushOptions: (peerKey) => passwordOptions(own, peerKey, isEncrypted ? numConnections++ : undefined),
     admit(identity) {
       if (!identity.keys.every(isPublicKey)) return null;
       admit(new Set(identity.keys));
-      return isEncrypted ? { sealer: () => null, inspector: () => null } : sealingGuard(own, identity);
+      return groupGuard(own, identity, isEncrypted, purposesInUse);
     },
     [Symbol.dispose]() {
       // Who still waits is refused.
@@ -99,18 +102,36 @@ function openGuard(onStranger: OnStranger): LaneGuard {
     onStranger,
     pullOptions: {},
     pushOptions: () => ({}),
-    admit: () => ({ sealer: () => null, inspector: () => null }),
+    admit: () => ({
+      sender: () => (header, payload) => [header, payload],
+      inspector: () => null,
+      decryptor: () => null,
+    }),
     [Symbol.dispose]: () => undefined,
   };
 }
 
 /** A key for each connection and direction: a frame of one fits no other, of no other generation and of no other job. */
-function sealingGuard(own: KeyPair, { job, generation, rank, keys }: GroupIdentity): GroupGuard {
+function groupGuard(own: KeyPair, identity: GroupIdentity, isEncrypted: boolean, inUse: Set<string>): GroupGuard {
+  const { job, generation, rank, keys } = identity;
+  const label = isEncrypted ? 'circlet encrypted frame' : 'circlet frame';
   const secret = (peer: number, from: number, to: number, at: number): Buffer =>
-    commonSecret(own, keys[peer] ?? '', ['circlet frame', job, generation, from, to, at]);
+    commonSecret(own, keys[peer] ?? '', [label, job, generation, from, to, at]);
   return {
-    sealer: (peer, at) => frameSealer(secret(peer, rank, peer, at)),
-    inspector: (peer, at) => sealInspector(secret(peer, peer, rank, at)),
+    sender(peer, at) {
+      const purpose = JSON.stringify([job, generation, rank, peer, at]);
+      if (inUse.has(purpose)) {
+        throw new CollectiveArgumentError(
+          `rank ${rank} has used its sockets for generation ${generation} before; bind new ones`,
+        );
+      }
+      inUse.add(purpose);
+      if (isEncrypted) return frameEncryptor(secret(peer, rank, peer, at), rank);
+      const sealer = frameSealer(secret(peer, rank, peer, at));
+      return (header, payload) => [sealer.seal(header, payload), payload];
+    },
+    inspector: (peer, at) => (isEncrypted ? null : sealInspector(secret(peer, peer, rank, at))),
+    decryptor: (peer, at) => (isEncrypted ? frameDecryptor(secret(peer, peer, rank, at)) : null),
   };
 }
 

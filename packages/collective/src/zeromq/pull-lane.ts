@@ -3,6 +3,7 @@ import type { SealInspector } from '@circlet/security';
 import type { Pull } from 'zeromq';
 import type { Frame } from '../edge.ts';
 import { FramesLostError } from '../errors.ts';
+import { type DecryptFrame, senderOf } from './frame-cipher.ts';
 import { freePayload } from './frame-memory.ts';
 import { headerOf, type LaneGuard } from './lane-guard.ts';
 
@@ -15,6 +16,8 @@ export interface Senders {
   readonly guard: Pick<LaneGuard, 'mode' | 'onStranger'>;
   /** Of each of these ranks; null: their frames are not sealed. */
   readonly inspector: (rank: number) => SealInspector | null;
+  /** The mode `encrypted` needs one for each of these ranks. */
+  readonly decryptor?: (rank: number) => DecryptFrame | null;
 }
 
 export interface PullListeners {
@@ -30,9 +33,12 @@ export interface PullListeners {
 export async function readLane(socket: Pull, expected: Senders, listeners: PullListeners): Promise<void> {
   const greeted = new Set<number>();
   const inspectors = new Map(expected.ranks.map((rank) => [rank, expected.inspector(rank)]));
+  const decryptors = new Map(expected.ranks.map((rank) => [rank, expected.decryptor?.(rank)]));
+  const isEncrypted = expected.guard.mode === 'encrypted';
   try {
-    for await (const parts of socket) {
-      const header = acceptedHeader(parts as Buffer[], expected, inspectors);
+    for await (const received of socket) {
+      const parts = isEncrypted ? await decrypt(received, expected, decryptors) : (received as Buffer[]);
+      const header = acceptedHeader(parts, expected, inspectors);
       const [, payload] = parts;
       if (header === null) continue;
       if (header.kind === FRAME.ABORT) {
@@ -51,6 +57,25 @@ export async function readLane(socket: Pull, expected: Senders, listeners: PullL
   } catch (error) {
     listeners.failed(error as Error);
   }
+}
+
+/**
+ * Only members can connect, so a frame that does not decrypt was changed on its way. It ends the lane, which also keeps whoever
+ * changed it from sending more.
+ *
+ * @throws FramesLostError
+ */
+async function decrypt(
+  parts: readonly Buffer[],
+  { ranks, guard }: Senders,
+  decryptors: ReadonlyMap<number, DecryptFrame | null | undefined>,
+): Promise<Buffer[]> {
+  const [head = NOTHING, payload = NOTHING] = parts;
+  const sender = senderOf(head) ?? -1;
+  const frame = parts.length === 2 ? await decryptors.get(sender)?.(head, payload) : null;
+  if (frame) return [frame.header, frame.payload];
+  guard.onStranger('forged');
+  throw new FramesLostError(ranks.includes(sender) ? sender : (ranks[0] as number));
 }
 
 /**

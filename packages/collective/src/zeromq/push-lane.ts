@@ -1,6 +1,6 @@
 import { encodeFrame, type FrameHeader, isIPv6Address } from '@circlet/protocol';
-import type { FrameSealer } from '@circlet/security';
 import { Push } from 'zeromq';
+import type { ProtectFrame } from './frame-cipher.ts';
 import { HEARTBEAT_MS } from './lane-sockets.ts';
 
 /** Frames queued per direction: at 1 MiB each this keeps the link busy and holds little memory. */
@@ -21,11 +21,10 @@ export interface PushLaneOptions {
   readonly peerTimeoutMs: number;
   /** Options of the socket by which the other end knows this one. */
   readonly keys: object;
-  /** Null: frames are not sealed. */
-  readonly sealer: FrameSealer | null;
+  readonly protect: ProtectFrame;
 }
 
-export function pushLane({ lingerMs, peerTimeoutMs, keys, sealer }: PushLaneOptions): PushLane {
+export function pushLane({ lingerMs, peerTimeoutMs, keys, protect }: PushLaneOptions): PushLane {
   const socket = new Push({
     linger: lingerMs,
     sendHighWaterMark: HIGH_WATER_MARK,
@@ -48,8 +47,9 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, sealer }: PushLaneOpti
     send(header, payload) {
       // A ZeroMQ socket takes one pending send at a time; a second call would throw EBUSY.
       const sent = last.then(() => {
-        const head = encodeFrame(header);
-        return socket.send([sealer === null ? head : sealer.seal(head, payload), payload]);
+        const parts = protect(encodeFrame(header), payload);
+        // A small frame is queued without waiting, so that an ABORT leaves before the socket closes.
+        return parts instanceof Promise ? parts.then((ready) => socket.send(ready)) : socket.send(parts);
       });
       last = sent.catch(() => undefined);
       return sent;

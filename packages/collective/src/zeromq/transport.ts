@@ -72,7 +72,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
       lingerMs,
       peerTimeoutMs: bound.peerTimeoutMs,
       keys: bound.guard.pushOptions(keys[successor] ?? ''),
-      sealer: size === 1 ? null : seals.sealer(successor, at),
+      protect: seals.sender(successor, at),
     });
   const sends = new PendingSends();
   /** The connections of the ring: of each lane, then the further ones of `bulk`. */
@@ -190,7 +190,8 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
     socket.watch.onLast(() => suspect(predecessor, TRUTH_WITHIN_MS.predecessor));
     return new Promise((resolve, reject) => {
       const inspector = () => seals.inspector(predecessor, at);
-      const expected = { ranks: [predecessor], job, generation, size, guard: bound.guard, inspector };
+      const decryptor = () => seals.decryptor(predecessor, at);
+      const expected = { ranks: [predecessor], job, generation, size, guard: bound.guard, inspector, decryptor };
       void readLane(socket.pull, expected, {
         greeted: () => resolve(),
         frame: (frame) => inbox.put(frame),

@@ -1,0 +1,78 @@
+import { createDecipheriv, hkdfSync } from 'node:crypto';
+import { newKeyPair } from '@circlet/security';
+import { describe, expect, it } from 'vitest';
+import { failure } from '../../../vitest.matchers.ts';
+import { nodeGcm, POOLED_FROM_BYTES, runGcm } from '../src/zeromq/aes-gcm.ts';
+import { frameDecryptor, frameEncryptor, FRAMES_PER_KEY, senderOf } from '../src/zeromq/frame-cipher.ts';
+import { laneGuard } from '../src/zeromq/lane-guard.ts';
+
+const SECRET = Buffer.alloc(32, 7);
+const HEADER = Buffer.from('a header of odd size.');
+const bytesOf = (length: number): Buffer => Buffer.from(Uint8Array.from({ length }, (_, index) => index % 251));
+
+it('encrypts a large payload on a pool thread, to the same bytes as node:crypto, and leaves the input alone', async () => {
+  const payload = bytesOf(POOLED_FROM_BYTES + 8).subarray(3);
+  const message = { key: SECRET, nonce: bytesOf(12), associatedData: bytesOf(8), header: HEADER, payload, tag: null };
+  const expected = nodeGcm(message);
+  const pooled = runGcm(message);
+  expect(pooled).toBeInstanceOf(Promise);
+  const result = await pooled;
+  expect([result?.header, result?.tag]).toEqual([expected?.header, expected?.tag]);
+  expect(result?.payload.equals(expected?.payload as Buffer)).toBe(true);
+  expect(payload.equals(bytesOf(POOLED_FROM_BYTES + 8).subarray(3))).toBe(true);
+});
+
+describe.each([0, 100, POOLED_FROM_BYTES])('an encrypted frame of %i bytes', (length) => {
+  const payload = bytesOf(length);
+
+  it('names its sender and decrypts once', async () => {
+    const [head, body] = await frameEncryptor(SECRET, 5)(HEADER, payload);
+    const decrypt = frameDecryptor(SECRET);
+    const frame = await decrypt(head, Buffer.from(body));
+    expect([senderOf(head), frame?.header, frame?.payload.equals(payload)]).toEqual([5, HEADER, true]);
+    expect(await decrypt(head, body)).toBe(null);
+  });
+
+  it('is refused with any byte of its head changed, with another payload, under another key and out of order', async () => {
+    const encrypt = frameEncryptor(SECRET, 5);
+    const [head, body] = await encrypt(HEADER, payload);
+    const flipped = (bytes: Uint8Array, at: number) => bytes.map((byte, index) => (index === at ? byte ^ 1 : byte));
+    for (const at of head.keys()) expect(await frameDecryptor(SECRET)(flipped(head, at), Buffer.from(body))).toBe(null);
+    const other = length === 0 ? Buffer.alloc(1) : flipped(Buffer.from(body), length - 1);
+    expect(await frameDecryptor(SECRET)(head, other)).toBe(null);
+    expect(await frameDecryptor(Buffer.alloc(32))(head, Buffer.from(body))).toBe(null);
+    expect(await frameDecryptor(SECRET)(...(await encrypt(HEADER, payload)))).toBe(null);
+  });
+});
+
+it('gives every frame its own nonce, and changes the key after FRAMES_PER_KEY frames', async () => {
+  const [encrypt, decrypt] = [frameEncryptor(SECRET, 0), frameDecryptor(SECRET)];
+  const seen = new Set<string>();
+  for (let count = 0; count < FRAMES_PER_KEY; count++) {
+    const parts = await encrypt(HEADER, Buffer.alloc(16));
+    seen.add(Buffer.from(parts[1]).toString('hex'));
+    expect(await decrypt(...parts)).not.toBe(null);
+  }
+  expect(seen.size).toBe(FRAMES_PER_KEY);
+  const [head, body] = await encrypt(HEADER, Buffer.alloc(16));
+  const nonce = Buffer.alloc(12);
+  nonce.writeUInt32LE(FRAMES_PER_KEY);
+  const key = Buffer.from(hkdfSync('sha256', SECRET, '', `from frame ${FRAMES_PER_KEY}`, 32));
+  expect(createDecipheriv('aes-256-gcm', key, nonce).update(head.subarray(8, -16))).toEqual(HEADER);
+  expect(await decrypt(head, body)).not.toBe(null);
+});
+
+it.each(['authenticated', 'encrypted'] as const)(
+  'a rank (%s) has a key for each connection, and uses none twice',
+  async (mode) => {
+    using guard = await laneGuard({ mode, onStranger: () => undefined });
+    const identity = { job: 'job', generation: 1, rank: 0, keys: [guard.publicKey, newKeyPair().publicKey] };
+    const firstFrame = async (at: number, changes = {}) =>
+      Buffer.concat(
+        (await guard.admit({ ...identity, ...changes })?.sender(1, at)(HEADER, bytesOf(16))) ?? [],
+      ).toString('hex');
+    const frames = [firstFrame(0), firstFrame(1), firstFrame(0, { generation: 2 }), firstFrame(0, { job: 'other' })];
+    expect(new Set(await Promise.all(frames)).size).toBe(4);
+    await expect(firstFrame(0)).rejects.toThrow(failure('CIRCLET_COLLECTIVE_ARGUMENT'));
+  },
+);
