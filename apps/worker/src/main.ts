@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { CIRCLET_VERSION } from '@circlet/common';
+import { CIRCLET_VERSION, expandHomeInArgument } from '@circlet/common';
 import type { EmbedFlags } from '@circlet/inference/embed';
 import { whole } from '@circlet/inference/integer-flag';
 import type { SearchFlags } from '@circlet/inference/search';
@@ -259,7 +259,7 @@ program
 
 async function main(): Promise<void> {
   try {
-    await program.parseAsync();
+    await program.parseAsync(process.argv.map(expandHomeInArgument));
   } catch (error) {
     if (error instanceof CommanderError) {
       process.exitCode = error.exitCode === 0 ? 0 : 2;

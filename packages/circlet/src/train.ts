@@ -14,6 +14,12 @@ export interface TrainOptions extends CallOptions {
   readonly data?: string;
   /** Overrides of recipe values by dotted key: `{ 'optimizer.learningRate': 0.05 }`. */
   readonly set?: Readonly<Record<string, unknown>>;
+  /** Pretrained weights: a PyTorch, safetensors or ONNX file, or a run's folder. */
+  readonly pretrained?: string;
+  /** The peak learning rate. */
+  readonly lr?: number;
+  /** The global batch size over all workers. A P×K sampler keeps its K. */
+  readonly batchSize?: number;
   readonly epochs?: number;
   /** Stops after this many steps, without shortening the learning-rate schedule. */
   readonly steps?: number;

@@ -12,6 +12,7 @@ export { formatBytes } from './bytes.ts';
 export { decodeText, decodeUtf8OrWindows } from './decode-text.ts';
 export { duration } from './duration.ts';
 export { CircletError, EXIT, PortInUseError, UsageError } from './errors.ts';
+export { expandHome, expandHomeInArgument } from './home-path.ts';
 export { isAlive, POOL_THREADS, programPath, WORKER_PIPES } from './programs.ts';
 export { readable } from './readable.ts';
 export { type Style, styleFor } from './terminal-style.ts';

@@ -101,7 +101,7 @@ export function crossProblems(recipe: Recipe): string[] {
     const { P, K } = data.sampler;
     refuse(
       P * K !== batch.global,
-      `data.sampler: expected P·K to be batch.global ${batch.global}, got ${P}·${K} = ${P * K}`,
+      `data.sampler: expected P·K to be batch.global ${batch.global}, got ${P}·${K} = ${P * K}; --batch-size=N sets both, keeping K`,
     );
     const pairLevel = losses.find(isPairLevel);
     refuse(
@@ -141,11 +141,11 @@ export function crossProblems(recipe: Recipe): string[] {
   );
   refuse(
     schedule.warmupEpochs > 0 && schedule.warmupSteps > 0,
-    'schedule.warmupEpochs: expected either it or warmupSteps, got both',
+    'schedule.warmupEpochs: expected either it or warmupSteps, got both; set one of them to 0',
   );
   refuse(
     schedule.warmupEpochs >= recipe.epochs,
-    `schedule.warmupEpochs: expected less than epochs ${recipe.epochs}, got ${schedule.warmupEpochs}`,
+    `schedule.warmupEpochs: expected less than epochs ${recipe.epochs}, got ${schedule.warmupEpochs}; --set=schedule.warmupEpochs=0 trains without a warm-up`,
   );
   refuse(
     schedule.kind === 'step' && schedule.milestones.some((at, i, all) => i > 0 && at <= (all[i - 1] ?? 0)),
@@ -153,7 +153,7 @@ export function crossProblems(recipe: Recipe): string[] {
   );
   refuse(
     validation.everyEpochs > 0 && validation.everySteps > 0,
-    'validation.everyEpochs: expected either it or everySteps, got both',
+    'validation.everyEpochs: expected either it or everySteps, got both; set one of them to 0',
   );
   refuse(
     validation.earlyStop !== null && validation.everyEpochs === 0 && validation.everySteps === 0,

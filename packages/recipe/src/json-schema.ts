@@ -3,6 +3,7 @@ import { recipeSchema } from './schema.ts';
 
 /** The part of JSON Schema that the recipe's schema uses. */
 interface Schema {
+  readonly type?: string | readonly string[];
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly items?: Schema;
   readonly anyOf?: readonly Schema[];
@@ -24,6 +25,36 @@ let whole: Schema | undefined;
  * @param kind narrows a discriminated union to the branch with this `kind`
  */
 export function keysAt(path: readonly PropertyKey[], kind?: string): Map<string, unknown[]> {
+  const branches = branchesAt(path);
+  const fitting = branches.filter(({ properties }) => fixedValues(properties?.['kind']).includes(kind));
+  const keys = new Map<string, unknown[]>();
+  for (const { properties } of fitting.length > 0 ? fitting : branches) {
+    for (const [key, schema] of Object.entries(properties ?? {})) {
+      keys.set(key, [...(keys.get(key) ?? []), ...fixedValues(schema)]);
+    }
+  }
+  return keys;
+}
+
+/** Tells whether the value at a path is free text, such as a path or a pattern, or else null. */
+export function isTextAt(path: readonly PropertyKey[]): boolean {
+  const branches = branchesAt(path).filter(({ type }) => type !== 'null');
+  const isText = (schema: Schema): boolean =>
+    fixedValues(schema).length === 0 && [schema.type].flat().every((type) => type === 'string' || type === 'null');
+  return branches.length > 0 && branches.every(isText);
+}
+
+/** Returns every dotted key of a recipe, those nearest the top first. A list's keys are given for its entry 0. */
+export function allKeys(): string[] {
+  const paths: PropertyKey[][] = [[]];
+  for (const path of paths) {
+    paths.push(...[...keysAt(path).keys()].map((key) => [...path, key]));
+    if (keysAt([...path, 0]).size > 0) paths.push([...path, 0]);
+  }
+  return paths.slice(1).map((path) => path.join('.'));
+}
+
+function branchesAt(path: readonly PropertyKey[]): Schema[] {
   whole ??= recipeJsonSchema();
   let branches = flatten([whole]);
   for (const part of path) {
@@ -35,14 +66,7 @@ export function keysAt(path: readonly PropertyKey[], kind?: string): Map<string,
       }),
     );
   }
-  const fitting = branches.filter(({ properties }) => fixedValues(properties?.['kind']).includes(kind));
-  const keys = new Map<string, unknown[]>();
-  for (const { properties } of fitting.length > 0 ? fitting : branches) {
-    for (const [key, schema] of Object.entries(properties ?? {})) {
-      keys.set(key, [...(keys.get(key) ?? []), ...fixedValues(schema)]);
-    }
-  }
-  return keys;
+  return branches;
 }
 
 function flatten(schemas: readonly Schema[]): Schema[] {

@@ -1,9 +1,15 @@
 import { RecipeInvalidError } from './errors.ts';
+import { isTextAt, keysAt } from './json-schema.ts';
+import { nearest } from './nearest.ts';
 import { checkSchema, settleRecipe } from './parse.ts';
 import { type Recipe, type WrittenRecipe } from './recipe.ts';
+import { suggestKey } from './suggest-key.ts';
 import { readYaml } from './yaml.ts';
 
-/** Strings are read as YAML scalars, as they come from a command line: `'64'` is the number 64, `'null'` is null. */
+/**
+ * Strings are read as YAML, as they come from a command line: `'64'` is the number 64, `'null'` is null. For a key that takes free
+ * text, such as a path, a string is taken literally unless it is empty, `null` or in quotes.
+ */
 export type OverrideValue = string | number | boolean | null | readonly OverrideValue[] | OverrideRecord;
 
 interface OverrideRecord {
@@ -15,7 +21,8 @@ interface OverrideRecord {
  *
  *     applyOverrides(recipe, { precision: 'bf16', 'batch.global': 64, 'losses.0.gamma': 128 })
  *
- * A path is keys with dots between; entries of a list by number. A mapping as value replaces the whole mapping.
+ * A path is keys with dots between; entries of a list by number. A mapping as value replaces the whole mapping. A new
+ * `kind` drops the keys that only the old kind has.
  * @param auto what `precision: auto` means on the hardware at hand
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) with all problems
  */
@@ -34,25 +41,60 @@ export function overrideWritten(
 ): WrittenRecipe {
   const document = structuredClone(recipe) as unknown as Record<string, unknown>;
   const problems: string[] = [];
-  for (const [path, value] of Object.entries(overrides)) {
-    const parts = path.split('.');
-    const last = parts.pop() ?? '';
-    let place: Record<string, unknown> | undefined = document;
-    for (const part of parts) place = containerIn(place, part);
-    if (place === undefined || !isPlace(place, last)) {
-      problems.push(`${path}: expected a place in the recipe, got a path that leads nowhere`);
-    } else {
-      place[last] = typeof value === 'string' ? scalar(value) : value;
+  const written = new Set(Object.keys(overrides).map((key) => pathOf(key).join('.')));
+  for (const [key, value] of Object.entries(overrides)) {
+    const path = pathOf(key);
+    const [parent, last = ''] = [path.slice(0, -1), path.at(-1)];
+    const place = placeAt(document, parent);
+    if (place === undefined || !isPlace(place, String(last))) {
+      problems.push(`${key}: the recipe has no such key${hintFor(path)}`);
+      continue;
+    }
+    place[last] = typeof value === 'string' ? valueOf(value, path) : value;
+    if (last !== 'kind' || typeof place[last] !== 'string') continue;
+    const [ofAnyKind, ofNewKind] = [keysAt(parent), keysAt(parent, place[last])];
+    for (const name of ofAnyKind.keys()) {
+      if (!ofNewKind.has(name) && !written.has([...parent, name].join('.'))) Reflect.deleteProperty(place, name);
     }
   }
   if (problems.length > 0) throw new RecipeInvalidError(problems);
   return checkSchema(document);
 }
 
-/** Of what the recipe itself holds: `__proto__` is a place in every object there is. */
-function containerIn(place: Record<string, unknown> | undefined, part: string): Record<string, unknown> | undefined {
-  const value = place !== undefined && Object.hasOwn(place, part) ? place[part] : undefined;
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
+type Path = readonly (string | number)[];
+
+/** Reads `losses.0.gamma`, and `losses[0].gamma` as messages spell it. */
+function pathOf(key: string): Path {
+  const parts = key.replace(/\[(\d+)\]/g, '.$1').split('.');
+  return parts.map((part) => (/^\d{1,9}$/.test(part) ? Number(part) : part));
+}
+
+/** Follows own properties only, since every object has a `__proto__`. A mapping is created where the schema allows one. */
+function placeAt(document: Record<string, unknown>, path: Path): Record<string, unknown> | undefined {
+  let place = document;
+  for (const [depth, part] of path.entries()) {
+    if (!Object.hasOwn(place, part)) return undefined;
+    if (typeof place[part] !== 'object' || place[part] === null) {
+      if (keysAt(path.slice(0, depth + 1)).size === 0) return undefined;
+      place[part] = {};
+    }
+    place = place[part] as Record<string, unknown>;
+  }
+  return place;
+}
+
+function hintFor(path: Path): string {
+  const corrected: (string | number)[] = [];
+  for (const part of path) {
+    const known = [...keysAt(corrected).keys()];
+    const meant = typeof part === 'number' ? part : nearest(part, known);
+    if (meant === undefined) break;
+    corrected.push(meant);
+  }
+  const key = corrected.join('.');
+  if (key === path.join('.')) return path.some((part) => typeof part === 'number') ? '; the list is shorter' : '';
+  const meant = corrected.length === path.length ? key : suggestKey(path);
+  return meant === undefined ? '' : `; did you mean ${meant}?`;
 }
 
 /** A list keeps its length; of a mapping, the schema judges the key. */
@@ -61,7 +103,8 @@ function isPlace(place: Record<string, unknown>, last: string): boolean {
   return last !== '__proto__';
 }
 
-function scalar(text: string): unknown {
+function valueOf(text: string, path: Path): unknown {
+  if (isTextAt(path) && !/^(|null|".*"|'.*')$/s.test(text)) return text;
   try {
     return readYaml(text);
   } catch {

@@ -2,6 +2,7 @@ import { type z } from 'zod';
 import { keysAt } from './json-schema.ts';
 import { MAX_RECIPE_PROBLEMS } from './limits.ts';
 import { nearest } from './nearest.ts';
+import { suggestKey } from './suggest-key.ts';
 
 type Issue = z.core.$ZodIssue;
 
@@ -72,7 +73,10 @@ function unionLines(issue: Extract<Issue, { code: 'invalid_union' }>, path: read
 function unknownKey(path: readonly PropertyKey[], key: string, input: unknown): string {
   const kind = (input as Record<string, unknown> | undefined)?.['kind'];
   const known = [...keysAt(path, typeof kind === 'string' ? kind : undefined).keys()];
-  return `${printPath([...path, key])}: unknown key${suggestion(key, known) || `; expected ${alternatives(known)}`}`;
+  // A key of another kind of loss or optimizer is in the right place, so nothing elsewhere is suggested for it.
+  const meant = nearest(key, known) ?? (keysAt(path).has(key) ? undefined : suggestKey([...path, key]));
+  const hint = meant === undefined ? `expected ${alternatives(known)}` : `did you mean ${meant}?`;
+  return `${printPath([...path, key])}: unknown key; ${hint}`;
 }
 
 function suggestion(written: unknown, known: readonly string[]): string {

@@ -1,4 +1,5 @@
 import { Command as Parser, Option } from 'commander';
+import { normalizeArguments } from './flag-spellings.ts';
 
 /** One flag of a command. The parser, the help and the library's options are all made from it. */
 export interface Flag {
@@ -56,6 +57,9 @@ export function parserOf(name: string, command: Command): Parser {
   const parser = new Parser(name)
     .exitOverride()
     .usage([...positional.map((one) => one.toUpperCase()), '[flags]'].join(' '));
+  const parseOptions = parser.parseOptions.bind(parser);
+  const names = command.flags.map((flag) => flag.name);
+  parser.parseOptions = (args) => parseOptions(normalizeArguments(args, names));
   positional.forEach((one) => parser.argument(one));
   for (const flag of command.flags) {
     const value = flag.isValueOptional === true ? ` [${flag.value}]` : ` <${flag.value}>`;

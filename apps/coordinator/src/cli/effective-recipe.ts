@@ -1,6 +1,6 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { readTextFile, UsageError } from '@circlet/common';
+import { expandHome, readTextFile, UsageError } from '@circlet/common';
 import {
   applyOverrides,
   MAX_RECIPE_BYTES,
@@ -15,10 +15,18 @@ import {
   type WrittenRecipe,
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
+import { wholeNumber } from './options.ts';
 
 /** The flags that change a recipe, as text. */
 export interface RecipeFlags {
   readonly data?: string;
+  readonly pretrained?: string;
+  readonly lr?: string;
+  readonly batchSize?: string;
+  readonly optimizer?: string;
+  readonly weightDecay?: string;
+  readonly imageSize?: string;
+  readonly embeddingDim?: string;
   readonly precision?: string;
   readonly epochs?: string;
   readonly steps?: string;
@@ -49,7 +57,7 @@ export function readStoredRecipe(path: string): Recipe {
  */
 export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
   const kept = resumed === undefined ? {} : { 'data.readerVersion': readStoredRecipe(resumed).data.readerVersion };
-  return overrideWritten(parseWrittenRecipe(recipeText(name)), { ...kept, ...overridesOf(flags) });
+  return withFlags(overrideWritten(parseWrittenRecipe(recipeText(name)), kept), flags);
 }
 
 function recipeText(name: string): string {
@@ -71,7 +79,46 @@ export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto:
 
 /** The recipe with the flags in it. @throws UsageError, RecipeInvalidError */
 export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision']): Recipe {
-  return applyOverrides(recipe, overridesOf(flags), auto);
+  return applyOverrides(withFlags(recipe, flags), {}, auto);
+}
+
+function withFlags(recipe: WrittenRecipe, flags: RecipeFlags): WrittenRecipe {
+  const overridden = overrideWritten(recipe, overridesOf(flags));
+  const { data, model } = overridden;
+  const paths = {
+    'data.source': data.source,
+    'data.imageRoot': data.imageRoot,
+    'model.initialWeights': model.initialWeights,
+  };
+  const expanded = Object.entries(paths).flatMap(([key, path]) =>
+    path?.startsWith('~') === true ? [[key, expandHome(path)] as const] : [],
+  );
+  return overrideWritten(overridden, {
+    ...Object.fromEntries(expanded),
+    ...batchOverrides(overridden, flags.batchSize),
+  });
+}
+
+/** A P×K sampler keeps its K and draws as many classes as fill the batch. @throws UsageError */
+function batchOverrides({ data: { sampler } }: WrittenRecipe, batchSize: string | undefined): Record<string, number> {
+  if (batchSize === undefined) return {};
+  const global = wholeNumber('--batch-size', batchSize, 1);
+  if (typeof sampler === 'string') return { 'batch.global': global };
+  const { K } = sampler;
+  if (global % K !== 0) {
+    throw new UsageError(
+      `--batch-size: the sampler draws ${K} images of each class (data.sampler.K), so the batch size must be a multiple of ${K}, such as --batch-size=${K * Math.max(2, Math.round(global / K))}`,
+    );
+  }
+  return { 'batch.global': global, 'data.sampler.P': global / K };
+}
+
+/** @throws UsageError */
+function imageSizeOverrides(imageSize: string): Record<string, number> {
+  const [, height, width = height] = /^(\d+)(?:[x×,](\d+))?$/i.exec(imageSize) ?? [];
+  if (height === undefined)
+    throw new UsageError(`--image-size: expected a size such as 224 or 256x128, got '${imageSize}'`);
+  return { 'model.inputShape.0': Number(height), 'model.inputShape.1': Number(width) };
 }
 
 /**
@@ -104,8 +151,15 @@ export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
 
 function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
   const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
+  const { pretrained, optimizer, lr, weightDecay, imageSize, embeddingDim } = flags;
   const overrides: Record<string, OverrideValue> = {
     ...(data === undefined ? {} : { 'data.source': data === 'emoji' ? data : resolve(data) }),
+    ...(pretrained === undefined ? {} : { 'model.initialWeights': resolve(pretrained) }),
+    ...(optimizer === undefined ? {} : { 'optimizer.kind': optimizer.toLowerCase() }),
+    ...(lr === undefined ? {} : { 'optimizer.learningRate': lr }),
+    ...(weightDecay === undefined ? {} : { 'optimizer.weightDecay': weightDecay }),
+    ...(imageSize === undefined ? {} : imageSizeOverrides(imageSize)),
+    ...(embeddingDim === undefined ? {} : { 'model.embeddingDimension': embeddingDim }),
     ...(precision === undefined ? {} : { precision }),
     ...(epochs === undefined ? {} : { epochs }),
     ...(steps === undefined ? {} : { maxSteps: steps }),

@@ -71,6 +71,17 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         help: 'Training images, such as a folder with a subfolder for each class (docs/formats.md)',
       },
       {
+        name: 'pretrained',
+        value: 'PATH',
+        help: 'Pretrained weights: a PyTorch, safetensors or ONNX file, or a run’s folder',
+      },
+      { name: 'lr', value: 'RATE', help: 'Peak learning rate' },
+      { name: 'batch-size', value: 'N', help: 'Global batch size over all workers; a P×K sampler keeps its K' },
+      { name: 'optimizer', value: 'NAME', help: 'Optimizer: sgd, adam or adamw' },
+      { name: 'weight-decay', value: 'RATE', help: 'Weight decay of the optimizer' },
+      { name: 'image-size', value: 'N|HxW', help: 'Size in pixels to which images are resized' },
+      { name: 'embedding-dim', value: 'N', help: 'Number of dimensions of an embedding' },
+      {
         name: 'precision',
         value: 'TYPE',
         help: 'Compute in fp32, bf16 or fp16; auto is bf16 if every worker supports it. Losses stay in fp32',
@@ -194,6 +205,11 @@ const EMULATED =
 /** Starts local workers and trains; with `serve`, waits for workers that come on their own. Returns the exit code. */
 export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
   // Everything that can be wrong is found out before anything is started or written.
+  if (flags.resume !== undefined && flags.pretrained !== undefined) {
+    throw new UsageError(
+      '--resume continues with the run’s own weights, so it cannot take --pretrained; pass one of the two',
+    );
+  }
   const resume = flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs);
   const device = deviceChoice(flags.device);
   // With `serve`, this host's GPUs do not matter: each worker brings its own.

@@ -8,7 +8,7 @@ const COLLAPSED = { negative: 0.95, gap: 0.01 };
 const STILL_COLLAPSED = { negative: 0.9, gap: 0.03 };
 
 export const COLLAPSE_ADVICE =
-  'Lower the learning rate (--lr), add a warm-up (schedule.warmupSteps), or start from pretrained weights (model.initialWeights).';
+  'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
 
 type StepSimilarities = Pick<ControlBodies['progress'], 'meanPositive' | 'meanNegative'>;
 

@@ -75,7 +75,10 @@ function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: Datas
   if (typeof data.sampler === 'object') {
     const { P, K } = data.sampler;
     if (numPaired > 0 && numPaired < P && train.classes.length >= 2) {
-      const advice = numPaired < 2 ? CLASS_LEVEL_ADVICE : `Pass --batch-size=${numPaired * K} or add classes${orAll}`;
+      const advice =
+        numPaired < 2
+          ? CLASS_LEVEL_ADVICE
+          : `Pass --batch-size=${powerOfTwoUpTo(numPaired) * K} or add classes${orAll}`;
       tooFewClasses(
         `a P×K batch takes ${P} classes (data.sampler.P) with at least 2 images each, and ${train.name} has ${numPaired}. ${advice}`,
       );
@@ -83,10 +86,15 @@ function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: Datas
   } else if (numImages < batch.global) {
     problems.push({
       code: 'CIRCLET_DATA_TOO_FEW_IMAGES',
-      text: `a global batch takes ${batch.global} images, and ${train.name} has ${numImages}. Pass --batch-size=${numImages} or add images${orAll}`,
+      text: `a global batch takes ${batch.global} images, and ${train.name} has ${numImages}. Pass --batch-size=${powerOfTwoUpTo(numImages)} or add images${orAll}`,
     });
   }
   return problems;
+}
+
+/** Such a batch size can be divided evenly among the usual numbers of workers. */
+function powerOfTwoUpTo(limit: number): number {
+  return 2 ** Math.floor(Math.log2(limit));
 }
 
 function positivesAdvice(train: ImageDataset, globalBatch: number): string {

@@ -52,7 +52,7 @@ export const overridesParser: FuzzedParser = {
         const input = Buffer.from(settings.join('\n'));
         return random.isTrue(0.3) ? input : mutateBytes(input, random);
       },
-      isPastHeader: (_input, error) => !(error instanceof Error && error.message.includes('leads nowhere')),
+      isPastHeader: (_input, error) => !(error instanceof Error && error.message.includes('no such key')),
       feed(input) {
         const settings = Buffer.from(input).toString().split('\n');
         const entries = settings.map((setting) => {
