@@ -36,14 +36,17 @@ export class CheckpointMissingError extends CheckpointError {
 export class CheckpointWriteError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_WRITE';
 
-  constructor(path: string, cause: unknown) {
+  /** @param target - `mirror` if the file is in the run folder, and only its copy to object storage has failed. */
+  constructor(path: string, cause: unknown, target: 'disk' | 'mirror' = 'disk') {
     const reason = cause instanceof Error ? cause.message : String(cause);
     const space = isOutOfSpace(cause)
       ? 'the disk or its quota is full: free some space'
       : 'check the folder and its permissions';
-    super(path, `could not write the checkpoint ${path} (${reason}); earlier checkpoints are intact; ${space}`, {
-      cause,
-    });
+    const message =
+      target === 'disk'
+        ? `could not write the checkpoint ${path} (${reason}); earlier checkpoints are intact; ${space}`
+        : `${path} is only on the coordinator's disk: ${reason}`;
+    super(path, message, { cause });
   }
 }
 

@@ -47,4 +47,4 @@ export { PIECE_VALUES } from './safetensors-read.ts';
 export { type CheckpointDraft, draftCheckpoint } from './write-checkpoint.ts';
 export type { FileAnswer, FileRequest } from './transfer/messages.ts';
 export { type LocalCheckpoint, type RunFolder, runFolderClient } from './transfer/run-folder-client.ts';
-export { type RunFolderServer, runFolderServer } from './transfer/run-folder-server.ts';
+export { type CheckpointMirror, type RunFolderServer, runFolderServer } from './transfer/run-folder-server.ts';

@@ -48,6 +48,15 @@ export class DataUnreadableError extends DataError {
   }
 }
 
+/** A data set in object storage cannot be opened or read. */
+export class DataStorageError extends DataError {
+  readonly code = 'CIRCLET_DATA_STORAGE';
+
+  constructor(reason: string, options?: ErrorOptions) {
+    super(`data: ${reason}`, options);
+  }
+}
+
 /** A link in the data set's folder leads out of it: anything would be read as if it were data. */
 export class OutsideLinkError extends DataError {
   readonly code = 'CIRCLET_DATA_OUTSIDE_LINK';

@@ -15,6 +15,7 @@ import {
   type WrittenRecipe,
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
+import { isS3Url } from '@circlet/storage';
 import { wholeNumber } from './options.ts';
 
 /** The flags that change a recipe, as text. */
@@ -153,7 +154,7 @@ function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
   const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
   const { pretrained, optimizer, lr, weightDecay, imageSize, embeddingDim } = flags;
   const overrides: Record<string, OverrideValue> = {
-    ...(data === undefined ? {} : { 'data.source': data === 'emoji' ? data : resolve(data) }),
+    ...(data === undefined ? {} : { 'data.source': data === 'emoji' || isS3Url(data) ? data : resolve(data) }),
     ...(pretrained === undefined ? {} : { 'model.initialWeights': resolve(pretrained) }),
     ...(optimizer === undefined ? {} : { 'optimizer.kind': optimizer.toLowerCase() }),
     ...(lr === undefined ? {} : { 'optimizer.learningRate': lr }),
@@ -202,7 +203,7 @@ function mustHaveData({ name, data }: Recipe, flag: string | undefined): void {
     throw new UsageError(`recipe ${name} names no data; give a folder or file of images with --data=PATH`);
   }
   // A range of shards is a pattern; the worker looks for each.
-  const isPath = data.source !== 'emoji' && !/\{\d+\.\.\d+\}/.test(data.source);
+  const isPath = data.source !== 'emoji' && !isS3Url(data.source) && !/\{\d+\.\.\d+\}/.test(data.source);
   if (isPath && !existsSync(data.source)) {
     const where = flag === undefined ? 'data.source' : '--data';
     throw new UsageError(`${where}: expected a folder or file of images, found nothing at ${flag ?? data.source}`);

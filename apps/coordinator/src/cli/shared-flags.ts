@@ -4,7 +4,7 @@ import type { Flag } from './command.ts';
 export const MODEL: Flag = {
   name: 'model',
   value: 'FILE',
-  help: 'Model file, or the folder of the run that trained it',
+  help: 'Model file, or the folder or s3:// URL of the run that trained it',
   isRequired: true,
 };
 

@@ -5,6 +5,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { EXIT, POOL_THREADS, programPath, UsageError } from '@circlet/common';
 import { RunFailedError } from '../errors.ts';
+import { localModel } from '../storage/download-run.ts';
 import type { Caller } from './command.ts';
 import { ensureTensorflow } from './ensure-tensorflow.ts';
 
@@ -17,12 +18,14 @@ export const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * Runs a command that needs TensorFlow, which this program never loads, in a worker process. Its output appears here, or reaches the
  * caller as events. A signal ends it at once, because it has nothing to save.
  *
- * @param flags - The command's flags in camel case.
+ * @param given - The command's flags in camel case. A model in object storage is downloaded first.
  * @param what - A verb for the message about a crash, such as `scores`.
  * @returns The exit code.
  * @throws RunFailedError when the process crashed
  */
-export async function runInWorker(command: string, flags: object, what: string, caller?: Caller): Promise<number> {
+export async function runInWorker(command: string, given: object, what: string, caller?: Caller): Promise<number> {
+  const { model } = given as { readonly model?: string };
+  const flags = model === undefined ? given : { ...given, model: await localModel(model) };
   await ensureTensorflow((flags as { readonly device?: string }).device, caller);
   if (caller !== undefined) return runForCaller(command, flags, caller);
   const child = spawnWorker(command, flags, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });

@@ -5,6 +5,7 @@ import { auditLedger, LEDGER_FILE, ledgerOf } from '@circlet/ledger';
 import { MAX_RECIPE_BYTES, parseStoredRecipe } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
 import { formatAudit } from '../output/audit-text.ts';
+import { localRun } from '../storage/download-run.ts';
 
 /** Flags of `audit`, as text. */
 export interface AuditFlags {
@@ -19,7 +20,7 @@ export const command: Command<AuditFlags> = {
   arguments: '[run]',
   flags: [{ name: 'json', help: 'Print the verdict, the findings and the skipped images as one JSON object' }],
   examples: ['audit runs/latest'],
-  run: (flags, [run]) => audit(flags, run),
+  run: async (flags, [run = DEFAULT_RUN]) => audit(flags, await localRun(run, { withModel: false })),
 };
 
 const DEFAULT_RUN = 'runs/latest';

@@ -9,6 +9,7 @@ import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
 import { DEVICE, FLIP, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
+import { localModel } from '../storage/download-run.ts';
 
 /** Flags of `evaluate`, as text. */
 export interface EvaluateFlags {
@@ -106,7 +107,8 @@ export async function evaluate({ workers, ...flags }: EvaluateFlags, caller?: Ca
   try {
     const files = Array.from({ length: numWorkers }, (_, index) => join(folder, `${index + 1}.counts`));
     const threads = flags.threads ?? String(threadsOf(null, undefined, numWorkers).value);
-    const code = await countParts({ ...flagsOfParts, threads }, files);
+    const withModel = { ...flagsOfParts, model: await localModel(flags.model) };
+    const code = await countParts({ ...withModel, threads }, files);
     return code === EXIT.OK
       ? await runInWorker('evaluate', { ...flags, merge: files.join(',') }, 'scores', caller)
       : code;

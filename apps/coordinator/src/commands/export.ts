@@ -7,6 +7,7 @@ import type { Command } from '../cli/command.ts';
 import { MODEL } from '../cli/shared-flags.ts';
 import { storedModel } from '../cli/stored-model.ts';
 import { namesOf } from '../cli/weight-names.ts';
+import { localModel } from '../storage/download-run.ts';
 
 /** Flags of `export`, as text. */
 export interface ExportFlags {
@@ -58,7 +59,7 @@ export async function exportModel({ model, format, out, fold, page, names }: Exp
   if (format === 'safetensors' && fold === true)
     throw new UsageError('--fold: expected with --format=onnx, tfjs or savedmodel');
   if (page === true && format !== 'tfjs') throw new UsageError('--page: expected with --format=tfjs only');
-  const { file, recipe } = storedModel(model);
+  const { file, recipe } = storedModel(await localModel(model));
   // Only this command and `import` work on weights: the others start without what reads them.
   const { exportNetwork, matchWeights, readWeights, usualNames, WEIGHT_NAMES, writeWeights } =
     await import('@circlet/weights');

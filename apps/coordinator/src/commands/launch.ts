@@ -25,6 +25,7 @@ import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { textReporter } from '../output/text-reporter.ts';
 import { type AccessFlags, accessOptions, accessWarning } from '../security/access-flags.ts';
+import { withLocalRuns } from '../storage/download-run.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 
 /** Flags of `launch` and `serve`, as text. */
@@ -166,12 +167,16 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       },
     ]),
     ...section('Runs', [
-      { name: 'resume', value: 'RUN', help: 'Resume from the last checkpoint of a run, as in --resume=runs/latest' },
+      {
+        name: 'resume',
+        value: 'RUN',
+        help: 'Resume from the last checkpoint of a run, such as runs/latest or s3://bucket/run',
+      },
       { name: 'runs', value: 'FOLDER', help: 'Folder in which runs are created', default: 'runs' },
       {
         name: 'run-dir',
         value: 'FOLDER',
-        help: 'Folder of this run; default: a new one, named after the time and the recipe',
+        help: 'Folder or s3:// URL of this run; default: a new one, named after the time and the recipe',
       },
     ]),
     ...section('Output', [
@@ -203,7 +208,9 @@ const EMULATED =
   'no bf16 arithmetic here: operands are rounded to bf16 and computed in fp32; --precision=fp32 is faster';
 
 /** Starts local workers and trains; with `serve`, waits for workers that come on their own. Returns the exit code. */
-export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
+export async function launch(given: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
+  using reporter = caller === undefined ? reporterOf(given) : eventReporter(caller.emit, Date.now);
+  const flags = await withLocalRuns(given, (text) => reporter.warn(text));
   // Everything that can be wrong is found out before anything is started or written.
   if (flags.resume !== undefined && flags.pretrained !== undefined) {
     throw new UsageError(
@@ -232,6 +239,7 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', ca
     membership: membershipOptions(recipe, flags, numWorkers, numShards),
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
+    runUrl: flags.runUrl,
     resumePath: resume?.checkpoint ?? '',
     resumedRun: resume?.run ?? null,
     bind: listenAddress('--bind', flags.bind ?? 'tcp://127.0.0.1:*'),
@@ -242,7 +250,6 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', ca
     skipEmbeddings: flags.skipEmbeddings === true,
     circletVersion: CIRCLET_VERSION,
   };
-  using reporter = caller === undefined ? reporterOf(flags) : eventReporter(caller.emit, Date.now);
   if (flags.check === true) {
     process.stdout.write(formatJobRecipe(options, isPrecisionOpen ? 'auto' : recipe.precision));
     return 0;

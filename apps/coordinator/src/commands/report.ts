@@ -8,6 +8,7 @@ import { runInWorker } from '../cli/worker-program.ts';
 import { readRun } from '../report/read-run.ts';
 import { lacksSummary, SUMMARY_FILE } from '../report/summary-file.ts';
 import { writeReport } from '../report/write-report.ts';
+import { localRun } from '../storage/download-run.ts';
 
 /** Flags of `report`, as text. */
 export interface ReportFlags {
@@ -54,7 +55,9 @@ export async function report(flags: ReportFlags, named: readonly string[]): Prom
   const hourlyPrice = flags.hourlyPrice === undefined ? null : priceOf(flags.hourlyPrice);
   const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1, 4096);
   const device = deviceChoice(flags.device);
-  const folders = named.length === 0 ? [DEFAULT_RUN] : named;
+  const withModel = flags.skipEmbeddings !== true;
+  const folders =
+    named.length === 0 ? [DEFAULT_RUN] : await Promise.all(named.map((run) => localRun(run, { withModel })));
   if (folders.length > MAX_COMPARED_RUNS) {
     throw new UsageError(
       `report: expected at most ${MAX_COMPARED_RUNS} runs, which one picture can tell apart, got ${folders.length}; leave some out`,

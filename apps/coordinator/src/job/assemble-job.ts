@@ -10,6 +10,7 @@ import { watchForTrouble } from '../health/trouble.ts';
 import { withFixedSize } from '../membership/sharded-head.ts';
 import { initialState, type MembershipSettings, type MembershipState } from '../membership/state.ts';
 import { silenceTimeouts } from '../membership/timeouts.ts';
+import { runMirror } from '../storage/run-mirror.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
 import { hearing } from './hear.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
@@ -96,8 +97,10 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
     inVain: (reason, late) =>
       membership.dispatch({ kind: 'standstill', generation: state().generation, late, reason, nowMs: timeMs() }),
   });
-  const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath });
-  const parts = { ...context, membership, ledger, observer, stragglers, history, live, trouble };
+  const { runUrl } = state().settings;
+  const mirror = runUrl === undefined ? null : runMirror(folder, runUrl);
+  const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath, mirror });
+  const parts = { ...context, mirror, membership, ledger, observer, stragglers, history, live, trouble };
   context.job = {
     ...{ ...parts, ...endpoints, directory, pictures, stateFile: file, succession: failover, workers: null },
     receive: hearing({ ...parts, files, send: control.send }),
@@ -125,6 +128,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     ...(isPrecisionOpen ? { autoRecipes: { bf16: recipeIn('bf16'), fp32: recipeIn('fp32') } } : {}),
     ...(device === 'auto' ? {} : { device }),
     runDirectory,
+    ...(options.runUrl === undefined ? {} : { runUrl: options.runUrl }),
     resumePath,
     numShards,
     trace: trace !== null,

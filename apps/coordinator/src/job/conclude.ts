@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, UsageError } from '@circlet/common';
 import { parseStoredRecipe } from '@circlet/recipe';
+import { StorageError } from '@circlet/storage';
 import { RunFailedError } from '../errors.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
@@ -62,7 +63,8 @@ export async function conclude(
       directory.publish();
       directory.log('ended', { complete: report.complete, steps: report.steps });
       const page = await finalPage(report, options, { folder: directory.path, reporter, workersGone, stop });
-      reporter.report(report, directory.path, page);
+      await uploadRecords(job);
+      reporter.report(report, job.mirror?.url ?? directory.path, page);
       return EXIT.OK;
     }
   }
@@ -79,6 +81,14 @@ export async function recordFailure(job: Job, error: Error): Promise<void> {
     job.trouble.failed(error.message);
   }
   writeTimeline(job);
+  if (!(error instanceof StorageError)) await uploadRecords(job);
+}
+
+/** Checkpoints and the model were uploaded when they were written, so a failure here costs only records and is a warning. */
+async function uploadRecords({ mirror, directory, reporter }: Job): Promise<void> {
+  await mirror?.saveAll().catch((error: Error) => {
+    reporter.warn(`${error.message}. The bucket lacks the newest files of ${directory.path}`);
+  });
 }
 
 /** A timeline that cannot be written must not hide how the run has ended. */

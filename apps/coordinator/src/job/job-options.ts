@@ -18,6 +18,8 @@ export interface JobOptions {
   readonly membership: MembershipOptions;
   readonly timeouts: Timeouts;
   readonly runs: { readonly root: string; readonly path: string | undefined };
+  /** The `s3://` URL that the run folder is mirrored to. Absent: the run is local. */
+  readonly runUrl?: string | undefined;
   /** Folder of the checkpoint to go on from, or empty. */
   readonly resumePath: string;
   /** Folder of the run it belongs to; null: this is a run of its own. */

@@ -9,6 +9,7 @@ import type { StragglerObserver } from '../health/stragglers/observe-stragglers.
 import type { Trouble } from '../health/trouble.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
+import type { RunMirror } from '../storage/run-mirror.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import { type CoordinatorMetrics, coordinatorMetrics } from '../telemetry/metrics.ts';
 import { type ScrapeTargets, scrapeTargets } from '../telemetry/scrape-targets.ts';
@@ -61,6 +62,8 @@ export interface JobEndpoints {
 /** A job with its run folder, its membership and everything that observes it. */
 export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly directory: RunDirectory;
+  /** Null unless the run is kept in object storage. */
+  readonly mirror: RunMirror | null;
   readonly stateFile: StateFile;
   readonly succession: Succession;
   readonly membership: MembershipDriver;

@@ -49,6 +49,8 @@ export async function runJob(
   try {
     if (predecessor === null) describeRun(options, job.directory);
     job.succession.keep(job.membership.state);
+    // A bucket that cannot be written to is reported now, not at the first checkpoint.
+    if (predecessor === null) await job.mirror?.saveAll();
     reporter.note(`live page at ${page.origin}/, metrics at ${page.origin}/metrics`);
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);

@@ -11,7 +11,7 @@ export function whereabouts({ hasTrained, step }: MembershipState): string {
 export function resumeHint({ lastCheckpoint, settings }: MembershipState): string {
   return lastCheckpoint === null
     ? '; there was no checkpoint yet'
-    : `; the last checkpoint is ${lastCheckpoint}: go on with --resume=${settings.runDirectory}`;
+    : `; the last checkpoint is ${lastCheckpoint}: go on with --resume=${settings.runUrl ?? settings.runDirectory}`;
 }
 
 export function workers(count: number): string {

@@ -131,6 +131,8 @@ export interface MembershipSettings {
   /** The kind of device that every worker must use. Absent: either. */
   readonly device?: 'cpu' | 'gpu';
   readonly runDirectory: string;
+  /** The `s3://` URL that the run folder is mirrored to. */
+  readonly runUrl?: string;
   /** How long a worker looks for a coordinator that has gone. */
   readonly coordinatorWaitMs: number;
   /** Checkpoints to go on from, or empty. */

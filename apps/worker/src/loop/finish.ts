@@ -73,11 +73,13 @@ export async function finishTraining(finish: Finish): Promise<string> {
 /** While the model cannot be written, for example on a full disk, the weights stay in memory and the write is retried. */
 async function writeModel(finish: Finish): Promise<string> {
   const { trainer, group, runFolder, signal } = finish;
-  const model = join(runFolder.path, 'model.safetensors');
+  let model = join(runFolder.path, 'model.safetensors');
   const write = (path: string): Promise<void> => saveModel(trainer, group, path);
   for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
     const saving: Promise<unknown> =
-      group.rank === 0 ? runFolder.saveFile('model.safetensors', write, signal) : write(model);
+      group.rank === 0
+        ? runFolder.saveFile('model.safetensors', write, signal).then((saved) => (model = saved))
+        : write(model);
     const failure = await saving.then(() => null, unlessOfDisk);
     if (failure !== null) await untilRetried(finish, failure, retryMs);
     if ((await ofRankZero(group, 'model', failure === null ? 1 : 0)) === 1) return model;

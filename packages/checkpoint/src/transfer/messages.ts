@@ -17,6 +17,8 @@ export type FileOperation =
   | 'write'
   /** Verifies an upload and gives it its final name. */
   | 'commit'
+  /** Copies the checkpoint of `step`, or the file `name`, from the run folder to object storage. */
+  | 'mirror'
   /** Removes an upload that will not be committed. */
   | 'discard'
   /** Lists the steps that have a checkpoint. */
@@ -46,7 +48,7 @@ export interface FileAnswer {
   readonly error?: string;
   readonly errorCode?: string;
   readonly isShared?: boolean;
-  /** The checkpoint's folder on the coordinator's host. Absent or empty: there is none. */
+  /** The checkpoint's folder on the coordinator's host. For `probe` it is the run's URL in object storage. Absent or empty: none. */
   readonly path?: string;
   readonly step?: number;
   /** The SHA-256 of the checkpoint's state.json. */

@@ -34,7 +34,7 @@ export interface RunFolder {
    *
    * @param write - Writes the file at the path that it is given. It is always called.
    * @param signal - Cancels the upload.
-   * @returns The file's path on the coordinator's host.
+   * @returns The file's path on the coordinator's host, or its URL if the run is kept in object storage.
    * @throws CheckpointWriteError if the upload fails; whatever `write` throws
    */
   saveFile(name: string, write: (path: string) => Promise<void>, signal?: AbortSignal): Promise<string>;
@@ -89,10 +89,25 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     const { error = '', errorCode = '' } = answer;
     if (error === '') return answer;
     if (errorCode.startsWith('CIRCLET_CHECKPOINT_')) throw new RemoteCheckpointError(path, errorCode, error);
-    throw Object.assign(new Error(`on the coordinator's host: ${error}`), { code: errorCode });
+    const where = errorCode.startsWith('CIRCLET_') ? '' : "on the coordinator's host: ";
+    throw Object.assign(new Error(`${where}${error}`), { code: errorCode });
   };
-  let probed: Promise<boolean> | undefined;
-  const isShared = (): Promise<boolean> => (probed ??= probe(path, ask));
+  let probed: ReturnType<typeof probe> | undefined;
+  const access = (): ReturnType<typeof probe> => (probed ??= probe(path, ask));
+  /** Has the coordinator copy a saved file to object storage, if the run is kept there. Returns the path or URL to show to the user. */
+  const mirrored = async (
+    name: string,
+    what: Omit<FileRequest, 'operation'>,
+    signal?: AbortSignal,
+  ): Promise<string> => {
+    const { url } = await access();
+    if (url === '') return join(path, name);
+    await abortable(ask, signal)('mirror', what).catch((error: unknown) => {
+      signal?.throwIfAborted();
+      throw new CheckpointWriteError(join(path, name), error, 'mirror');
+    });
+    return `${url}/${name}`;
+  };
   const unreadable = (error: unknown): never => {
     const { code = '' } = error as NodeJS.ErrnoException;
     // Only errors of a file system, such as ENOSPC, lack an explanation.
@@ -102,8 +117,14 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
   return {
     path,
     async beginCheckpoint(step) {
-      if (await isShared()) {
-        return { directory: checkpoints, finish: (written) => written, discard: () => Promise.resolve() };
+      const name = checkpointName(step);
+      const saved = async (): Promise<CheckpointReference> => ({
+        name,
+        step,
+        path: await mirrored(`checkpoints/${name}`, { isCheckpoint: true, step }),
+      });
+      if ((await access()).isShared) {
+        return { directory: checkpoints, finish: (written) => written.then(saved), discard: () => Promise.resolve() };
       }
       const target = { upload: randomId(), isCheckpoint: true, step };
       const staging = await stagingFolder();
@@ -117,8 +138,6 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
         directory: staging.path,
         discard,
         async finish(written) {
-          const name = checkpointName(step);
-          const saved = { name, step, path: join(checkpoints, name) };
           try {
             const local = await written;
             await begun;
@@ -128,18 +147,18 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
           } catch (error) {
             await discard();
             const isExplained = error instanceof CheckpointError && !(error instanceof RemoteCheckpointError);
-            throw isExplained ? error : new CheckpointWriteError(saved.path, error);
+            throw isExplained ? error : new CheckpointWriteError(join(checkpoints, name), error);
           }
           await staging[Symbol.asyncDispose]();
-          return saved;
+          return await saved();
         },
       };
     },
     async saveFile(name, write, signal) {
       const saved = join(path, name);
-      if (await isShared()) {
+      if ((await access()).isShared) {
         await write(saved);
-        return saved;
+        return await mirrored(name, { name }, signal);
       }
       await using staging = await stagingFolder();
       const local = join(staging.path, name);
@@ -153,10 +172,11 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
         signal?.throwIfAborted();
         throw new CheckpointWriteError(saved, error);
       }
-      return saved;
+      return await mirrored(name, { name }, signal);
     },
     async prune(retention) {
-      if (await isShared()) return void (await pruneCheckpoints(checkpoints, retention));
+      const { isShared, url } = await access();
+      if (isShared && url === '') return void (await pruneCheckpoints(checkpoints, retention));
       const { steps = [] } = await ask('list');
       await ask('prune', { keepLast: retention.keepLast, steps: steps.filter((step) => retention.isKept?.(step)) });
     },
@@ -173,16 +193,13 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
 }
 
 /** The disk is shared if the coordinator sees what this worker creates. The same path on two hosts proves nothing. */
-async function probe(runDirectory: string, ask: Ask): Promise<boolean> {
+async function probe(runDirectory: string, ask: Ask): Promise<{ readonly isShared: boolean; readonly url: string }> {
   const id = randomId();
   const folder = join(runDirectory, probeName(id));
+  await mkdir(folder).catch(() => undefined);
   try {
-    await mkdir(folder);
-  } catch {
-    return false;
-  }
-  try {
-    return (await ask('probe', { upload: id })).isShared === true;
+    const { isShared = false, path: url = '' } = await ask('probe', { upload: id });
+    return { isShared, url };
   } finally {
     await rmdir(folder).catch(() => undefined);
   }

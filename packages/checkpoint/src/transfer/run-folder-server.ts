@@ -11,6 +11,7 @@ import {
   pointLatestAt,
   pruneCheckpoints,
   removeLeftovers,
+  type RetentionOptions,
 } from '../checkpoint-folder.ts';
 import { CheckpointDamagedError, CheckpointMissingError } from '../errors.ts';
 import { fileDigest } from '../file-digest.ts';
@@ -37,12 +38,24 @@ export interface RunFolderServerOptions {
   readonly runDirectory: string;
   /** The checkpoint, or folder of checkpoints, that the run was resumed from. Empty: none. */
   readonly resumePath: string;
+  /** Where the run is kept besides. A checkpoint or file then counts as saved only when it is there too. */
+  readonly mirror?: CheckpointMirror | null;
+}
+
+/** A copy of the run folder in object storage. */
+export interface CheckpointMirror {
+  readonly url: string;
+  saveCheckpoint(step: number): Promise<void>;
+  saveFile(name: string): Promise<void>;
+  /** Lists the steps of its checkpoints. The run folder may have only some of them. */
+  steps(): Promise<number[]>;
+  prune(retention: RetentionOptions): Promise<void>;
 }
 
 /** The only files that a worker may store at the top of a run folder. */
 const RUN_FILE = /^(?:model\.safetensors|profile\.json|replicas-step-\d{6,10}\.json)$/;
 
-export function runFolderServer({ runDirectory, resumePath }: RunFolderServerOptions): RunFolderServer {
+export function runFolderServer({ runDirectory, resumePath, mirror = null }: RunFolderServerOptions): RunFolderServer {
   const checkpoints = checkpointFolder(runDirectory);
   /** The checkpoint that was last offered for download. */
   let offered: { readonly step: number; readonly path: string } | null = null;
@@ -68,11 +81,13 @@ export function runFolderServer({ runDirectory, resumePath }: RunFolderServerOpt
   }
 
   const operations: Readonly<Record<FileOperation, (request: FileRequest) => Promise<FileAnswer | void>>> = {
-    probe: ({ upload = 0 }) =>
-      rmdir(join(runDirectory, probeName(upload))).then(
-        () => ({ isShared: true }),
-        () => ({ isShared: false }),
-      ),
+    async probe({ upload = 0 }) {
+      const isShared = await rmdir(join(runDirectory, probeName(upload))).then(
+        () => true,
+        () => false,
+      );
+      return mirror === null ? { isShared } : { isShared, path: mirror.url };
+    },
     async resume() {
       const unfinished = await becomeWriter(checkpoints);
       const notes = unfinished.map(({ message }) => ({ level: 'warn', text: `stepped over: ${message}` }));
@@ -140,9 +155,17 @@ export function runFolderServer({ runDirectory, resumePath }: RunFolderServerOpt
       }
     },
     discard: (request) => rm(draftOf(request), { recursive: true, force: true }),
-    list: async () => ({ steps: (await listCheckpoints(checkpoints)).map(({ step }) => step) }),
+    async mirror({ isCheckpoint = false, step = 0, name = '' }) {
+      await (isCheckpoint ? mirror?.saveCheckpoint(step) : mirror?.saveFile(allowedName(name, false)));
+    },
+    async list() {
+      const local = (await listCheckpoints(checkpoints)).map(({ step }) => step);
+      return { steps: [...new Set([...local, ...((await mirror?.steps()) ?? [])])] };
+    },
     async prune({ keepLast = 1, steps = [] }) {
-      await pruneCheckpoints(checkpoints, { keepLast, isKept: (step) => steps.includes(step) });
+      const retention = { keepLast, isKept: (step: number) => steps.includes(step) };
+      await pruneCheckpoints(checkpoints, retention);
+      await mirror?.prune(retention);
     },
   };
 

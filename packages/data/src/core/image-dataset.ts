@@ -63,6 +63,10 @@ type StoredAt =
       readonly offset: number;
       /** Of the whole record, header and padding included. */
       readonly bytes: number;
+      /** Downloads the record of a set in object storage. */
+      readonly fetch?: () => Promise<Buffer>;
+      /** The downloaded record. A decoder process gets this in place of `fetch`. */
+      readonly record?: Buffer;
     }
   | {
       /** Pixels without any encoding, [height, width, channels] row-major. */

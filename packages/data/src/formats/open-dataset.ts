@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { decodeText } from '@circlet/common';
+import { isS3Url } from '@circlet/storage';
 import { buildIndex, type IndexOptions } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import { isImageName } from '../core/file-names.ts';
@@ -16,6 +17,7 @@ import { type DatasetKind, kindOfFile, kindOfFolder } from './kinds.ts';
 import { openVerificationBin } from './open-bin.ts';
 import { openTar } from './open-tar.ts';
 import { openPrepared } from './prepared/open-prepared.ts';
+import { openRemotePrepared } from './prepared/open-remote.ts';
 import { openLst } from './recordio/open-lst.ts';
 import { openRecordIO } from './recordio/open-recordio.ts';
 import { openCuhk03 } from './reid/open-cuhk03.ts';
@@ -70,6 +72,7 @@ const OPEN: Readonly<Record<DatasetKind, Open>> = {
  * @throws DataMissingError, DataKindError, FormatError and whatever else the kind throws
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
+  if (isS3Url(source)) return await openRemotePrepared(source);
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
   if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && (await isFile(source))) {
     return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));

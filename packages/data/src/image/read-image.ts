@@ -59,7 +59,11 @@ export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageRea
         return { kind: 'encoded', bytes: imageOf(readRecord(read, location.offset)) };
       }
       case 'prepared':
-        return preparedImage(readExactly(container(location.path), location.offset, location.bytes));
+        return preparedImage(
+          location.record ??
+            (await location.fetch?.()) ??
+            readExactly(container(location.path), location.offset, location.bytes),
+        );
       case 'pixels': {
         const { height, width, channels, offset, path } = location;
         const values = readExactly(container(path), offset, height * width * channels);

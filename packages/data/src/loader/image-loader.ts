@@ -47,7 +47,7 @@ export interface ImageLoader extends Loader {
  * A broken image is named in `skipped` once and replaced by another, of its class where possible; `ImageBatch.items`
  * tells. An evaluation must leave out the rows whose item is not the one it asked for.
  *
- * `load` rejects with TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
+ * `load` rejects with DataStorageError, TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
  *
  * @throws DataOptionsError, DecoderStartError
  */
@@ -87,7 +87,7 @@ export function imageLoader(
         const itemIndex = items[slot] as number;
         jobs.push({ slot, place, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
       }
-      const failed = await pool.decode(jobs, images);
+      const failed = await pool.decode(jobs.some(isRemote) ? await Promise.all(jobs.map(withRecord)) : jobs, images);
       for (const { slot, reason } of failed) count(items[slot] as number, reason);
       slots = failed.map(({ slot }) => slot);
     }
@@ -123,6 +123,17 @@ export function imageLoader(
       await pool[Symbol.asyncDispose]();
     },
   };
+}
+
+function isRemote({ location }: PoolJob): boolean {
+  return location.kind === 'prepared' && location.fetch !== undefined;
+}
+
+/** Records are downloaded here and not by the decoders, so that a failed download is an error and never counts as a corrupt image. */
+async function withRecord(job: PoolJob): Promise<PoolJob> {
+  if (job.location.kind !== 'prepared') return job;
+  const { fetch, ...location } = job.location;
+  return fetch === undefined ? job : { ...job, location: { ...location, record: await fetch() } };
 }
 
 function mustBeUsable(options: LoaderOptions): void {

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { type ImageDataset, openDataset, READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { DATA_KINDS, type DataKind } from '@circlet/recipe';
+import { isS3Url } from '@circlet/storage';
 import { WorkerUsageError } from '../errors.ts';
 
 export interface LinkFlags {
@@ -33,5 +34,5 @@ export function dataKind(text: string | undefined): DataKind {
 
 /** The path that leads there from any folder; the quick-start set has none. */
 export function placeOf(path: string): string {
-  return path === 'emoji' ? path : resolve(path);
+  return path === 'emoji' || isS3Url(path) ? path : resolve(path);
 }

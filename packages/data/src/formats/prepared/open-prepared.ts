@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
-import { type DatasetPairs, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
+import { type DatasetPairs, imageDataset, type ImageDataset, type ImageLocation } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
 import { MAX_PREPARED_NAME_BYTES } from '../../limits.ts';
@@ -13,27 +13,39 @@ import { maybeRecordHeader, RECORD_HEADER_BYTES } from './record.ts';
 
 const FORMAT = 'a prepared set';
 
+/** How the shard files of a prepared set are reached. */
+export interface ShardAccess {
+  /** The set's path or URL, for messages. */
+  readonly source: string;
+  /** Returns undefined for a missing file. */
+  sizeOf(file: string): number | undefined;
+  /** Returns fewer bytes at the end of the file. */
+  readSync(file: string, offset: number, bytes: number): Buffer;
+  locate(file: string, offset: number, bytes: number): ImageLocation;
+}
+
 /**
  * A prepared set: what `circlet prepare` has made of any other kind. In memory are 32 bytes an image and the names of the classes;
  * names of images stay in the shards. The fingerprint is over what the images hold, not over names and sizes alone.
  *
+ * @param remote - Reads the shards if they are not in the folder.
  * @throws DataMissingError, DataUnreadableError, FormatError, FormatUnsupportedError, NoImagesError, OutsideLinkError
  */
-export function openPrepared(path: string, options: LinkOptions): ImageDataset {
+export function openPrepared(path: string, options: LinkOptions, remote?: ShardAccess): ImageDataset {
   const folder = dataFolder(path, options);
   const root = folder.path;
   [MANIFEST, INDEX, CLASSES, PAIRS].forEach(folder.at);
   const manifest = readManifest(root);
-  const shards = manifest.shards.map(({ file }) => folder.at(file));
+  const shards = remote ?? localShards(path, new Map(manifest.shards.map(({ file }) => [file, folder.at(file)])));
   const entries = wholeFile(root, INDEX, manifest.sha256.index);
   const table = entryTable(entries);
-  if (manifest.images === 0) throw new NoImagesError(path, 'an empty prepared set');
+  if (manifest.images === 0) throw new NoImagesError(shards.source, 'an empty prepared set');
   const classes = classNames(root, manifest);
-  mustFit(path, root, manifest, entries, table);
-  const shardPath = (index: number): string => shards[table.shardOf(index)] as string;
+  mustFit(shards, manifest, entries, table);
+  const shardFile = (index: number): string => manifest.shards[table.shardOf(index)]?.file as string;
   const items = itemTable(table.length, (index) => {
     const [source, part] = [table.sourceOf(index), table.partOf(index)];
-    return lazyItem(() => nameIn(shardPath(index), table.offsetOf(index)), {
+    return lazyItem(() => nameIn(shards, shardFile(index), table.offsetOf(index)), {
       classIndex: table.classOf(index),
       ...(source === undefined ? {} : { sourceIndex: source }),
       ...(part === undefined ? {} : { part }),
@@ -56,13 +68,28 @@ export function openPrepared(path: string, options: LinkOptions): ImageDataset {
     lists,
     fingerprint: fingerprintOfPrepared(manifest),
     locate: (index) => ({
-      kind: 'prepared',
-      path: shardPath(index),
-      offset: table.offsetOf(index),
-      bytes: table.bytesOf(index),
+      ...shards.locate(shardFile(index), table.offsetOf(index), table.bytesOf(index)),
       decoding: manifest.decoding ?? 'version-1',
     }),
   });
+}
+
+function localShards(source: string, paths: ReadonlyMap<string, string>): ShardAccess {
+  const pathOf = (file: string): string => paths.get(file) as string;
+  return {
+    source,
+    sizeOf: (file) => statSync(pathOf(file), { throwIfNoEntry: false })?.size,
+    readSync(file, offset, bytes) {
+      const descriptor = openSync(pathOf(file), 'r');
+      try {
+        const buffer = Buffer.alloc(bytes);
+        return buffer.subarray(0, readSync(descriptor, buffer, 0, bytes, offset));
+      } finally {
+        closeSync(descriptor);
+      }
+    },
+    locate: (file, offset, bytes) => ({ kind: 'prepared', path: pathOf(file), offset, bytes }),
+  };
 }
 
 export function fingerprintOfPrepared({ sha256 }: Pick<Manifest, 'sha256'>): string {
@@ -99,18 +126,17 @@ function classNames(root: string, manifest: Manifest): string[] {
 
 /** Whatever an entry says must be there: it is what everybody relies on afterwards. */
 function mustFit(
-  path: string,
-  root: string,
+  access: ShardAccess,
   { images, classes, sources, shards }: Manifest,
   entries: Buffer,
   table: EntryTable,
 ): void {
-  const wrong = (reason: string): FormatError => new FormatError(path, FORMAT, reason);
+  const wrong = (reason: string): FormatError => new FormatError(access.source, FORMAT, reason);
   if (entries.length !== images * ENTRY_BYTES) {
     throw wrong(`its index has ${entries.length} bytes, expected ${ENTRY_BYTES} for each of ${images} images`);
   }
   for (const { file, bytes } of shards) {
-    const found = statSync(join(root, file), { throwIfNoEntry: false })?.size;
+    const found = access.sizeOf(file);
     if (found !== bytes) throw wrong(`${file} has ${found ?? 'no'} bytes, expected ${bytes}`);
   }
   for (let index = 0; index < table.length; index++) {
@@ -139,16 +165,10 @@ function pairsOf(root: string, { pairs, images, sha256 }: Manifest): DatasetPair
 }
 
 /** Read when somebody asks: for a message, or a list of pairs. */
-function nameIn(shard: string, offset: number): string {
-  const descriptor = openSync(shard, 'r');
-  try {
-    const front = Buffer.alloc(RECORD_HEADER_BYTES + MAX_PREPARED_NAME_BYTES);
-    const numRead = readSync(descriptor, front, 0, front.length, offset);
-    const header = maybeRecordHeader(front.subarray(0, numRead));
-    const end = RECORD_HEADER_BYTES + (header?.nameBytes ?? 0);
-    const isThere = header !== null && header.nameBytes > 0 && end <= numRead;
-    return isThere ? front.toString('utf8', RECORD_HEADER_BYTES, end) : `record at byte ${offset}`;
-  } finally {
-    closeSync(descriptor);
-  }
+function nameIn(shards: ShardAccess, file: string, offset: number): string {
+  const front = shards.readSync(file, offset, RECORD_HEADER_BYTES + MAX_PREPARED_NAME_BYTES);
+  const header = maybeRecordHeader(front);
+  const end = RECORD_HEADER_BYTES + (header?.nameBytes ?? 0);
+  const isThere = header !== null && header.nameBytes > 0 && end <= front.length;
+  return isThere ? front.toString('utf8', RECORD_HEADER_BYTES, end) : `record at byte ${offset}`;
 }

@@ -1,6 +1,6 @@
 import type { ImageShape, Item } from '../../contract.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
-import { PrepareError } from '../../errors.ts';
+import { DataStorageError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels, fitPixels, type ResizeOptions } from '../../image/decode.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
 import { checkOptions } from '../../options.ts';
@@ -103,6 +103,7 @@ async function imageToStore(
  */
 function mustBeRead(dataset: ImageDataset, places: readonly number[], images: readonly (StoredImage | Error)[]): void {
   for (const [at, image] of images.entries()) {
+    if (image instanceof DataStorageError) throw image;
     const isOfSystem = image instanceof Error && 'syscall' in image;
     if (isOfSystem) throw asDataError(dataset.locate(places[at] as number).path, image);
   }

@@ -1,0 +1,44 @@
+import type { S3Object } from '@circlet/storage';
+
+// A run in a bucket has the layout of a run folder, so any S3 tool can copy it either way.
+
+export const MODEL = 'model.safetensors';
+export const LATEST = 'checkpoints/latest';
+/** A checkpoint's manifest. It is uploaded last and deleted first, so a checkpoint that has it is whole. */
+export const MANIFEST = 'state.json';
+export const TENSOR_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors'];
+
+/**
+ * Tells whether a file outside `checkpoints/` is kept in the bucket. It is an allow-list, so keys, tokens and unfinished files never
+ * leave the host. The failover state stays too, because it describes the processes of this host.
+ */
+export function isMirrored(name: string): boolean {
+  if (name.split('/').some((part) => part.startsWith('.')) || name.endsWith('.partial')) return false;
+  return name.startsWith('report/') || /^[^/]+\.(?:jsonl?|yaml|safetensors)$/.test(name);
+}
+
+export interface BucketCheckpoint {
+  readonly step: number;
+  /** Such as `checkpoints/step-000120`. */
+  readonly folder: string;
+  /** The names of its files. */
+  readonly files: readonly string[];
+  readonly isWhole: boolean;
+}
+
+/** Groups a run's objects into checkpoints, by ascending step. */
+export function checkpointsIn(objects: readonly S3Object[]): BucketCheckpoint[] {
+  const filesOf = new Map<string, string[]>();
+  for (const { name } of objects) {
+    const [, folder, file = ''] = /^(checkpoints\/step-\d{6,})\/([^/]+)$/.exec(name) ?? [];
+    if (folder !== undefined) filesOf.set(folder, [...(filesOf.get(folder) ?? []), file]);
+  }
+  return [...filesOf]
+    .map(([folder, files]) => ({
+      step: Number(folder.slice('checkpoints/step-'.length)),
+      folder,
+      files,
+      isWhole: [MANIFEST, ...TENSOR_FILES].every((file) => files.includes(file)),
+    }))
+    .sort((a, b) => a.step - b.step);
+}

@@ -1,0 +1,232 @@
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { CheckpointDamagedError, CheckpointNoneGoodError, verifyCheckpoint } from '@circlet/checkpoint';
+import { UsageError } from '@circlet/common';
+import { LEDGER_FILE } from '@circlet/ledger';
+import { isS3Url, parseS3Url, s3CacheFolder, s3Folder, type S3Folder, type S3Object } from '@circlet/storage';
+import {
+  type BucketCheckpoint,
+  checkpointsIn,
+  isMirrored,
+  LATEST,
+  MANIFEST,
+  MODEL,
+  TENSOR_FILES,
+} from './bucket-layout.ts';
+
+// Commands work on local folders. These functions turn an s3:// URL into one, and return any other path as it is.
+
+type Warn = (text: string) => void;
+
+/** The flags of `launch` that may name a run in a bucket. */
+interface RunFlags {
+  readonly runs: string;
+  readonly runDir?: string;
+  readonly resume?: string;
+}
+
+/**
+ * Replaces URLs in `--run-dir` and `--resume` by local folders below `--runs`, filled with what the bucket holds.
+ *
+ * @returns The flags, with `runUrl` if the run is to be kept in a bucket.
+ * @throws UsageError, StorageError, CheckpointError
+ */
+export async function withLocalRuns<F extends RunFlags>(
+  flags: F,
+  warn: Warn,
+): Promise<F & { readonly runUrl?: string }> {
+  const { runs, runDir, resume } = flags;
+  if (isS3Url(runs))
+    throw new UsageError(`--runs: expected a local folder, got ${runs}; name the run itself with --run-dir`);
+  const local: { runDir?: string; runUrl?: string; resume?: string } = {};
+  if (runDir !== undefined && isS3Url(runDir)) {
+    local.runUrl = parseS3Url(runDir).url;
+    local.runDir = localFolder(join(resolve(runs), 's3'), runDir);
+    await openWorkingFolder(s3Folder(runDir), local.runDir, warn);
+  }
+  if (resume !== undefined && isS3Url(resume)) {
+    const isOwn = parseS3Url(resume).url === local.runUrl;
+    local.resume = isOwn
+      ? (local.runDir as string)
+      : await downloadToResume(resume, join(resolve(runs), 's3-resumed'), warn);
+  }
+  return { ...flags, ...local };
+}
+
+/** Downloads a model, named by its own URL or its run's, and the recipe beside it. @throws UsageError, StorageError */
+export async function localModel(path: string): Promise<string> {
+  if (!isS3Url(path)) return path;
+  const { url } = parseS3Url(path);
+  const [, run = url, checkpoint = '', file = MODEL] =
+    /^(s3:\/\/.+?)(\/checkpoints\/step-\d+)?(?:\/([^/]+\.safetensors))?$/.exec(url) ?? [];
+  const name = `${checkpoint}/${file}`.slice(1);
+  const folder = await cachedRun(run, (other) => other === name || other === 'recipe.yaml');
+  for (const needed of [name, 'recipe.yaml']) {
+    if (existsSync(join(folder, needed))) continue;
+    throw new UsageError(`--model: expected a finished run or its model, found nothing at ${run}/${needed}`);
+  }
+  return join(folder, name);
+}
+
+/** Downloads a run without its checkpoints. @throws UsageError, StorageError */
+export async function localRun(path: string, { withModel }: { readonly withModel: boolean }): Promise<string> {
+  if (!isS3Url(path)) return path;
+  const folder = await cachedRun(path, (name) => (name === MODEL ? withModel : isRecord(name)));
+  if (!existsSync(join(folder, 'recipe.yaml')))
+    throw new UsageError(`expected a run at ${path}, found no recipe.yaml there`);
+  return folder;
+}
+
+function localFolder(root: string, url: string): string {
+  const { bucket, key } = parseS3Url(url);
+  return join(root, bucket, key);
+}
+
+/** The small files that describe a run: its recipe, ledger, events and history. */
+function isRecord(name: string): boolean {
+  return isMirrored(name) && name !== MODEL && !name.startsWith('report/');
+}
+
+/** Keeps the wanted files in the user's cache, and downloads only those whose ETag has changed. */
+async function cachedRun(url: string, isWanted: (name: string) => boolean): Promise<string> {
+  const bucket = s3Folder(url);
+  const folder = localFolder(join(s3CacheFolder(), 'runs'), url);
+  const etagsFile = join(folder, '.etags.json');
+  const before = await readFile(etagsFile, 'utf8')
+    .then((text) => new Map(JSON.parse(text) as [string, string][]))
+    .catch(() => new Map<string, string>());
+  const now = new Map((await bucket.list()).map(({ name, etag }) => [name, etag]));
+  for (const [name, etag] of before) {
+    if (now.get(name) === etag) continue;
+    await rm(join(folder, name), { force: true });
+    before.delete(name);
+  }
+  for (const [name, etag] of now) {
+    if (!isWanted(name) || (before.has(name) && existsSync(join(folder, name)))) continue;
+    await bucket.download(name, join(folder, name));
+    await writeFile(etagsFile, JSON.stringify([...before.set(name, etag)]));
+  }
+  return folder;
+}
+
+async function downloadToResume(path: string, root: string, warn: Warn): Promise<string> {
+  const [, url = '', named] = /^(.+?)(?:\/(checkpoints\/step-\d+))?$/.exec(parseS3Url(path).url) ?? [];
+  const bucket = s3Folder(url);
+  const objects = await bucket.list();
+  const whole = checkpointsIn(objects).filter(({ isWhole }) => isWhole);
+  if (
+    !objects.some(({ name }) => name === 'recipe.yaml') ||
+    !whole.some(({ folder }) => (named ?? folder) === folder)
+  ) {
+    throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${path}`);
+  }
+  const folder = localFolder(root, url);
+  await replaceFolder(folder, async (draft) => {
+    await downloadCheckpoints(bucket, objects, draft, warn, named);
+    for (const { name } of objects) if (isRecord(name)) await bucket.download(name, join(draft, name));
+  });
+  return named === undefined ? folder : join(folder, named);
+}
+
+/** Makes the working folder of `--run-dir` hold the bucket's run, unless it already holds the same run at least as far. */
+async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): Promise<void> {
+  const objects = await bucket.list();
+  const has = (wanted: string): boolean => objects.some(({ name }) => name === wanted);
+  if (objects.length > 0 && !has('recipe.yaml') && !has('run.json') && !has(LEDGER_FILE) && !has('events.jsonl')) {
+    throw new UsageError(
+      `--run-dir: expected a run or an unused prefix, but ${bucket.url} holds other objects, such as ${objects[0]?.name}`,
+    );
+  }
+  if (existsSync(folder)) {
+    const here = await historyOf((name) => readFile(join(folder, name)).catch(() => null));
+    const there = await historyOf(async (name) => (has(name) ? await bucket.read(name) : null));
+    if (here.startedAt !== null && here.startedAt === there.startedAt && beginsWith(here.ledger, there.ledger)) return;
+    if (here.ledger.length > 0 && !beginsWith(there.ledger, here.ledger)) {
+      const aside = `${folder}.superseded-${Date.now()}`;
+      await rename(folder, aside);
+      warn(
+        `${folder} has steps that are not in ${bucket.url}, so it was moved to ${aside}; delete it if you do not need them`,
+      );
+    }
+  }
+  // A run that ended before its first checkpoint has nothing to resume from, so it begins again.
+  const hasResults = has(MODEL) || checkpointsIn(objects).some(({ isWhole }) => isWhole);
+  if (!hasResults) return await rm(folder, { recursive: true, force: true });
+  await replaceFolder(folder, async (draft) => {
+    await downloadCheckpoints(bucket, objects, draft, warn);
+    for (const { name } of objects) if (isMirrored(name)) await bucket.download(name, join(draft, name));
+  });
+}
+
+/** Reads what identifies a run, and its ledger, which only grows. */
+async function historyOf(
+  read: (name: string) => Promise<Buffer | null>,
+): Promise<{ startedAt: string | null; ledger: Buffer }> {
+  const startedAt = /"startedAt": "([^"]+)"/.exec((await read('run.json'))?.toString('utf8') ?? '')?.[1] ?? null;
+  return { startedAt, ledger: (await read(LEDGER_FILE)) ?? Buffer.alloc(0) };
+}
+
+function beginsWith(bytes: Buffer, start: Buffer): boolean {
+  return bytes.subarray(0, start.length).equals(start);
+}
+
+/** An interrupted download never looks like a run. */
+async function replaceFolder(folder: string, fill: (draft: string) => Promise<void>): Promise<void> {
+  const draft = join(dirname(folder), `.${basename(folder)}.download`);
+  try {
+    await rm(draft, { recursive: true, force: true });
+    await fill(draft);
+    await mkdir(draft, { recursive: true });
+    await rm(folder, { recursive: true, force: true });
+    await rename(draft, folder);
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Downloads the named checkpoint or else the newest intact one, and the best checkpoint that it refers to.
+ *
+ * @throws CheckpointNoneGoodError
+ */
+async function downloadCheckpoints(
+  bucket: S3Folder,
+  objects: readonly S3Object[],
+  folder: string,
+  warn: Warn,
+  named?: string,
+): Promise<void> {
+  const whole = checkpointsIn(objects).filter(({ isWhole }) => isWhole);
+  const problems: CheckpointDamagedError[] = [];
+  const download = async (checkpoint: BucketCheckpoint): ReturnType<typeof verifyCheckpoint> => {
+    const path = join(folder, checkpoint.folder);
+    for (const file of [...TENSOR_FILES, MANIFEST])
+      await bucket.download(`${checkpoint.folder}/${file}`, join(path, file));
+    return await verifyCheckpoint(path, checkpoint.step);
+  };
+  const skipIfDamaged = (checkpoint: BucketCheckpoint) => async (error: unknown) => {
+    if (!(error instanceof CheckpointDamagedError)) throw error;
+    const problem = new CheckpointDamagedError(
+      `${bucket.url}/${checkpoint.folder}`,
+      `its ${basename(error.path)} fails the checksum`,
+    );
+    problems.push(problem);
+    warn(`stepped over: ${problem.message}`);
+    await rm(join(folder, checkpoint.folder), { recursive: true, force: true });
+    return null;
+  };
+  const hasPointer = named === undefined && objects.some(({ name }) => name === LATEST);
+  const first = hasPointer ? `checkpoints/${(await bucket.read(LATEST)).toString('utf8').trim()}` : named;
+  const others = named === undefined ? whole.filter((other) => other.folder !== first).toReversed() : [];
+  for (const checkpoint of [...whole.filter((other) => other.folder === first), ...others]) {
+    const state = await download(checkpoint).catch(skipIfDamaged(checkpoint));
+    if (state === null) continue;
+    await writeFile(join(folder, LATEST), `${basename(checkpoint.folder)}\n`);
+    const progress = state.metadata['progress'] as { best?: { step?: unknown } | null } | undefined;
+    const best = whole.find(({ step }) => step === progress?.best?.step);
+    if (best !== undefined && best !== checkpoint) await download(best).catch(skipIfDamaged(best));
+    return;
+  }
+  if (problems.length > 0) throw new CheckpointNoneGoodError(`${bucket.url}/checkpoints`, problems);
+}

@@ -1,0 +1,115 @@
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  checkpointFolder,
+  type CheckpointMirror,
+  type CheckpointReference,
+  listCheckpoints,
+} from '@circlet/checkpoint';
+import { s3Folder } from '@circlet/storage';
+import {
+  type BucketCheckpoint,
+  checkpointsIn,
+  isMirrored,
+  LATEST,
+  MANIFEST,
+  MODEL,
+  TENSOR_FILES,
+} from './bucket-layout.ts';
+
+/** Copies a run's local working folder to its bucket. Calls run one at a time, and reject with a `StorageError`. */
+export interface RunMirror extends CheckpointMirror {
+  /** Uploads the run's records and report where they have changed, and the checkpoints that the bucket lacks. */
+  saveAll(): Promise<void>;
+}
+
+export function runMirror(runDirectory: string, url: string): RunMirror {
+  const bucket = s3Folder(url);
+  /** The size and modification time that each file had when it was uploaded. */
+  const uploaded = new Map<string, string>();
+  const localCheckpoints = (): Promise<CheckpointReference[]> => listCheckpoints(checkpointFolder(runDirectory));
+  const bucketCheckpoints = async (): Promise<BucketCheckpoint[]> => checkpointsIn(await bucket.list('checkpoints/'));
+
+  /** The model is left out: `saveFile` uploads it when a worker has written it. */
+  async function saveRecords(): Promise<void> {
+    const inReport = await readdir(join(runDirectory, 'report'), { recursive: true }).catch(() => []);
+    const names = [...(await readdir(runDirectory)), ...inReport.map((name) => `report/${name}`)].filter(
+      (name) => isMirrored(name) && name !== MODEL,
+    );
+    // report.json says that the run has ended, so it follows the files that it describes.
+    for (const name of names.sort((a, b) => Number(a === 'report.json') - Number(b === 'report.json'))) {
+      const stats = await stat(join(runDirectory, name)).catch(() => null);
+      const version = `${stats?.size} ${stats?.mtimeMs}`;
+      if (stats?.isFile() !== true || uploaded.get(name) === version) continue;
+      await bucket.upload(join(runDirectory, name), name);
+      uploaded.set(name, version);
+    }
+  }
+
+  async function saveCheckpoint(
+    { name, path }: CheckpointReference,
+    there: BucketCheckpoint | undefined,
+  ): Promise<void> {
+    const manifest = `checkpoints/${name}/${MANIFEST}`;
+    // A run that stops where it has just saved writes the same tensors again. The bucket's copy then stays whole throughout.
+    const isReplaced =
+      there?.files.includes(MANIFEST) === true &&
+      digestsIn(await bucket.read(manifest)) !== digestsIn(await readFile(join(path, MANIFEST)));
+    if (isReplaced) await bucket.remove(manifest);
+    for (const file of TENSOR_FILES) await bucket.upload(join(path, file), `checkpoints/${name}/${file}`);
+    await bucket.upload(join(path, MANIFEST), manifest);
+  }
+
+  /** The ledger goes first, so that the bucket never has weights that its ledger does not cover. The pointer goes last. */
+  async function save(isWanted: (step: number, isThere: boolean) => boolean): Promise<void> {
+    await saveRecords();
+    const inBucket = await bucketCheckpoints();
+    const local = await localCheckpoints();
+    let hasNewest = false;
+    for (const checkpoint of local) {
+      const there = inBucket.find(({ step }) => step === checkpoint.step);
+      if (!isWanted(checkpoint.step, there?.isWhole === true)) continue;
+      await saveCheckpoint(checkpoint, there);
+      hasNewest ||= checkpoint.name === (await readFile(join(runDirectory, LATEST), 'utf8').catch(() => '')).trim();
+    }
+    if (hasNewest) await bucket.upload(join(runDirectory, LATEST), LATEST);
+  }
+
+  let queue: Promise<unknown> = Promise.resolve();
+  const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
+    const result = queue.then(task);
+    queue = result.catch(() => undefined);
+    return result;
+  };
+  const saveMissing = (): Promise<void> => save((_step, isThere) => !isThere);
+  return {
+    url: bucket.url,
+    saveFile: (name) => inTurn(() => bucket.upload(join(runDirectory, name), name)),
+    saveCheckpoint: (wanted) => inTurn(() => save((step) => step === wanted)),
+    saveAll: () => inTurn(saveMissing),
+    steps: () => inTurn(async () => (await bucketCheckpoints()).map(({ step }) => step)),
+    prune: ({ keepLast, isKept }) =>
+      inTurn(async () => {
+        // Checkpoints that were written during an outage, and are still kept, are uploaded now.
+        await saveMissing();
+        const all = await bucketCheckpoints();
+        const newest = all.filter(({ isWhole }) => isWhole).slice(-Math.max(1, keepLast));
+        const local = (await localCheckpoints()).map(({ step }) => step);
+        for (const checkpoint of all) {
+          const { step, folder, files, isWhole } = checkpoint;
+          if (newest.includes(checkpoint) || local.includes(step) || (isWhole && isKept?.(step) === true)) continue;
+          for (const file of [MANIFEST, ...TENSOR_FILES])
+            if (files.includes(file)) await bucket.remove(`${folder}/${file}`);
+        }
+      }),
+  };
+}
+
+/** Returns the checksums of the tensor files as text, or null if the manifest is damaged. */
+function digestsIn(manifest: Buffer): string | null {
+  try {
+    return JSON.stringify((JSON.parse(manifest.toString('utf8')) as { files: unknown }).files);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,116 @@
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import { StorageLocalDiskError } from './errors.ts';
+import { type RangePlan, rangeReader, type ReadRange } from './range-reader.ts';
+import { numberFromEnvironment } from './s3-client.ts';
+import { s3Folder, type S3Object } from './s3-folder.ts';
+
+/** Objects that do not change: small ones are copied to a local folder, and large ones are read by ranges. */
+export interface CachedFolder {
+  /** The local folder with the copied objects. */
+  readonly path: string;
+  /** The objects that are read by ranges. */
+  readonly objects: readonly S3Object[];
+  readonly read: ReadRange;
+  /** Blocks the event loop for a round trip unless the range is cached. It is for callers that cannot be asynchronous. */
+  readonly readSync: (name: string, offset: number, bytes: number) => Buffer;
+}
+
+export interface CachedFolderOptions {
+  readonly isCopied: (name: string) => boolean;
+  readonly isRanged: (name: string) => boolean;
+}
+
+const DEFAULT_CACHE_GB = 10;
+/** A read gives up long before this, so only a thread that has crashed reaches it. */
+const THREAD_TIMEOUT_MS = 600_000;
+
+/** Returns the folder for what is downloaded from S3: `$XDG_CACHE_HOME/circlet/s3`, by default `~/.cache/circlet/s3`. */
+export function s3CacheFolder(): string {
+  const xdg = process.env['XDG_CACHE_HOME'] ?? '';
+  return join(isAbsolute(xdg) ? xdg : join(homedir(), '.cache'), 'circlet', 's3');
+}
+
+/**
+ * Opens the objects under a URL. The cache of all URLs together stays within `CIRCLET_S3_CACHE_GB`: those that were opened longest ago
+ * are removed to make room. Objects that have changed get a new cache.
+ *
+ * @throws StorageError
+ */
+export async function openCachedFolder(
+  url: string,
+  { isCopied, isRanged }: CachedFolderOptions,
+): Promise<CachedFolder> {
+  const limitBytes = Math.floor(1e9 * numberFromEnvironment('CIRCLET_S3_CACHE_GB', DEFAULT_CACHE_GB));
+  const folder = s3Folder(url);
+  const all = await folder.list();
+  const copied = all.filter(({ name }) => isCopied(name));
+  const objects = all.filter(({ name }) => isRanged(name));
+  const cachedBytes = Math.min(totalBytes(objects), Math.max(0, limitBytes - totalBytes(copied)));
+  const key = createHash('sha256')
+    .update(JSON.stringify([folder.url, copied, objects]))
+    .digest('hex')
+    .slice(0, 32);
+  const root = join(s3CacheFolder(), 'data');
+  // The name carries the size that the folder may grow to, so other processes can account for it.
+  const name = `${key}-${totalBytes(copied) + cachedBytes}`;
+  const path = join(root, name);
+  if (copied.length + objects.length > 0) {
+    await makeRoom(root, name, limitBytes).catch((cause: Error) => {
+      throw new StorageLocalDiskError(`cache ${folder.url}`, cause.message, { cause });
+    });
+  }
+  for (const object of copied) {
+    if (!existsSync(join(path, object.name))) await folder.download(object.name, join(path, object.name));
+  }
+  const plan: RangePlan = { url: folder.url, objects, blockFolder: join(path, 'blocks'), cachedBytes };
+  let blocking: CachedFolder['readSync'] | undefined;
+  return {
+    path,
+    objects,
+    read: rangeReader(plan, folder),
+    readSync: (...range) => (blocking ??= blockingReader(plan))(...range),
+  };
+}
+
+function totalBytes(objects: readonly S3Object[]): number {
+  return objects.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+async function makeRoom(root: string, own: string, limitBytes: number): Promise<void> {
+  const reservedBy = (name: string): number => Number(/^[0-9a-f]{32}-(\d+)$/.exec(name)?.[1] ?? NaN);
+  await mkdir(join(root, own), { recursive: true });
+  await utimes(join(root, own), new Date(), new Date());
+  const others = [];
+  for (const name of await readdir(root)) {
+    const stats = await stat(join(root, name)).catch(() => null);
+    if (name !== own && stats !== null && reservedBy(name) >= 0) others.push({ name, openedMs: stats.mtimeMs });
+  }
+  let reserved = reservedBy(own);
+  for (const { name } of others.sort((a, b) => b.openedMs - a.openedMs)) {
+    if (reserved + reservedBy(name) <= limitBytes) reserved += reservedBy(name);
+    else await rm(join(root, name), { recursive: true, force: true, maxRetries: 3 });
+  }
+}
+
+function blockingReader(plan: RangePlan): CachedFolder['readSync'] {
+  // A thread cannot load TypeScript on Node 20, so tests that run from source use the built file.
+  const isSource = import.meta.url.endsWith('.ts');
+  const entry = new URL(isSource ? '../dist/range-thread.js' : './range-thread.js', import.meta.url);
+  const { port1, port2 } = new MessageChannel();
+  const done = new Int32Array(new SharedArrayBuffer(4));
+  new Worker(entry, { workerData: { plan, port: port2, done }, transferList: [port2], execArgv: [] }).unref();
+  return (name, offset, bytes) => {
+    Atomics.store(done, 0, 0);
+    port1.postMessage([name, offset, bytes]);
+    // The notification of the previous read may arrive late, so a wake-up alone does not mean that this one is done.
+    while (Atomics.wait(done, 0, 0, THREAD_TIMEOUT_MS) === 'ok');
+    const answer = receiveMessageOnPort(port1)?.message as Uint8Array | string | undefined;
+    if (typeof answer === 'object') return Buffer.from(answer.buffer, answer.byteOffset, answer.length);
+    throw new Error(answer ?? `the thread that reads ${plan.url} did not answer`);
+  };
+}

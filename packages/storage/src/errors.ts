@@ -1,0 +1,56 @@
+import { CircletError } from '@circlet/common';
+
+/** The base of all errors of object storage. */
+export abstract class StorageError extends CircletError {
+  abstract override readonly code: `CIRCLET_STORAGE_${string}`;
+}
+
+/** A URL or an environment variable is malformed. */
+export class StorageUsageError extends StorageError {
+  readonly code = 'CIRCLET_STORAGE_USAGE';
+}
+
+/** The optional AWS SDK is not installed. */
+export class StorageClientMissingError extends StorageError {
+  readonly code = 'CIRCLET_STORAGE_CLIENT_MISSING';
+
+  constructor(options: ErrorOptions) {
+    super(
+      's3:// URLs need the AWS SDK, an optional dependency that is not installed. Install it with: npm install @aws-sdk/client-s3 @aws-sdk/lib-storage',
+      options,
+    );
+  }
+}
+
+/** The server rejected a request, or there are no credentials to sign it with. A retry would not help. */
+export class StorageRefusedError extends StorageError {
+  readonly code = 'CIRCLET_STORAGE_REFUSED';
+
+  constructor(action: string, reason: string, options: ErrorOptions) {
+    super(
+      `cannot ${action}: ${reason}. Check the URL, the bucket's permissions, and your credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE)`,
+      options,
+    );
+  }
+}
+
+/** The server could not be reached, or kept failing. */
+export class StorageUnavailableError extends StorageError {
+  readonly code = 'CIRCLET_STORAGE_UNAVAILABLE';
+
+  constructor(action: string, reason: string, options: ErrorOptions) {
+    super(`cannot ${action}: ${reason}. Check the network, the server and AWS_ENDPOINT_URL`, options);
+  }
+}
+
+/** The local end of a transfer failed. */
+export class StorageLocalDiskError extends StorageError {
+  readonly code = 'CIRCLET_STORAGE_LOCAL_DISK';
+
+  constructor(action: string, reason: string, options: ErrorOptions) {
+    super(
+      `cannot ${action}: ${reason}. Free some space, or choose another disk with --runs or XDG_CACHE_HOME`,
+      options,
+    );
+  }
+}

@@ -1,0 +1,4 @@
+export { type CachedFolder, openCachedFolder, s3CacheFolder } from './cached-folder.ts';
+export { StorageError } from './errors.ts';
+export { s3Folder, type S3Folder, type S3Object } from './s3-folder.ts';
+export { isS3Url, parseS3Url } from './s3-url.ts';

@@ -1,0 +1,98 @@
+import { randomBytes } from 'node:crypto';
+import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { S3Folder, S3Object } from './s3-folder.ts';
+
+/** Which objects are read by ranges, and where their blocks are cached. It is plain data, so it can be sent to a thread. */
+export interface RangePlan {
+  readonly url: string;
+  readonly objects: readonly S3Object[];
+  readonly blockFolder: string;
+  /** The first so many bytes of the objects, taken in order, are cached. */
+  readonly cachedBytes: number;
+}
+
+/** @param isIntact - Checks the bytes. If cached bytes fail the check, they are dropped and read from the server. */
+export type ReadRange = (
+  name: string,
+  offset: number,
+  bytes: number,
+  isIntact?: (bytes: Buffer) => boolean,
+) => Promise<Buffer>;
+
+const BLOCK_BYTES = 256 * 1024;
+
+/**
+ * Reads ranges through a cache of blocks that never evicts. An epoch reads every record once in random order, so LRU would evict most
+ * blocks before their next use. A fixed part of the data is cached instead, and the rest is read by exact ranges. All processes of a
+ * host agree on that part, so they share the blocks and stay within the limit without locks.
+ */
+export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, folder: S3Folder): ReadRange {
+  let start = 0;
+  const byName = new Map(
+    objects.map((object, index) => [object.name, { ...object, index, start: (start += object.bytes) - object.bytes }]),
+  );
+  const downloads = new Map<string, Promise<Buffer>>();
+
+  async function downloadBlock({ name, bytes, etag }: S3Object, offset: number, path: string): Promise<Buffer> {
+    const block = await folder.read(name, { offset, bytes: Math.min(BLOCK_BYTES, bytes - offset), etag });
+    const partial = `${path}.${randomBytes(4).toString('hex')}.partial`;
+    try {
+      await mkdir(blockFolder, { recursive: true });
+      await writeFile(partial, block);
+      await rename(partial, path);
+    } catch {
+      // A full disk makes reading slower, and must not end the training.
+      await rm(partial, { force: true }).catch(() => undefined);
+    }
+    return block;
+  }
+
+  async function readFromBlock(
+    object: S3Object,
+    block: number,
+    path: string,
+    from: number,
+    to: number,
+  ): Promise<Buffer> {
+    const cached = downloads.has(path) ? null : await readPart(path, from, to - from).catch(() => null);
+    if (cached?.length === to - from) return cached;
+    if (!downloads.has(path)) {
+      downloads.set(
+        path,
+        downloadBlock(object, block * BLOCK_BYTES, path).finally(() => downloads.delete(path)),
+      );
+    }
+    return (await (downloads.get(path) as Promise<Buffer>)).subarray(from, to);
+  }
+
+  return async (name, offset, wanted, isIntact = () => true) => {
+    const object = byName.get(name);
+    if (object === undefined) throw new RangeError(`${name} is not one of the objects that are read by ranges`);
+    const end = Math.min(offset + wanted, object.bytes);
+    if (end <= offset) return Buffer.alloc(0);
+    const fromServer = (): Promise<Buffer> => folder.read(name, { offset, bytes: end - offset, etag: object.etag });
+    const [first, last] = [Math.floor(offset / BLOCK_BYTES), Math.floor((end - 1) / BLOCK_BYTES)];
+    if (object.start + Math.min((last + 1) * BLOCK_BYTES, object.bytes) > cachedBytes) return await fromServer();
+    const blocks = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+    const pathOf = (block: number): string => join(blockFolder, `${object.index}-${block}`);
+    const parts = blocks.map((block) => {
+      const base = block * BLOCK_BYTES;
+      return readFromBlock(object, block, pathOf(block), Math.max(0, offset - base), Math.min(BLOCK_BYTES, end - base));
+    });
+    const bytes = Buffer.concat(await Promise.all(parts));
+    if (isIntact(bytes)) return bytes;
+    await Promise.allSettled(blocks.map((block) => rm(pathOf(block), { force: true })));
+    return await fromServer();
+  };
+}
+
+async function readPart(path: string, offset: number, bytes: number): Promise<Buffer> {
+  const file = await open(path, 'r');
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(bytes), 0, bytes, offset);
+    return buffer.subarray(0, bytesRead);
+  } finally {
+    await file.close();
+  }
+}

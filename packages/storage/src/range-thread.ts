@@ -1,0 +1,17 @@
+// The thread behind `CachedFolder.readSync`. It reads a range, posts the answer, and wakes the thread that is blocked on `done`.
+import { type MessagePort, workerData } from 'node:worker_threads';
+import { type RangePlan, rangeReader } from './range-reader.ts';
+import { s3Folder } from './s3-folder.ts';
+
+const { plan, port, done } = workerData as { plan: RangePlan; port: MessagePort; done: Int32Array };
+const read = rangeReader(plan, s3Folder(plan.url));
+
+port.on('message', ([name, offset, bytes]: [string, number, number]) => {
+  void read(name, offset, bytes)
+    .catch((error: Error) => error.message)
+    .then((answer) => {
+      port.postMessage(answer);
+      Atomics.store(done, 0, 1);
+      Atomics.notify(done, 0);
+    });
+});

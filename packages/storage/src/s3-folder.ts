@@ -1,0 +1,107 @@
+import { randomBytes } from 'node:crypto';
+import { createWriteStream } from 'node:fs';
+import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { s3Client } from './s3-client.ts';
+import { isPlainName, parseS3Url } from './s3-url.ts';
+
+export interface S3Object {
+  /** The key without the folder's prefix, such as `checkpoints/latest`. */
+  readonly name: string;
+  readonly bytes: number;
+  readonly etag: string;
+}
+
+export interface ByteRange {
+  readonly offset: number;
+  readonly bytes: number;
+  /** The read fails if the object no longer has this ETag. */
+  readonly etag: string;
+}
+
+/** The objects under one prefix. Every method retries through a short outage, and rejects with a `StorageError`. */
+export interface S3Folder {
+  /** Such as `s3://bucket/runs/first`. */
+  readonly url: string;
+  /** Lists the objects whose names begin with `prefix`, over all pages. Names that are no safe relative paths are left out. */
+  list(prefix?: string): Promise<S3Object[]>;
+  /** Reads a small object, or a range of a large one, into memory. */
+  read(name: string, range?: ByteRange): Promise<Buffer>;
+  /** Streams an object into a file, which appears whole or not at all. */
+  download(name: string, path: string): Promise<void>;
+  /** Streams a file into an object, in parts if it is large. Bytes that are appended meanwhile are left out. */
+  upload(path: string, name: string): Promise<void>;
+  remove(name: string): Promise<void>;
+}
+
+/** An upload holds `PARTS_IN_FLIGHT` parts in memory. Parts grow beyond this size only to stay within S3's limit of 10,000. */
+const PART_BYTES = 8 * 2 ** 20;
+const PARTS_IN_FLIGHT = 4;
+const MAX_PARTS = 10_000;
+
+/** @throws StorageUsageError */
+export function s3Folder(text: string): S3Folder {
+  const { bucket: Bucket, key, url } = parseS3Url(text);
+  const root = key === '' ? '' : `${key}/`;
+  const request = s3Client();
+  return {
+    url,
+    async list(prefix = '') {
+      const objects: S3Object[] = [];
+      let token: string | undefined;
+      do {
+        const page = await request(`list ${url}`, ({ client, commands }) =>
+          client.send(new commands.ListObjectsV2Command({ Bucket, Prefix: root + prefix, ContinuationToken: token })),
+        );
+        for (const { Key = '', Size = 0, ETag = '' } of page.Contents ?? []) {
+          const name = Key.slice(root.length);
+          if (name.split('/').every(isPlainName)) objects.push({ name, bytes: Size, etag: ETag });
+        }
+        token = page.IsTruncated === true ? page.NextContinuationToken : undefined;
+      } while (token !== undefined);
+      return objects;
+    },
+    read: (name, range) =>
+      request(`read ${url}/${name}`, async ({ client, commands }) => {
+        const part = range && { Range: `bytes=${range.offset}-${range.offset + range.bytes - 1}`, IfMatch: range.etag };
+        const { Body } = await client.send(new commands.GetObjectCommand({ Bucket, Key: root + name, ...part }));
+        const bytes = await buffer(Body as Readable);
+        if (range === undefined || bytes.length === range.bytes) return bytes;
+        throw new Error(`the server sent ${bytes.length} bytes for a range of ${range.bytes}`);
+      }),
+    download: (name, path) =>
+      request(`download ${url}/${name}`, async ({ client, commands }) => {
+        const partial = `${path}.${randomBytes(4).readUInt32LE()}.partial`;
+        await mkdir(dirname(path), { recursive: true });
+        try {
+          const { Body } = await client.send(new commands.GetObjectCommand({ Bucket, Key: root + name }));
+          await pipeline(Body as Readable, createWriteStream(partial, { flush: true }));
+          await rename(partial, path);
+        } finally {
+          await rm(partial, { force: true });
+        }
+      }),
+    upload: (path, name) =>
+      request(`upload ${url}/${name}`, async ({ client, Upload }) => {
+        const file = await open(path, 'r');
+        let stream: Readable | null = null;
+        try {
+          const { size } = await file.stat();
+          if (size > 0) stream = file.createReadStream({ end: size - 1, autoClose: false, highWaterMark: 2 ** 20 });
+          const params = { Bucket, Key: root + name, Body: stream ?? Buffer.alloc(0), ContentLength: size };
+          const partSize = Math.max(PART_BYTES, Math.ceil(size / MAX_PARTS));
+          await new Upload({ client, params, partSize, queueSize: PARTS_IN_FLIGHT }).done();
+        } finally {
+          stream?.destroy();
+          await file.close();
+        }
+      }),
+    remove: (name) =>
+      request(`delete ${url}/${name}`, async ({ client, commands }) => {
+        await client.send(new commands.DeleteObjectCommand({ Bucket, Key: root + name }));
+      }),
+  };
+}
