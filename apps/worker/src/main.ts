@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { CIRCLET_VERSION, expandHomeInArgument } from '@circlet/common';
+import type { LabelFlags } from '@circlet/data';
 import type { EmbedFlags } from '@circlet/inference/embed';
 import { whole } from '@circlet/inference/integer-flag';
 import type { SearchFlags } from '@circlet/inference/search';
@@ -26,14 +27,14 @@ interface JoinFlags extends PageFlags {
   readonly supervised?: boolean;
 }
 
-interface EvaluateFlags {
+interface EvaluateFlags extends LabelFlags {
   readonly model: string;
   readonly data?: string;
   readonly kind?: string;
   readonly outsideLinks?: boolean;
   readonly protocol?: string;
   readonly pairs?: string;
-  readonly cameraPattern?: string;
+  readonly split?: string;
   readonly flip?: boolean;
   readonly ks?: string;
   readonly reRank?: string;
@@ -138,7 +139,12 @@ program
     'retrieval, verification, re-identification, templates, identification or megaface; default: as the data',
   )
   .option('--pairs <file>', "pairs to verify, laid out as LFW's pairs.txt or YTF's splits.txt")
+  .option('--split <name>', 'val or test')
+  .option('--layout <name>', 'classes, splits or names')
+  .option('--name-pattern <regex>', 'finds the identity and the camera in file names')
   .option('--camera-pattern <regex>', 'finds the camera in file names')
+  .option('--columns <list>', 'columns of a table, as in path=file,label=sku')
+  .option('--image-root <folder>', 'holds the images of a table')
   .option('--flip', "adds the embedding of an image's mirror image")
   .option('--ks <list>', 'K of further Recall@K and CMC@K')
   .option('--re-rank <k1,k2,lambda>', 're-ranking by k-reciprocal encodings')
@@ -160,7 +166,8 @@ program
       outsideLinks: flags.outsideLinks ?? false,
       protocol: flags.protocol,
       pairs: flags.pairs,
-      cameraPattern: flags.cameraPattern,
+      split: flags.split,
+      labels: flags,
       flip: flags.flip ?? false,
       ks: flags.ks,
       reRank: flags.reRank,
@@ -211,6 +218,11 @@ program
   .option('--kind <name>', 'of the data', 'auto')
   .option('--outside-links', 'links in its folder may lead out of it')
   .option('--flip', "adds the embedding of an image's mirror image")
+  .option('--layout <name>', 'classes, splits or names')
+  .option('--name-pattern <regex>', 'finds the identity and the camera in file names')
+  .option('--camera-pattern <regex>', 'finds the camera in file names')
+  .option('--columns <list>', 'columns of a table, as in path=file,label=sku')
+  .option('--image-root <folder>', 'holds the images of a table')
   .option('--raw', 'rows as the network gives them, not of length 1')
   .option('--max-broken <number>', 'broken images before it gives up; default: as the recipe says')
   .option('--json', 'the last line is one object')

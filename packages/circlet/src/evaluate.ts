@@ -8,8 +8,8 @@ export interface EvaluateOptions extends ModelOptions {
   readonly protocol?: 'retrieval' | 'verification' | 're-identification' | 'templates' | 'identification' | 'megaface';
   /** A list of pairs to verify, such as LFW's pairs.txt. */
   readonly pairs?: string;
-  /** A regular expression whose first group finds the camera in file names. */
-  readonly cameraPattern?: string;
+  /** The split to evaluate, of data that has both. The default is `test`. */
+  readonly split?: 'val' | 'test';
   /** Further values of K for Recall@K or CMC@K. */
   readonly ks?: readonly number[];
 }

@@ -1,4 +1,5 @@
 import type { CallOptions } from './call.ts';
+import type { LabelOptions } from './label-options.ts';
 
 /** How many images have been embedded. */
 export interface ImageProgress {
@@ -9,7 +10,7 @@ export interface ImageProgress {
 }
 
 /** The options that `evaluate` and `embed` share. */
-export interface ModelOptions extends CallOptions {
+export interface ModelOptions extends CallOptions, LabelOptions {
   /** A model file, or the folder of the run that trained it. */
   readonly model: string;
   /** The format of the data set (docs/formats.md). It is detected by default. */

@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Report } from '@circlet/coordinator';
 import { call, type CallOptions } from './call.ts';
+import type { LabelOptions } from './label-options.ts';
 
 /** A recipe as an object, with the keys of a recipe file. It is checked against the same schema. */
 export type RecipeInput = Readonly<Record<string, unknown>>;
 
-export interface TrainOptions extends CallOptions {
+export interface TrainOptions extends CallOptions, LabelOptions {
   /** The name of a built-in recipe, a YAML file or an object. The default is `emoji-quickstart`, or the resumed run's. */
   readonly recipe?: string | RecipeInput;
   /** The training images, such as a folder with a subfolder for each class. */

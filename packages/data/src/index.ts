@@ -10,9 +10,20 @@ export { openFolder } from './formats/folder.ts';
 export type { DatasetPairs, IgnoredReason, ImageDataset, ImageLocation } from './core/image-dataset.ts';
 export { DATASET_KINDS, type DatasetKind } from './formats/kinds.ts';
 export { openDataset, type OpenDatasetOptions } from './formats/open-dataset.ts';
-export { type Layout, LAYOUTS } from './core/layout.ts';
+export type { Layout } from './core/layout.ts';
 export type { SkippedFiles, SkipReason } from './core/skipped-files.ts';
-export { parseColumnNames } from './formats/table/columns.ts';
+export { partOfName } from './core/split-names.ts';
+export { type LabelFlags, labelOptionsOf } from './formats/label-flags.ts';
+export { readerVersionOfPrepared } from './formats/prepared/preparation.ts';
+export {
+  type ContactSheet,
+  contactSheet,
+  type DuplicateImage,
+  findDuplicatesAcrossSplits,
+  type SplitOf,
+  type SplitSummary,
+  summarizeSplits,
+} from './inspect.ts';
 export { locatePathPairs, parsePathPairs, type PathPair } from './formats/table/path-pairs.ts';
 export {
   countTrainedClasses,

@@ -22,7 +22,7 @@ export interface LocatedPairs {
 export function locatePairs(list: PairList, paths: readonly string[], where: string): LocatedPairs {
   const found = findImages(paths);
   const positionOf = (image: ListedImage, line: number): number => {
-    const [position, another] = found.get(image.name)?.get(image.number) ?? [];
+    const [position, another] = found.get(image.name.normalize('NFC'))?.get(image.number) ?? [];
     if (position === undefined) {
       const folder = found.has(image.name)
         ? `the folder '${image.name}' has no such number`
@@ -54,7 +54,7 @@ export function locatePairs(list: PairList, paths: readonly string[], where: str
 function findImages(paths: readonly string[]): ReadonlyMap<string, ReadonlyMap<number, readonly number[]>> {
   const byName = new Map<string, Map<number, number[]>>();
   paths.forEach((path, position) => {
-    const [file = '', name = ''] = path.split('/').toReversed();
+    const [file = '', name = ''] = path.normalize('NFC').split('/').toReversed();
     const stem = file.replace(/\.[^.]*$/, '');
     const digits = stem.startsWith(`${name}_`) ? stem.slice(name.length + 1) : stem;
     const byNumber = byName.get(name) ?? new Map<number, number[]>();

@@ -200,7 +200,7 @@ export interface DataRecipe {
   readonly layout: 'auto' | 'classes' | 'splits' | 'names';
   readonly namePattern: string | null;
   readonly cameraPattern: string | null;
-  readonly columns: Readonly<Record<string, string | number>>;
+  readonly columns: Readonly<Record<string, string | number>> | string;
   readonly imageRoot: string | null;
   readonly outsideLinks: boolean;
   readonly unseenEvery: number;

@@ -112,9 +112,11 @@ const data = z.strictObject({
     .default(null)
     .describe('Regular expression whose first group is the camera in a file name.'),
   columns: z
-    .record(z.string(), z.union([z.string(), z.int().min(1)]))
+    .union([z.record(z.string(), z.union([z.string(), z.int().min(1)])), z.string().min(1)])
     .default({})
-    .describe('Columns of a table that are not recognized by their names, for example { path: file, label: sku }.'),
+    .describe(
+      'Columns of a table that are not recognized by their names, as { path: file, label: sku } or path=file,label=sku.',
+    ),
   imageRoot: z
     .string()
     .min(1)

@@ -59,10 +59,10 @@ function recall(runs: readonly RunFacts[]): Picture[] {
   const levels = rawPixelsOf(baselines).map(({ name, scores: y }) => {
     return { y, text: `${name} ${score(y)}`, colour: 'muted' as const };
   });
-  const y = { label: 'Recall@1 on unseen classes', domain: [0, 1] as const };
+  const y = { label: 'Validation Recall@1', domain: [0, 1] as const };
   return pictureOf(
     'recall',
-    'Recall@1 on classes never seen',
+    'Validation Recall@1',
     { x: stepAxis(runs), y, lines, levels, markers: markersOf(runs) },
     score,
   );

@@ -15,6 +15,7 @@ const LOADERS: Readonly<Record<string, () => Promise<{ readonly command: Command
   report: () => import('../commands/report.ts'),
   figures: () => import('../commands/figures.ts'),
   audit: () => import('../commands/audit.ts'),
+  inspect: () => import('../commands/inspect.ts'),
   prepare: () => import('../commands/prepare.ts'),
   synthesize: () => import('../commands/synthesize.ts'),
   install: () => import('../commands/install.ts'),

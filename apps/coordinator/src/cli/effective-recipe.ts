@@ -1,6 +1,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expandHome, readTextFile, UsageError } from '@circlet/common';
+import type { LabelFlags } from '@circlet/data';
 import {
   applyOverrides,
   MAX_RECIPE_BYTES,
@@ -19,7 +20,7 @@ import { isS3Url } from '@circlet/storage';
 import { wholeNumber } from './options.ts';
 
 /** The flags that change a recipe, as text. */
-export interface RecipeFlags {
+export interface RecipeFlags extends LabelFlags {
   readonly data?: string;
   readonly pretrained?: string;
   readonly lr?: string;
@@ -161,6 +162,7 @@ function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
     ...(weightDecay === undefined ? {} : { 'optimizer.weightDecay': weightDecay }),
     ...(imageSize === undefined ? {} : imageSizeOverrides(imageSize)),
     ...(embeddingDim === undefined ? {} : { 'model.embeddingDimension': embeddingDim }),
+    ...labelOverrides(flags),
     ...(precision === undefined ? {} : { precision }),
     ...(epochs === undefined ? {} : { epochs }),
     ...(steps === undefined ? {} : { maxSteps: steps }),
@@ -180,6 +182,19 @@ function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
     overrides[setting.slice(0, at)] = setting.slice(at + 1);
   }
   return overrides;
+}
+
+/** The values are quoted, because an override is read as YAML and a pattern or a column's name is plain text. */
+function labelOverrides({
+  layout,
+  namePattern,
+  cameraPattern,
+  columns,
+  imageRoot,
+}: LabelFlags): Record<string, string> {
+  const values = { layout, namePattern, cameraPattern, columns, imageRoot: imageRoot && resolve(imageRoot) };
+  const given = Object.entries(values).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(given.map(([key, value]) => [`data.${key}`, JSON.stringify(value)]));
 }
 
 /** Workers are started elsewhere, and `runs/latest` is another run when this one has ended. */

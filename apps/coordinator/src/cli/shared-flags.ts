@@ -1,5 +1,5 @@
 // These flags belong to more than one command.
-import type { Flag } from './command.ts';
+import { type Flag, section } from './command.ts';
 
 export const MODEL: Flag = {
   name: 'model',
@@ -21,6 +21,30 @@ export const KIND: Flag = {
   help: 'Format of the data set (docs/formats.md)',
   default: 'auto',
 };
+
+export const LABEL_FLAGS: readonly Flag[] = section('Labels (docs/own-data.md)', [
+  {
+    name: 'layout',
+    value: 'NAME',
+    help: 'Take labels from class folders (classes), from class folders in train, val and so on (splits), or from file names (names); default: auto',
+  },
+  {
+    name: 'name-pattern',
+    value: 'REGEX',
+    help: 'Pattern that finds the identity and the camera in file names, as in ^(?<id>\\d+)_cam(?<camera>\\d+)',
+  },
+  {
+    name: 'camera-pattern',
+    value: 'REGEX',
+    help: 'Pattern that finds the camera in file names, as _c(\\d) does for Market-1501',
+  },
+  {
+    name: 'columns',
+    value: 'ROLE=NAME,…',
+    help: 'Columns of a table that are not recognized, as in path=file,label=sku',
+  },
+  { name: 'image-root', value: 'FOLDER', help: 'Folder that holds the images of a table; default: the table’s folder' },
+]);
 
 export const FLIP: Flag = { name: 'flip', help: 'Add the embedding of the mirrored image, as face protocols do' };
 

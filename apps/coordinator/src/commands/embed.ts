@@ -1,6 +1,6 @@
 import { EXIT } from '@circlet/common';
 import type { Caller, Command } from '../cli/command.ts';
-import { DEVICE, FLIP, KIND, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
+import { DEVICE, FLIP, KIND, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `embed`, as text. */
@@ -48,6 +48,7 @@ export const command: Command<EmbedFlags> = {
     },
     THREADS,
     DEVICE,
+    ...LABEL_FLAGS,
   ],
   examples: ['embed --model=runs/latest --images=photos --output=photos.npy'],
   run: (flags, _args, caller) => embed(flags, caller),

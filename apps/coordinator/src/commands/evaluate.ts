@@ -7,7 +7,7 @@ import { countParts } from '../cli/count-parts.ts';
 import { threadsOf } from '../cli/derive.ts';
 import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
-import { DEVICE, FLIP, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
+import { DEVICE, FLIP, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 import { localModel } from '../storage/download-run.ts';
 
@@ -48,12 +48,12 @@ export const command: Command<EvaluateFlags> = {
       value: 'NAME',
       help: 'Protocol: retrieval, verification, re-identification, templates (IJB 1:1), identification (IJB 1:N) or megaface; default: verification if there are pairs, else retrieval',
     },
-    { name: 'pairs', value: 'FILE', help: 'List of pairs to verify, such as LFW’s pairs.txt or YTF’s splits.txt' },
     {
-      name: 'camera-pattern',
-      value: 'REGEX',
-      help: 'Pattern that finds the camera in file names, as _c(\\d) does for Market-1501',
+      name: 'pairs',
+      value: 'FILE',
+      help: 'List of pairs to verify, such as LFW’s pairs.txt or lines of PATH PATH 0|1',
     },
+    { name: 'split', value: 'val|test', help: 'Split to evaluate, of data that has both; default: test' },
     FLIP,
     { name: 'ks', value: 'LIST', help: 'Further values of K for Recall@K or CMC@K, as in 1,10,100,1000' },
     {
@@ -86,6 +86,7 @@ export const command: Command<EvaluateFlags> = {
     { name: 'json', help: 'Print the metrics as one JSON object on the last line' },
     THREADS,
     DEVICE,
+    ...LABEL_FLAGS,
   ],
   examples: [
     'evaluate --model=runs/latest',

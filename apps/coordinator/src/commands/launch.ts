@@ -17,7 +17,7 @@ import {
 } from '../cli/effective-recipe.ts';
 import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { deviceChoice, listenAddress, resumePoint, wholeNumber } from '../cli/options.ts';
-import { DEVICE, OUTPUT_FLAGS, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
+import { DEVICE, LABEL_FLAGS, OUTPUT_FLAGS, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import { formatJobRecipe, type JobOptions, type LocalWorkers } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
@@ -102,6 +102,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       SET,
       { name: 'check', help: 'Check the flags and print the resulting recipe, without training' },
     ]),
+    ...LABEL_FLAGS,
     ...section('Hardware', [
       {
         name: 'workers',

@@ -1,13 +1,13 @@
 import { EXIT, UsageError } from '@circlet/common';
-import type { ImageDataset, ImageShape, PreparedManifest, PrepareOptions } from '@circlet/data';
+import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { DATA_KINDS, type DataKind, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { KIND, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
+import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
 import { prepareReporter } from '../output/prepare-progress.ts';
 import { preparedLines } from '../output/prepare-text.ts';
 
 /** Flags of `prepare`, as text. */
-export interface PrepareFlags {
+export interface PrepareFlags extends LabelFlags {
   readonly data: string;
   readonly out: string;
   readonly kind: string;
@@ -48,6 +48,7 @@ export const command: Command<PrepareFlags> = {
     },
     { name: 'shard-megabytes', value: 'N', help: 'Approximate size of each shard', default: '1024' },
     { name: 'json', help: 'Print the counts and the fingerprint as one JSON object on the last line' },
+    ...LABEL_FLAGS,
   ],
   examples: ['prepare --data=faces_emore --out=data/ms1mv2', 'launch --recipe=face-r100 --data=data/ms1mv2'],
   run: prepare,
@@ -61,15 +62,18 @@ export const command: Command<PrepareFlags> = {
 export async function prepare(flags: PrepareFlags): Promise<number> {
   const options = optionsOf(flags);
   // Only this command works on images: the others start without what decodes them.
-  const { fingerprintOfPrepared, openDataset } = await import('@circlet/data');
+  const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared } = await import('@circlet/data');
+  const readerVersion = readerVersionOfPrepared(flags.out);
   await using dataset = await openDataset(flags.data, {
+    ...labelOptionsOf(flags),
+    readerVersion,
     kind: options.kind,
     outsideLinks: flags.outsideLinks === true,
   });
   [...dataset.notes, ...dataset.caveats].forEach((note) => process.stdout.write(`${note}\n`));
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
-  const manifest = await prepareTold(dataset, { ...options, folder: flags.out, signal: stop.signal });
+  const manifest = await prepareTold(dataset, { ...options, readerVersion, folder: flags.out, signal: stop.signal });
   if (manifest === null) {
     process.stdout.write('interrupted; give the same command again: it goes on from here\n');
     return EXIT.INTERRUPTED;

@@ -1,5 +1,5 @@
 import { commandLine, duration, type Style } from '@circlet/common';
-import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
+import { type ControlBodies, REFUSED_FILE, hasTrainedClasses } from '@circlet/protocol';
 import type { Cause } from '../health/stragglers/judge.ts';
 import { describeDevices, type WorkerDevice } from '../job/worker-devices.ts';
 
@@ -20,7 +20,7 @@ export interface Report {
   readonly trainSeconds: number;
   readonly imagesPerSecond: number;
   readonly loss: number | null;
-  /** On classes never seen in training; null when there are none or the run was stopped. */
+  /** On the images that were not trained; null when there are none or the run was stopped. */
   readonly scores: Readonly<Record<string, number>> | null;
   /** The same retrieval with the images' own pixels, which needs no learning. */
   readonly rawPixels: Readonly<Record<string, number>> | null;
@@ -118,7 +118,10 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   ];
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
   if (scores !== null) {
-    lines.push('', style.bold('On classes never seen in training'), '');
+    const title = hasTrainedClasses(report.conventions)
+      ? 'On other images, with classes that were also trained'
+      : 'On classes never seen in training';
+    lines.push('', style.bold(title), '');
     lines.push(
       style.dim(
         row(

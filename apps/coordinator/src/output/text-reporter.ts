@@ -1,6 +1,6 @@
 import type { Style } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
-import type { ControlBodies } from '@circlet/protocol';
+import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
 import { liveRegion } from './live-region.ts';
 import { liveProgress, plainProgress } from './progress-line.ts';
 import { formatReport } from './report.ts';
@@ -121,8 +121,16 @@ export function textReporter(options: TextReporterOptions): Reporter {
   };
 }
 
-function evaluationLine({ what, scores, numImages, numClasses, step }: ControlBodies['evaluation']): string {
+function evaluationLine({
+  what,
+  scores,
+  numImages,
+  numClasses,
+  step,
+  conventions,
+}: ControlBodies['evaluation']): string {
+  const classes = hasTrainedClasses(conventions) ? 'classes, which are not held out' : 'unseen classes';
   const score = scores.find(({ name }) => name === 'recallAt1')?.value ?? Number.NaN;
   const subject = what === 'raw-pixels' ? 'raw pixels' : `after step ${step}`;
-  return `${subject}: Recall@1 ${score.toFixed(3)} on ${numImages} images of ${numClasses} unseen classes`;
+  return `${subject}: Recall@1 ${score.toFixed(3)} on ${numImages} images of ${numClasses} ${classes}`;
 }

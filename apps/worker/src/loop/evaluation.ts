@@ -1,5 +1,5 @@
 import type { Group } from '@circlet/collective';
-import { DataError, type ImageDataset } from '@circlet/data';
+import { countTrainedClasses, DataError, type DatasetSplit, type ImageDataset } from '@circlet/data';
 import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
 import {
   BLOCK,
@@ -10,7 +10,7 @@ import {
   scoreUnseen,
   type TrainingData,
 } from '@circlet/inference';
-import { type ControlBodies, SCORE_NAMES } from '@circlet/protocol';
+import { type ControlBodies, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
 import type { Trainer } from '@circlet/training';
 
 interface HeldOutOptions extends Required<EmbeddingOptions> {
@@ -91,14 +91,18 @@ export function scoresMessage(
   what: 'unseen' | 'raw-pixels',
   step: number,
   scores: RetrievalScores,
-  { classes }: ImageDataset,
+  split: DatasetSplit,
 ): ControlBodies['evaluation'] {
+  const numClasses = split.unseen?.classes.length ?? 0;
+  const numTrained = countTrainedClasses(split);
+  const trained = `${numTrained} of the ${numClasses} evaluated classes were also trained, on other images`;
+  const conventions = { ...(numTrained > 0 && { [TRAINED_CLASSES]: trained }), ...scores.conventions };
   return {
     step,
     what,
     scores: SCORE_NAMES.map((name) => ({ name, value: scores[name] })),
-    conventions: Object.entries(scores.conventions).map(([name, text]) => `${name}: ${text}`),
+    conventions: Object.entries(conventions).map(([name, text]) => `${name}: ${text}`),
     numImages: scores.numQueries,
-    numClasses: classes.length,
+    numClasses,
   };
 }

@@ -62,11 +62,11 @@ export async function finishTraining(finish: Finish): Promise<string> {
     scores = await evaluate();
   }
   if (scores === null) return model;
-  link.send('evaluation', scoresMessage('unseen', trainer.step, scores, unseen));
+  link.send('evaluation', scoresMessage('unseen', trainer.step, scores, data.split));
   const raw = await evaluateRawPixels(data, unseen).catch(
     skipEvaluation((error) => finish.tell('warn', `the raw-pixel baseline was skipped: ${error.message}`)),
   );
-  if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', trainer.step, raw, unseen));
+  if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', trainer.step, raw, data.split));
   return model;
 }
 

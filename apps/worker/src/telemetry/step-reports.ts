@@ -91,7 +91,8 @@ export function stepReporting(
     },
     onValidated(step, scores) {
       const { unseen } = data.split;
-      if (scores !== null && unseen !== null) link.send('evaluation', scoresMessage('unseen', step, scores, unseen));
+      if (scores !== null && unseen !== null)
+        link.send('evaluation', scoresMessage('unseen', step, scores, data.split));
       return scores;
     },
   };

@@ -44,6 +44,8 @@ export interface Listing<File extends FoundFile> {
   readonly files: readonly File[];
   /** The paths of all folders below the root. */
   readonly folders: Iterable<string>;
+  /** The folders that were not entered. */
+  readonly litterFolders?: readonly string[];
   /** What was left out while listing. The index adds to it. */
   readonly skipLog: SkipLog;
   readonly caveats?: readonly string[];
@@ -165,7 +167,7 @@ function labelingOf(root: string, images: readonly FoundFile[], options: IndexOp
  * any file is refused, because it is usually a class whose copy failed.
  */
 function checkEmptyFolders(
-  { root, folders, files, skipLog }: Listing<FoundFile>,
+  { root, folders, litterFolders = [], files, skipLog }: Listing<FoundFile>,
   images: readonly FoundFile[],
   version: ReaderVersion,
   isAllowed: boolean,
@@ -176,6 +178,7 @@ function checkEmptyFolders(
     .sort();
   if (empty.length === 0) return;
   const withFiles = foldersAbove(files);
+  for (const path of litterFolders) addFolder(withFiles, path);
   const isMissingClass = (path: string): boolean => !withFiles.has(path) && !UNNAMED_FOLDER.test(fileNameOf(path));
   if (!isAllowed && empty.some(isMissingClass)) throw new EmptyClassError(root, empty);
   for (const path of empty) skipLog.add('emptyFolder', path);

@@ -97,7 +97,14 @@ export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit =
       ({ part }) => parts.includes(part),
       (count) => `split: as ${dataset.name} has it: ${count} classes of ${parts.join(', ')}`,
     );
-  return { train: side('train', ['train']), unseen: side('unseen', evaluated) };
+  const split = { train: side('train', ['train']), unseen: side('unseen', evaluated) };
+  const numTrained = countTrainedClasses(split);
+  const notes = [
+    ...split.train.notes,
+    ...(evaluated.length === 1 ? [`evaluated split: ${evaluated.join()}, ${split.unseen.classes.length} classes`] : []),
+    ...(numTrained > 0 ? [`${numTrained} evaluated classes are also in train, so they are not held out`] : []),
+  ];
+  return { ...split, train: { ...split.train, notes } };
 }
 
 /**

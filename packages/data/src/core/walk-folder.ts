@@ -38,12 +38,13 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
   const files: FolderFile[] = [];
   const folders: string[] = [];
   const skipLog = new SkipLog();
+  const litterFolders: string[] = [];
   const waysTo = new Map<string, number>();
 
   const enter = async (below: string, ancestors: readonly string[]): Promise<void> => {
     const names = (await readdir(systemPath(join(root, below)), 'latin1')).map(nameOfBytes);
     const isRunFolder = below !== '' && names.includes('run.json') && names.includes('recipe.yaml');
-    if (isRunFolder && readerVersion > 1) return skipLog.add('litterFolder', printablePath(below));
+    if (isRunFolder && readerVersion > 1) return void litterFolders.push(printablePath(below));
     if (below !== '') folders.push(printablePath(below));
     for (let start = 0; start < names.length; start += STATS_AT_ONCE) {
       const children = names
@@ -66,7 +67,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
         } else if (!stats.isDirectory()) {
           skipLog.add('specialFile', shown);
         } else if (isLitter(child, readerVersion)) {
-          skipLog.add('litterFolder', shown);
+          litterFolders.push(shown);
         } else if (!ancestors.includes(identity(stats))) {
           mustEnd(root, shown, ancestors.length, identity(stats), waysTo);
           await enter(child, [...ancestors, identity(stats)]);
@@ -75,6 +76,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
     }
   };
   await enter('', [identity(await statOf(root))]);
+  for (const litter of litterFolders) skipLog.add('litterFolder', litter);
   const recoded = files.filter(({ stored }) => stored !== undefined);
   const example = readable(recoded[0]?.path ?? '', 100);
   return {
@@ -82,6 +84,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
     name: basename(root),
     files: recoded.length === 0 ? files : withUniquePaths(files),
     folders,
+    litterFolders,
     skipLog,
     caveats:
       recoded.length === 0 ? [] : [`${recoded.length} paths are not UTF-8 and are shown as Windows-1252: ${example}`],

@@ -110,12 +110,13 @@ function withDecoding(dataset: ImageDataset, decoding: Decoding): ImageDataset {
 
 /** Only a folder that nothing is said about is searched for tables and splits. The kind `folder` means class folders. */
 async function openAnyFolder(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
-  const { kind = 'auto', readerVersion, allowLooseImages = false, columns = {} } = options;
+  const { kind = 'auto', readerVersion, allowLooseImages = false, columns = {}, imageRoot } = options;
   const listing = await listFolder(source, options);
   if (readerVersion === 1 || hasOwnLayout(options)) return buildIndex(listing, options);
   if (kind !== 'auto') return buildIndex(listing, { ...options, layout: 'classes' });
   const withLayout = { ...options, layout: 'auto' } as const;
-  if (Object.keys(columns).length > 0) return await openFolderOrTables(listing, withLayout, true);
+  if (Object.keys(columns).length > 0 || imageRoot !== undefined)
+    return await openFolderOrTables(listing, withLayout, true);
   return allowLooseImages ? buildIndex(listing, withLayout) : await openFolderOrTables(listing, withLayout, false);
 }
 

@@ -2,6 +2,7 @@ import {
   type AugmentOptions,
   createSampler,
   type DatasetSplit,
+  type EvaluationSplit,
   type ImageBatch,
   type ImageDataset,
   type ImageLoader,
@@ -199,8 +200,9 @@ export function shapeOf(recipe: Recipe): ImageShape {
 export function splitDataset(
   dataset: ImageDataset,
   { unseenEvery, unseenBy }: Pick<Recipe['data'], 'unseenEvery' | 'unseenBy'>,
+  preferred: EvaluationSplit = 'validation',
 ): DatasetSplit {
-  const own = splitByParts(dataset);
+  const own = splitByParts(dataset, preferred);
   if (own !== null) return own;
   if (unseenEvery === 0) return splitClasses(dataset, { kind: 'none' });
   return splitClasses(dataset, { kind: 'every-nth', every: unseenEvery, by: unseenBy });

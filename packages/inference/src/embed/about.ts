@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isCount } from '@circlet/common';
-import type { ReaderVersion } from '@circlet/data';
+import type { LabelFlags, ReaderVersion } from '@circlet/data';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_ABOUT_BYTES } from '../limits.ts';
 import { type LayoutName, LAYOUTS } from './layout.ts';
@@ -22,6 +22,8 @@ export interface EmbeddingSettings {
     readonly fingerprint: string;
     /** The rules that the images were listed and decoded with. A file without it was made with version 1. */
     readonly readerVersion?: ReaderVersion;
+    /** The flags that the images were labeled with, to open them in the same way again. */
+    readonly labels?: LabelFlags;
     /** Images of the data set, broken ones included. */
     readonly images: number;
   };
@@ -108,6 +110,7 @@ export function isSettings(value: unknown): value is EmbeddingSettings {
     [ofModel['sha256'], ofModel['path']].every((text) => typeof text === 'string') &&
     [ofData['name'], ofData['path'], ofData['kind'], ofData['fingerprint']].every((text) => typeof text === 'string') &&
     [undefined, 1, 2].includes(ofData['readerVersion'] as number) &&
+    Object.values(fieldsOf(ofData['labels'])).every((text) => text === undefined || typeof text === 'string') &&
     isCount(ofData['images'])
   );
 }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { LabelFlags } from '@circlet/data';
 import { readable } from '@circlet/protocol';
 import { locateTensorflow } from '../device/start-tensorflow.ts';
 import { whole } from '../integer-flag.ts';
@@ -14,7 +15,7 @@ import { toldBlocks } from './told-blocks.ts';
 import { openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
 
 /** What the command line says. */
-export interface EmbedFlags extends LinkFlags {
+export interface EmbedFlags extends LinkFlags, LabelFlags {
   readonly model: string;
   readonly images: string;
   readonly output: string;
@@ -53,6 +54,15 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const readerVersion = await readerVersionOfOutput(flags.output);
   await using dataset = await openImages(flags.images, kind, flags, readerVersion);
   const { name, fingerprint } = dataset;
+  dataset.caveats.forEach((caveat) => print(caveat));
+  const { layout: dataLayout, namePattern, cameraPattern, columns, imageRoot } = flags;
+  const labels = {
+    layout: dataLayout,
+    namePattern,
+    cameraPattern,
+    columns,
+    imageRoot: imageRoot && resolve(imageRoot),
+  };
   const tensors = await readEmbeddingTensors(model.path);
   const settings: EmbeddingSettings = {
     layout,
@@ -61,7 +71,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     mirrored: flags.flip === true,
     precision: recipe.precision,
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
-    data: { name, path: placeOf(flags.images), kind, fingerprint, readerVersion, images: dataset.items.length },
+    data: { name, path: placeOf(flags.images), kind, fingerprint, readerVersion, labels, images: dataset.items.length },
   };
   await using output = await openEmbeddings(flags.output, settings);
   const before = output.next;

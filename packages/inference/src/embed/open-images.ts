@@ -1,5 +1,12 @@
 import { resolve } from 'node:path';
-import { type ImageDataset, openDataset, READER_VERSION, type ReaderVersion } from '@circlet/data';
+import {
+  type ImageDataset,
+  type LabelFlags,
+  labelOptionsOf,
+  openDataset,
+  READER_VERSION,
+  type ReaderVersion,
+} from '@circlet/data';
 import { DATA_KINDS, type DataKind } from '@circlet/recipe';
 import { isS3Url } from '@circlet/storage';
 import { WorkerUsageError } from '../errors.ts';
@@ -13,13 +20,14 @@ export interface LinkFlags {
 export function openImages(
   path: string,
   kind: DataKind,
-  { outsideLinks }: LinkFlags,
+  flags: LinkFlags & LabelFlags,
   readerVersion: ReaderVersion = READER_VERSION,
 ): Promise<ImageDataset> {
   return openDataset(path, {
+    ...labelOptionsOf(flags),
     kind,
     readerVersion,
-    outsideLinks: outsideLinks === true,
+    outsideLinks: flags.outsideLinks === true,
     allowLooseImages: true,
     allowEmptyClasses: true,
   });

@@ -1,35 +1,25 @@
 import { resolve } from 'node:path';
-import { imageLoader, openDataset } from '@circlet/data';
+import { imageLoader } from '@circlet/data';
 import type { RocCurve } from '@circlet/evaluation';
 import { type Embedded, embedItems, labelsOf } from '../data/embed-items.ts';
 import { withMirrorImages } from '../data/mirror-images.ts';
-import { datasetOptionsOf } from '../data/recipe-options.ts';
-import { shapeOf, splitDataset } from '../data/training-data.ts';
+import { shapeOf } from '../data/training-data.ts';
 import { locateTensorflow } from '../device/start-tensorflow.ts';
-import { dataKind } from '../embed/open-images.ts';
 import { type EmbedProgress, type ProgressStream, progressTeller } from '../embed/progress-line.ts';
-import { WorkerUsageError } from '../errors.ts';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
 import { writeCurve } from './curve-file.ts';
+import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
 import { distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
 
-export interface EvaluateOptions {
+export interface EvaluateOptions extends DataSelection {
   /** A model file, or the folder of a run. */
   readonly model: string;
   /** Absent: the data the model was trained on. */
   readonly data: string | undefined;
-  /** Of the data. Absent: as the recipe says for the data the model was trained on, else found. */
-  readonly kind: string | undefined;
-  /** Whether links in a folder of images may lead out of it, also where the recipe does not say so. */
-  readonly outsideLinks: boolean;
   /** Absent: retrieval, or verification where there are pairs. */
   readonly protocol: string | undefined;
-  /** A list of pairs to verify. */
-  readonly pairs: string | undefined;
-  /** Finds the camera in a file name: the first group of the pattern. */
-  readonly cameraPattern: string | undefined;
   /** Whether an image's mirror image is embedded too, and both are added. */
   readonly flip: boolean;
   /** K of further Recall@K and CMC@K, as text: `1,10,100`. */
@@ -72,16 +62,9 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
     share: distractorShareOf(options),
     data: source,
   });
-  const sourcePattern = options.cameraPattern === undefined ? {} : { sourcePattern: patternOf(options.cameraPattern) };
   const { directory } = locateTensorflow();
-  // On the data it was trained on only the unseen classes say anything; other data is unseen altogether.
-  const isTrainingData = samePlace(source, recipe.data.source);
-  const kind = options.kind === undefined && isTrainingData ? recipe.data.kind : dataKind(options.kind);
-  const outsideLinks = options.outsideLinks || (isTrainingData && recipe.data.outsideLinks);
-  const asTrained = isTrainingData ? datasetOptionsOf(recipe.data) : {};
-  await using whole = await openDataset(source, { ...asTrained, ...sourcePattern, kind, outsideLinks });
-  const unseen = isTrainingData ? splitDataset(whole, recipe.data).unseen : null;
-  const dataset = unseen ?? whole;
+  await using whole = await openEvaluationData(source, recipe, options);
+  const { dataset, heldOut, notes } = selectImages(whole, source, recipe, options);
   const { items, numFurther = 0, score } = protocol(dataset);
   if (options.curve !== undefined) writeCurve(options.curve, undefined); // Whether it can be, before hours of embedding.
   const tensors = await readEmbeddingTensors(model.path);
@@ -142,23 +125,10 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
     classes: new Set(labelsOf(dataset, items)).size,
     skipped: loader.skipped.length + (numBrokenElsewhere as number),
   };
-  print(`${subject.images} images of ${subject.classes}${unseen === null ? '' : ' unseen'} classes in ${whole.name}`);
+  print(`${subject.images} images of ${subject.classes}${heldOut ? ' unseen' : ''} classes in ${whole.name}`);
+  notes.forEach((note) => print(note));
   whole.caveats.forEach((caveat) => print(caveat));
   if (subject.skipped > 0) print(`${subject.skipped} broken images were left out`);
   scoreLines(named).forEach((line) => print(line));
   if (options.json) print(JSON.stringify({ ...subject, ...named }));
-}
-
-function samePlace(a: string, b: string | null): boolean {
-  return a === b || (b !== null && a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b));
-}
-
-function patternOf(text: string): RegExp {
-  try {
-    return new RegExp(text);
-  } catch (cause) {
-    throw new WorkerUsageError(`--camera-pattern: expected a regular expression with a group, got '${text}'`, {
-      cause,
-    });
-  }
 }

@@ -1,14 +1,13 @@
-import type { ImageDataset, Part } from '@circlet/data';
+import { evaluatedParts, type ImageDataset, type Part } from '@circlet/data';
 import type { Embedded } from '../data/embed-items.ts';
 import { rowsAt } from '../data/rows-at.ts';
 
 // Shapes: N = embedded images, D = dimension.
 
-const MEASURED: readonly Part[] = ['test', 'query', 'gallery'];
-
 /** What is measured of a data set: with a split of its own the images that nothing is trained on, else all. */
 export function measuredItems(dataset: ImageDataset): Int32Array {
-  return itemsWhere(dataset, (part) => part === undefined || MEASURED.includes(part));
+  const parts = evaluatedParts(dataset, 'test');
+  return itemsWhere(dataset, (part) => part === undefined || parts.includes(part));
 }
 
 export function itemsOfPart(dataset: ImageDataset, wanted: Part): Int32Array {

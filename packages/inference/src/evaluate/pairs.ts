@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
-import type { DatasetPairs, ImageDataset } from '@circlet/data';
+import { decodeText } from '@circlet/common';
+import { type DatasetPairs, type ImageDataset, parsePathPairs } from '@circlet/data';
 import {
   evaluateListedPairs,
   type ListedPairsScores,
@@ -10,6 +11,7 @@ import {
   parsePairList,
 } from '@circlet/evaluation';
 import { WorkerUsageError } from '../errors.ts';
+import { pathPairs } from './path-pairs.ts';
 import type { Protocol, Scoring } from './scoring.ts';
 import { videoPairs } from './video-pairs.ts';
 
@@ -18,7 +20,10 @@ import { videoPairs } from './video-pairs.ts';
  * @throws WorkerUsageError where the file cannot be read; PairListError
  */
 export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
-  const list = parsePairList(textOf(path));
+  const text = textOf(path);
+  const byPaths = parsePathPairs(path, text);
+  if (byPaths !== null) return (dataset) => pathPairs(path, byPaths, dataset);
+  const list = parsePairList(text);
   if (list.of === 'videos') return (dataset) => videoPairs(list, dataset);
   return (dataset) => {
     const ids = dataset.items.map(({ id }) => id);
@@ -63,7 +68,7 @@ function textOf(path: string): string {
   try {
     const { size } = statSync(path);
     if (size > MAX_PAIR_LIST_BYTES) throw new Error(`found ${size} bytes at ${path}, more than ${MAX_PAIR_LIST_BYTES}`);
-    return readFileSync(path, 'utf8');
+    return decodeText(readFileSync(path));
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     const found = code === 'ENOENT' ? `found nothing at ${path}` : message;

@@ -1,3 +1,4 @@
+import { readable } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import {
   type CameraEmbeddings,
@@ -6,7 +7,7 @@ import {
   type ReIdentificationScores,
   type ReRanking,
 } from '@circlet/evaluation';
-import { type Embedded, labelled } from '../data/embed-items.ts';
+import { type Embedded, labelled, labelsOf } from '../data/embed-items.ts';
 import { WorkerUsageError } from '../errors.ts';
 import { distractorsProtocol } from './distractors-protocol.ts';
 import { maybeCamerasOf, measuredItems, queriesAndGallery } from './measured-items.ts';
@@ -108,7 +109,17 @@ function mustHaveCurve(protocol: string): void {
 
 /** A protocol that embeds and scores everything that is measured. */
 function measured(score: Scoring['score']): Protocol {
-  return (dataset) => ({ items: measuredItems(dataset), score });
+  return (dataset) => {
+    const items = measuredItems(dataset);
+    const classes = new Set(labelsOf(dataset, items));
+    if (classes.size > 1) return { items, score };
+    const [only = 0] = classes;
+    throw new WorkerUsageError(
+      `${dataset.name} has only one class to evaluate ("${readable(dataset.classes[only] ?? '', 100)}"), so every match would be right. ` +
+        'Give each class its own folder, list the labels in a table, or take them from file names with --name-pattern.' +
+        dataset.caveats.map((caveat) => `\n${caveat}`).join(''),
+    );
+  };
 }
 
 async function reIdentification(

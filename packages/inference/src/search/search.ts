@@ -65,6 +65,7 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
     flags,
     index === null ? undefined : (index.about.data.readerVersion ?? 1),
   );
+  queries.caveats.forEach((caveat) => dependencies.print(`${queries.name}: ${caveat}`));
   if (queries.items.length * k > MAX_SEARCH_RESULTS) {
     throw new WorkerUsageError(
       `--query: expected at most ${count(MAX_SEARCH_RESULTS)} results, got ${count(queries.items.length)} images of which each has ${count(k)}; lower --k, or search in parts`,
@@ -94,6 +95,7 @@ async function searchImages(wanted: Search): Promise<void> {
   const model = findModel(flags.model);
   const { recipe } = model;
   await using images = await openImages(flags.index, 'auto', flags);
+  images.caveats.forEach((caveat) => print(`${images.name}: ${caveat}`));
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await startModel(model, tensors, wanted);
   const options = { recipe, trainer, unitLength: true, mirrored: false, maxBroken: recipe.data.maxBroken };
@@ -146,7 +148,7 @@ function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: 
 async function imagesOf({ about, path }: StoredIndex, flags: SearchFlags): Promise<ImageDataset> {
   const { data } = about;
   const where = flags.images ?? data.path;
-  const images = await openImages(where, dataKind(data.kind), flags, data.readerVersion ?? 1);
+  const images = await openImages(where, dataKind(data.kind), { ...data.labels, ...flags }, data.readerVersion ?? 1);
   if (images.fingerprint === data.fingerprint) return images;
   throw new WorkerUsageError(
     `--images: expected the images that ${path} was made of, got others at ${where}; name the folder that has them, or embed them again`,

@@ -100,9 +100,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
     seconds: (performance.now() - begun) / 1000,
   };
   replaceOutput(out, `${JSON.stringify(summary)}\n`);
-  print(
-    `${summary.images} images of ${summary.classes} unseen classes in ${summary.data}, ${summary.seconds.toFixed(1)} s`,
-  );
+  print(`${summary.images} images of ${summary.classes} classes in ${summary.data}, ${summary.seconds.toFixed(1)} s`);
 }
 
 /** The weights that training began with: those of the recipe's seed, or of its file. @returns whether they could be had */

@@ -29,7 +29,7 @@ export function figures(run: RunFacts): Markup {
     [
       'Recall@1',
       score(scores?.['recallAt1']),
-      rawPixels === null ? 'classes never seen' : `raw pixels ${score(rawPixels['recallAt1'])}`,
+      rawPixels === null ? 'validation' : `raw pixels ${score(rawPixels['recallAt1'])}`,
     ],
     ['Loss', figure(lastLoss), 'of the last steps'],
     ['Steps', figure(steps, 9), epochs === null ? '' : counted(Number(epochs.toFixed(1)), 'epoch')],

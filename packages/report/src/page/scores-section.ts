@@ -29,7 +29,7 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
     cells: columns.map(({ scores }) => score(scores?.[key])),
   }));
   const conventions = [...new Set(runs.flatMap((run) => run.conventions))];
-  return markup`<section class="card"><h2>Scores on classes never seen in training</h2>${runTable(
+  return markup`<section class="card"><h2>Scores on images that were not trained</h2>${runTable(
     'Scores',
     columns.map(({ name }) => name),
     rows,

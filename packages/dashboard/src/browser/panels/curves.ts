@@ -13,7 +13,7 @@ export function curves(
   const loss = curve({ ...shared, title: 'Loss', colour: 'loss', format: figure, hasBand: true });
   const recall = curve({
     ...shared,
-    title: 'Recall@1 on unseen classes',
+    title: 'Validation Recall@1',
     colour: 'recall',
     format: score,
     hasPoints: true,

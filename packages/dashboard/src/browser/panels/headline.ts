@@ -66,7 +66,7 @@ export function headline(): (page: PageState) => void {
     const last = (column: 'loss' | 'learningRate' | 'imagesPerSecond'): number => steps.column(column).at(-1) ?? NaN;
     show('Loss', figure(last('loss')), run === null ? '' : lossNote(steps.column('loss')));
     const recall = live.scores.columns.recallAt1.at(-1) ?? NaN;
-    show('Recall@1', score(recall), live.rawPixels === null ? 'unseen classes' : `raw pixels ${score(live.rawPixels)}`);
+    show('Recall@1', score(recall), live.rawPixels === null ? 'validation' : `raw pixels ${score(live.rawPixels)}`);
     show('Images a second', figure(last('imagesPerSecond')), run === null ? '' : `${whole(run.images)} a step`);
     show('Learning rate', figure(last('learningRate')));
     const numOf = (state: WorkerState): number => live.workers.filter((worker) => worker.state === state).length;

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { createReadStream, existsSync } from 'node:fs';
+import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -7,6 +7,7 @@ import { isAlive, writeWhole } from '@circlet/common';
 import type { ImageShape, Item } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
+import { READER_VERSION, type ReaderOptions, type ReaderVersion } from '../../core/reader-version.ts';
 import { DataError, PrepareError, PrepareWriteError } from '../../errors.ts';
 import type { ResizeOptions } from '../../image/decode.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
@@ -67,16 +68,30 @@ interface Settings {
   readonly fingerprint: string;
   readonly pixels: string;
   readonly shardBytes: number;
+  readonly readerVersion: ReaderVersion;
 }
 
-function settingsOf(dataset: ImageDataset, { pixels, resize = {}, shardBytes = 2 ** 30 }: PrepareOptions): Settings {
+function settingsOf(dataset: ImageDataset, options: PrepareOptions): Settings {
+  const { pixels, resize = {}, shardBytes = 2 ** 30, readerVersion = READER_VERSION } = options;
   const { fit = 'fill', kernel = 'linear' } = resize;
   return {
     fingerprint: dataset.fingerprint,
     pixels:
       pixels === undefined ? 'as encoded' : `${pixels.height}×${pixels.width}×${pixels.channels} ${fit} ${kernel}`,
     shardBytes,
+    readerVersion,
   };
+}
+
+/** Returns the reader version that the set in a folder was prepared or begun with, or the newest one if there is no set yet. */
+export function readerVersionOfPrepared(folder: string): ReaderVersion {
+  if (existsSync(join(folder, MANIFEST))) return readManifest(folder).readerVersion ?? 1;
+  try {
+    const begun = JSON.parse(readFileSync(join(folder, UNFINISHED), 'utf8')) as Partial<Settings>;
+    return begun.readerVersion === undefined ? 1 : READER_VERSION;
+  } catch {
+    return READER_VERSION;
+  }
 }
 
 function finishedPreparation(folder: string, wanted: Settings): Preparation {
@@ -125,7 +140,7 @@ async function mustBeOurs(folder: string, wanted: Settings): Promise<void> {
 async function unfinishedPreparation(
   folder: string,
   dataset: ImageDataset,
-  { pixels, shardBytes }: Settings,
+  { pixels, shardBytes, readerVersion }: Settings,
 ): Promise<Preparation> {
   const index = await open(join(folder, INDEX), 'w');
   const duplicatesFile = await open(join(folder, DUPLICATES), 'w');
@@ -199,6 +214,7 @@ async function unfinishedPreparation(
         if (pairs !== null) await writeFile(join(folder, PAIRS), pairs, { flush: true });
         const manifest: Manifest = {
           version: PREPARED_VERSION,
+          readerVersion,
           name: dataset.name,
           from: { fingerprint: dataset.fingerprint, stored: pixels },
           decoding: dataset.locate(0).decoding ?? 'viewer',
@@ -270,7 +286,7 @@ function asWriteError(folder: string, error: unknown): Error {
   return new PrepareWriteError(folder, (error as Error).message, { cause: error });
 }
 
-export interface PrepareOptions {
+export interface PrepareOptions extends ReaderOptions {
   /** Where the set is to be: a folder of its own, which is made. */
   readonly folder: string;
   /** Stores pixels of this size instead of images as they are encoded. Default: as encoded. */

@@ -62,7 +62,7 @@ const FALLBACK_NAMES = {
 
 /** The columns of a table by role. */
 export interface Columns {
-  /** The index of each role's column. It always has `path` and `label`. */
+  /** The index of each role's column. */
   readonly of: ReadonlyMap<string, number>;
   /** Other columns that could be the label. The table is ambiguous unless they group the rows in the same way. */
   readonly rivalLabels: readonly number[];
@@ -78,12 +78,13 @@ function keyOf(name: string): string {
 }
 
 /**
- * Parses the text of `--columns`, such as `path=file,label=sku`.
+ * Returns the names by role, also for the text of `--columns`, such as `path=file,label=sku`.
  *
  * @throws DataOptionsError
  */
-export function parseColumnNames(text: string): Record<string, string> {
-  const entries = text.split(/,(?=[^,]*=)/).map((entry) => {
+export function columnNamesOf(names: ColumnNames | string = {}): ColumnNames {
+  if (typeof names !== 'string') return names;
+  const entries = names.split(/,(?=[^,]*=)/).map((entry) => {
     const [, role, name = ''] = /^([^=]+)=(.*)$/.exec(entry) ?? [];
     if (role !== undefined) return [role.trim(), name.trim()] as const;
     throw new DataOptionsError([`--columns takes ROLE=NAME pairs such as path=file,label=sku, got '${entry}'`]);
@@ -105,14 +106,19 @@ export function headerForData(cells: readonly string[]): string[] | null {
 }
 
 /** @throws DataTableError if a required or a named column is missing; DataOptionsError for an unknown role */
-export function findColumns(path: string, header: readonly string[], names: ColumnNames): Columns {
+export function findColumns(
+  path: string,
+  header: readonly string[],
+  names: ColumnNames,
+  required: readonly string[],
+): Columns {
   const columns = matchColumns(header, names);
   const available = header.length === 0 ? 'It is empty' : `Its columns are: ${header.slice(0, 30).join(', ')}`;
   for (const [role, name] of Object.entries(names)) {
     if (name === '' || columns.of.has(roleOf(role))) continue;
     throw new DataTableError(path, `It has no column "${name}". ${available}. Correct --columns=${role}=NAME.`);
   }
-  const missing = ['path', 'label'].filter((role) => !columns.of.has(role));
+  const missing = required.filter((role) => !columns.of.has(role));
   if (missing.length > 0) {
     const flag = `--columns=${missing.map((role) => `${role}=NAME`).join(',')}`;
     throw new DataTableError(path, `No ${missing.join(' or ')} column was recognized. ${available}. Use ${flag}.`);

@@ -1,3 +1,5 @@
+import Papa from 'papaparse';
+
 /** Cell separators, in the order in which they are tried. */
 export const DELIMITERS: readonly string[] = [',', '\t', ';', '|', ' '];
 
@@ -6,12 +8,11 @@ export const DELIMITERS: readonly string[] = [',', '\t', ';', '|', ' '];
  *
  * @param visit - Receives the cells, the row's number from 1, and what is wrong with its quotes, if anything.
  */
-export async function forEachRow(
+export function forEachRow(
   text: string,
   { delimiter, maxRows = 0 }: { readonly delimiter: string; readonly maxRows?: number },
   visit: (cells: readonly string[], row: number, problem: string | null) => void,
-): Promise<void> {
-  const { default: Papa } = await import('papaparse');
+): void {
   let row = 0;
   // Papa Parse takes a quote for text if a space comes before it, as in `a.jpg, "cat"`.
   const padding = delimiter === ' ' ? null : new RegExp(`(^|[${delimiter}]) +"`, 'gm');

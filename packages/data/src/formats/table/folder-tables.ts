@@ -12,7 +12,7 @@ import {
   EmptyClassError,
   FormatError,
 } from '../../errors.ts';
-import { countRequired } from './columns.ts';
+import { columnNamesOf, countRequired } from './columns.ts';
 import { openTables, partOfTable, type TableOptions } from './open-table.ts';
 import { openLabelTable } from './table-rows.ts';
 
@@ -79,7 +79,7 @@ async function findTables(
   { root, files }: Listing<FoundFile>,
   options: TableOptions,
 ): Promise<{ readonly labeled: string[]; readonly unlabeled: string[] }> {
-  const { columns = {} } = options;
+  const columns = columnNamesOf(options.columns);
   const candidates = files
     .map(({ path }) => path)
     .filter((path) => isTableName(path) && path.split('/').length <= MAX_TABLE_DEPTH + 1)

@@ -12,13 +12,13 @@ import { SkipLog } from '../../core/skipped-files.ts';
 import { parseSplitName, partOfName, settleParts } from '../../core/split-names.ts';
 import { DataTableError, NoImagesError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
-import type { ColumnNames } from './columns.ts';
+import { type ColumnNames, columnNamesOf } from './columns.ts';
 import { locateRows } from './locate-rows.ts';
 import { openLabelTable, readRows, type TableRow } from './table-rows.ts';
 
-export interface TableOptions extends LinkOptions, Pick<IndexOptions, 'sourcePattern'> {
-  /** Names the columns that are not recognized, for example `{ label: 'sku' }`. */
-  readonly columns?: ColumnNames;
+export interface TableOptions extends LinkOptions, Pick<IndexOptions, 'sourcePattern' | 'allowLooseImages'> {
+  /** Names the columns that are not recognized, for example `{ label: 'sku' }` or `'label=sku'`. */
+  readonly columns?: ColumnNames | string;
   /** The folder that holds the images of a table. Default: the table's folder. */
   readonly imageRoot?: string;
 }
@@ -40,7 +40,8 @@ export async function openTables(
   tables: readonly string[],
   options: TableOptions,
 ): Promise<ImageDataset> {
-  const { columns = {}, imageRoot, outsideLinks = false, sourcePattern } = options;
+  const { imageRoot, outsideLinks = false, sourcePattern, allowLooseImages = false } = options;
+  const columns = columnNamesOf(options.columns);
   const ownFolder = resolve(tables.includes(source) ? dirname(source) : source);
   const root = imageRoot === undefined ? ownFolder : resolve(imageRoot);
   const finder = new FileFinder(root);
@@ -48,7 +49,12 @@ export async function openTables(
   const descriptions = new Set<string>();
   let located: LocatedRow[] = [];
   for (const table of tables) {
-    const { rows, description } = await readRows(await openLabelTable(table, columns), columns, skipLog);
+    const { rows, description } = await readRows(
+      await openLabelTable(table, columns),
+      columns,
+      skipLog,
+      allowLooseImages,
+    );
     descriptions.add(description);
     const tablePart = partOfTable(relative(ownFolder, resolve(table)));
     for (const row of rows) row.part ??= tablePart;

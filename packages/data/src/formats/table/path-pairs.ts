@@ -28,7 +28,7 @@ const isImage = (cell: string): boolean => isImageName(cell, READER_VERSION);
  * @returns null if the text is not such a list
  * @throws DataTableError for a line that is not a pair
  */
-export async function parsePathPairs(path: string, text: string): Promise<PathPair[] | null> {
+export function parsePathPairs(path: string, text: string): PathPair[] | null {
   const lines = text.replace(/\r+\n?/g, '\n');
   // Editors mix tabs and spaces, so the last attempt takes both for separators.
   const sourceFor = (delimiter: string): string => (delimiter === ' ' ? lines.replace(/[\t\xa0]/g, ' ') : lines);
@@ -37,13 +37,13 @@ export async function parsePathPairs(path: string, text: string): Promise<PathPa
     const cellsOf = (cells: readonly string[]): readonly string[] =>
       delimiter === ' ' ? joinSpacedPaths(cells) : cells.filter((cell) => cell !== '');
     let hasPairs = false as boolean;
-    await forEachRow(sourceFor(delimiter), { delimiter, maxRows: MAX_TITLE_ROWS }, (cells) => {
+    forEachRow(sourceFor(delimiter), { delimiter, maxRows: MAX_TITLE_ROWS }, (cells) => {
       hasPairs ||= cellsOf(cells).filter(isImage).length === 2;
     });
     if (!hasPairs) continue;
     const pairs: PathPair[] = [];
     let problem = null as DataTableError | null;
-    await forEachRow(sourceFor(delimiter), { delimiter }, (cells, line) => {
+    forEachRow(sourceFor(delimiter), { delimiter }, (cells, line) => {
       const pair = pairOf(cellsOf(cells), line);
       const isTitle =
         pairs.length === 0 &&

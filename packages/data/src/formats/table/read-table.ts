@@ -14,7 +14,7 @@ export interface Table {
    *
    * @param visit - Receives the cells and the row's number as an editor or a spreadsheet shows it.
    */
-  read(columns: readonly number[], visit: (cells: readonly string[], row: number) => void): Promise<void>;
+  read(columns: readonly number[], visit: (cells: readonly string[], row: number) => void): void | Promise<void>;
 }
 
 /** Tells how well a row serves as the header: 0 not at all, 1 in part, and 2 if it has every column that is needed. */
@@ -41,7 +41,7 @@ export async function openTableFile(
   let best = { score: -1, delimiter: ',', header: [] as readonly string[], lastHeaderRow: 0 };
   for (const delimiter of DELIMITERS) {
     let hasData = false;
-    await forEachRow(text, { delimiter, maxRows: MAX_TITLE_ROWS }, (cells, row) => {
+    forEachRow(text, { delimiter, maxRows: MAX_TITLE_ROWS }, (cells, row) => {
       if (hasData) return;
       const names = defaultHeader(cells);
       const header = names ?? cells;
@@ -85,7 +85,6 @@ function jsonLinesTable(path: string, text: string): Table {
     header,
     read(columns, visit) {
       forEachRecord((record, row) => visit(cellsOf(path, header, columns, record, row), row));
-      return Promise.resolve();
     },
   };
 }

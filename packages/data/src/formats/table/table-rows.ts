@@ -42,10 +42,20 @@ export function openLabelTable(path: string, names: ColumnNames): Promise<Table>
   return openTableFile(path, (cells) => countRequired(cells, names), headerForData);
 }
 
-/** Reads the images that a table lists. Rows without a path or a label go to the log. @throws DataTableError, DataOptionsError */
-export async function readRows(table: Table, names: ColumnNames, skipLog: SkipLog): Promise<TableRows> {
+/**
+ * Reads the images that a table lists. Rows without a path or a label go to the log.
+ *
+ * @param isLabelOptional - Whether rows without a label are kept, with '' as their label.
+ * @throws DataTableError, DataOptionsError
+ */
+export async function readRows(
+  table: Table,
+  names: ColumnNames,
+  skipLog: SkipLog,
+  isLabelOptional: boolean,
+): Promise<TableRows> {
   const { path, header } = table;
-  const columns = findColumns(path, header, names);
+  const columns = findColumns(path, header, names, isLabelOptional ? ['path'] : ['path', 'label']);
   const { of, rivalLabels } = columns;
   const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
   const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
@@ -66,7 +76,8 @@ export async function readRows(table: Table, names: ColumnNames, skipLog: SkipLo
     };
     // A label in a list of one is a single label.
     const label = cell('label').replace(/^\['?([^\s,']*)'?\]$/, '$1');
-    if (cell('path') === '' || label === '') return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
+    if (cell('path') === '' || (label === '' && !isLabelOptional))
+      return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
     const rival = rivals.find(({ column, agrees }) => !agrees(label, cells[column] ?? ''));
     if (rival !== undefined) throw ambiguousLabel(table, [of.get('label') as number, rival.column]);
 

@@ -1,0 +1,149 @@
+import { createHash } from 'node:crypto';
+import { statSync } from 'node:fs';
+import type { Item } from './contract.ts';
+import { systemPath } from './core/file-names.ts';
+import type { ImageDataset, ImageLocation } from './core/image-dataset.ts';
+import { pictureSheet } from './image/picture-sheet.ts';
+import { imageReader } from './image/read-image.ts';
+
+/** Returns the split of an item, or undefined for an item that is in none. */
+export type SplitOf = (item: Item) => string | undefined;
+
+/** The sizes of the classes in one split. */
+export interface SplitSummary {
+  readonly name: string;
+  readonly images: number;
+  readonly classes: number;
+  readonly minClassSize: number;
+  readonly medianClassSize: number;
+  readonly maxClassSize: number;
+  /** The number of images of each class, by class name. */
+  readonly classSizes: Readonly<Record<string, number>>;
+}
+
+/** One of several images with the same contents. */
+export interface DuplicateImage {
+  readonly id: string;
+  readonly split: string;
+}
+
+export interface ContactSheet {
+  readonly jpeg: Buffer;
+  /** What each row of the sheet shows, from the top. */
+  readonly rows: readonly { readonly split: string; readonly className: string }[];
+  /** The images of the sheet that could not be decoded. Their tiles are blank. */
+  readonly corrupt: readonly { readonly id: string; readonly reason: string }[];
+}
+
+const SHEET_ROWS = 24;
+const SHEET_COLUMNS = 10;
+const TILE = { height: 96, width: 96, channels: 3 } as const;
+
+/** Counts the images and classes of each split. */
+export function summarizeSplits(dataset: ImageDataset, splitOf: SplitOf): SplitSummary[] {
+  return [...itemsBySplit(dataset, splitOf)].map(([name, byClass]) => {
+    const classSizes = [...byClass].map(([index, { length }]) => [dataset.classes[index] as string, length] as const);
+    const sizes = classSizes.map(([, size]) => size).sort((a, b) => a - b);
+    return {
+      name,
+      images: sizes.reduce((sum, size) => sum + size, 0),
+      classes: sizes.length,
+      minClassSize: sizes[0] as number,
+      medianClassSize: sizes[Math.floor((sizes.length - 1) / 2)] as number,
+      maxClassSize: sizes.at(-1) as number,
+      classSizes: Object.fromEntries(classSizes),
+    };
+  });
+}
+
+/** Finds groups of byte-identical images that span several splits. An image is read only if another split has one of its size. */
+export async function findDuplicatesAcrossSplits(dataset: ImageDataset, splitOf: SplitOf): Promise<DuplicateImage[][]> {
+  const splits = dataset.items.map(splitOf);
+  const spansSplits = (group: readonly number[]): boolean =>
+    group.some((index) => splits[index] !== splits[group[0] ?? 0]);
+  const bySize = new Map<string, number[]>();
+  splits.forEach((split, index) => {
+    if (split !== undefined) append(bySize, sizeKeyOf(dataset.locate(index)), index);
+  });
+  using reader = imageReader({});
+  const duplicates: DuplicateImage[][] = [];
+  for (const candidates of [...bySize.values()].filter(spansSplits)) {
+    const byHash = new Map<string, number[]>();
+    for (const index of candidates) {
+      // An image that cannot be read equals no other.
+      const stored = await reader.stored(dataset.locate(index)).catch(() => null);
+      const bytes = stored?.kind === 'pixels' ? stored.pixels.values : stored?.bytes;
+      if (bytes !== undefined) append(byHash, createHash('sha256').update(bytes).digest('base64'), index);
+    }
+    for (const group of [...byHash.values()].filter(spansSplits)) {
+      duplicates.push(group.map((index) => ({ id: dataset.items.at(index)?.id ?? '', split: splits[index] ?? '' })));
+    }
+  }
+  return duplicates;
+}
+
+/** Draws a row of images for each of some classes of every split, cropped and aligned as training sees them. */
+export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Promise<ContactSheet> {
+  const splits = itemsBySplit(dataset, splitOf);
+  const rowsPerSplit = Math.floor(SHEET_ROWS / splits.size);
+  const rows = [...splits].flatMap(([split, byClass]) =>
+    spread([...byClass], rowsPerSplit).map(([classIndex, items]) => ({
+      split,
+      className: dataset.classes[classIndex] as string,
+      items: spread(items, SHEET_COLUMNS),
+    })),
+  );
+  const columns = Math.max(...rows.map(({ items }) => items.length));
+  const tileBytes = TILE.height * TILE.width * TILE.channels;
+  const tiles = new Uint8Array(rows.length * columns * tileBytes).fill(255);
+  const corrupt: { id: string; reason: string }[] = [];
+  using reader = imageReader({});
+  for (const [row, { items }] of rows.entries()) {
+    for (const [column, index] of items.entries()) {
+      try {
+        tiles.set(await reader.read(dataset.locate(index), TILE), (row * columns + column) * tileBytes);
+      } catch (error) {
+        corrupt.push({ id: dataset.items.at(index)?.id ?? '', reason: (error as Error).message });
+      }
+    }
+  }
+  const pictures = Array.from({ length: rows.length * columns }, (_, index) => index);
+  const { jpeg } = await pictureSheet(tiles, TILE, { pictures, columns, mostPixels: TILE.width });
+  return { jpeg, rows: rows.map(({ split, className }) => ({ split, className })), corrupt };
+}
+
+const SPLIT_ORDER: readonly string[] = ['train', 'held-out', 'validation', 'test', 'query', 'gallery'];
+
+/** Returns the item indices by split and class index. */
+function itemsBySplit(dataset: ImageDataset, splitOf: SplitOf): Map<string, Map<number, number[]>> {
+  const splits = new Map<string, Map<number, number[]>>();
+  dataset.items.forEach((item, index) => {
+    const split = splitOf(item);
+    if (split === undefined) return;
+    const byClass = splits.get(split) ?? new Map<number, number[]>();
+    splits.set(split, byClass);
+    append(byClass, item.classIndex, index);
+  });
+  return new Map([...splits].sort(([a], [b]) => SPLIT_ORDER.indexOf(a) - SPLIT_ORDER.indexOf(b)));
+}
+
+/** Returns a key that identical images share and that needs no reading. Different regions of one file are different images. */
+function sizeKeyOf(location: ImageLocation): string {
+  if (location.kind === 'zip') return `${location.bytes} ${location.crc32}`;
+  if (location.kind === 'bytes') return String(location.bytes);
+  if (location.kind !== 'file') return '';
+  const size = statSync(systemPath(location.path), { throwIfNoEntry: false })?.size;
+  return `${size} ${(location.landmarks ?? location.box)?.join() ?? ''}`;
+}
+
+/** Picks at most `count` entries at even distances. */
+function spread<T>(entries: readonly T[], count: number): T[] {
+  const length = Math.min(count, entries.length);
+  return Array.from({ length }, (_, index) => entries[Math.floor((index * entries.length) / length)] as T);
+}
+
+function append<Key>(groups: Map<Key, number[]>, key: Key, index: number): void {
+  const group = groups.get(key);
+  if (group === undefined) groups.set(key, [index]);
+  else group.push(index);
+}

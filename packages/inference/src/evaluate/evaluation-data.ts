@@ -1,0 +1,94 @@
+import { resolve } from 'node:path';
+import {
+  countTrainedClasses,
+  evaluatedParts,
+  type ImageDataset,
+  type LabelFlags,
+  labelOptionsOf,
+  openDataset,
+  partOfName,
+  subset,
+} from '@circlet/data';
+import type { Recipe } from '@circlet/recipe';
+import { datasetOptionsOf } from '../data/recipe-options.ts';
+import { splitDataset } from '../data/training-data.ts';
+import { dataKind } from '../embed/open-images.ts';
+import { WorkerUsageError } from '../errors.ts';
+
+/** The flags that decide which images are evaluated, and with which labels. */
+export interface DataSelection {
+  /** Of the data. Absent: as the recipe says for the data the model was trained on, else found. */
+  readonly kind: string | undefined;
+  /** Whether links in a folder of images may lead out of it, also where the recipe does not say so. */
+  readonly outsideLinks: boolean;
+  /** A list of pairs to verify. */
+  readonly pairs: string | undefined;
+  /** `val` or `test`. Absent: the queries and the gallery, else `test`, else `val`. */
+  readonly split: string | undefined;
+  readonly labels: LabelFlags;
+}
+
+export interface SelectedImages {
+  readonly dataset: ImageDataset;
+  /** Whether it is certain that none of the classes was trained. */
+  readonly heldOut: boolean;
+  readonly notes: readonly string[];
+}
+
+/** Opens a model's own training data as its recipe says, and any other data as the flags say. @throws DataError, WorkerUsageError */
+export function openEvaluationData(source: string, { data }: Recipe, selection: DataSelection): Promise<ImageDataset> {
+  const { kind, outsideLinks, pairs, labels } = selection;
+  return openDataset(source, {
+    ...(isSamePlace(source, data.source) && datasetOptionsOf(data)),
+    ...labelOptionsOf(labels),
+    ...(kind !== undefined && { kind: dataKind(kind) }),
+    ...(outsideLinks && { outsideLinks }),
+    // A list of pairs brings its own answers.
+    ...(pairs !== undefined && { allowLooseImages: true, allowEmptyClasses: true }),
+  });
+}
+
+/** Selects what is evaluated: of the model's training data only what was not trained. @throws WorkerUsageError, DataError */
+export function selectImages(
+  whole: ImageDataset,
+  source: string,
+  { data }: Recipe,
+  selection: DataSelection,
+): SelectedImages {
+  if (selection.pairs !== undefined) return { dataset: whole, heldOut: false, notes: [] };
+  const preferred = selection.split === undefined ? 'test' : partOfName(selection.split);
+  const parts = evaluatedParts(whole, preferred === 'validation' ? preferred : 'test');
+  if (
+    (preferred !== 'validation' && preferred !== 'test') ||
+    (selection.split !== undefined && parts.join() !== preferred)
+  ) {
+    const found = parts.length === 0 ? 'has no splits' : `is evaluated on ${parts.slice(-2).join(' and ')}`;
+    throw new WorkerUsageError(`--split=${selection.split} does not fit ${whole.name}, which ${found}. Leave it out.`);
+  }
+  const notes = parts.length === 1 ? [`evaluated split: ${parts.join()}`] : [];
+  // Other labels would give another split than the one that was trained.
+  const isRelabeled = (['layout', 'namePattern', 'columns'] as const).some(
+    (key) => (selection.labels[key] ?? data[key]) !== data[key],
+  );
+  const isTrainingData = isSamePlace(source, data.source);
+  const split = isTrainingData && !isRelabeled ? splitDataset(whole, data, preferred) : null;
+  if (split?.unseen != null) {
+    const numTrained = countTrainedClasses(split);
+    if (numTrained > 0) notes.push(`${numTrained} of these classes were also trained, so they are not held out`);
+    return { dataset: split.unseen, heldOut: numTrained === 0, notes };
+  }
+  if (isTrainingData) notes.push('these images include those that the model was trained on');
+  if (parts.join() !== 'validation') return { dataset: whole, heldOut: false, notes };
+  const dataset = subset(
+    whole,
+    [...whole.classes.keys()],
+    whole.name,
+    'split: validation',
+    ({ part }) => part === 'validation',
+  );
+  return { dataset, heldOut: false, notes };
+}
+
+function isSamePlace(a: string, b: string | null): boolean {
+  return a === b || (b !== null && a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b));
+}

@@ -1,0 +1,71 @@
+import { type ImageDataset, locatePathPairs, type PathPair } from '@circlet/data';
+import { evaluateListedPairs, type ListedPairsScores, PairListError } from '@circlet/evaluation';
+import type { Scoring } from './scoring.ts';
+
+const MAX_FOLDS = 10;
+
+/**
+ * Verifies the pairs of a `PATH PATH 0|1` list.
+ *
+ * @throws DataTableError for an image that is not there; PairListError if there are too few pairs or an image is corrupt
+ */
+export function pathPairs(
+  path: string,
+  listed: readonly PathPair[],
+  dataset: ImageDataset,
+): Scoring<ListedPairsScores> {
+  const { pairs, numFolds, isReordered } = arrangeFolds(listed);
+  const items = locatePathPairs(path, pairs, dataset);
+  const images = Int32Array.from(new Set(items)).sort();
+  const rowOf = new Map([...images].map((item, row) => [item, row]));
+  return {
+    items: images,
+    score({ embeddings_ND, items_N, dimension }) {
+      const corrupt = images.find((item, row) => items_N[row] !== item);
+      if (corrupt !== undefined) {
+        const line = pairs[Math.floor(items.indexOf(corrupt) / 2)]?.line ?? 0;
+        throw new PairListError(
+          line,
+          `the image ${dataset.items.at(corrupt)?.id} is corrupt; repair it or remove its pairs`,
+        );
+      }
+      const scores = evaluateListedPairs({
+        embeddings: embeddings_ND,
+        dimension,
+        pairs: items.map((item) => rowOf.get(item) as number),
+        same: Uint8Array.from(pairs, ({ same }) => Number(same)),
+        numFolds,
+      });
+      const folds = `${numFolds} stratified folds, to which the same and then the different pairs are dealt in turn`;
+      return Promise.resolve({ ...scores, conventions: { ...scores.conventions, ...(isReordered && { folds }) } });
+    },
+  };
+}
+
+/**
+ * Accuracy is cross-validated over contiguous folds, each of which needs same and different pairs. A list that already mixes them
+ * keeps its order, so that its score equals InsightFace's. Any other is dealt to the folds in turn.
+ *
+ * @throws PairListError if there are fewer than two pairs of either kind
+ */
+export function arrangeFolds(listed: readonly PathPair[]): {
+  readonly pairs: readonly PathPair[];
+  readonly numFolds: number;
+  readonly isReordered: boolean;
+} {
+  const [same, different] = [listed.filter((pair) => pair.same), listed.filter((pair) => !pair.same)];
+  const numFolds = Math.min(MAX_FOLDS, same.length, different.length);
+  if (numFolds < 2) {
+    const counts = `${same.length} same and ${different.length} different pairs`;
+    throw new PairListError(listed.at(-1)?.line ?? 1, `the list has ${counts}; verification needs at least 2 of each`);
+  }
+  const sorted = [...same, ...different];
+  const dealt = Array.from({ length: numFolds }, (_, fold) => sorted.filter((_pair, at) => at % numFolds === fold));
+  // The dealt folds have the sizes of the contiguous ones.
+  let end = 0;
+  const isMixed = dealt.every(({ length }) => {
+    end += length;
+    return new Set(listed.slice(end - length, end).map((pair) => pair.same)).size === 2;
+  });
+  return { pairs: isMixed ? listed : dealt.flat(), numFolds, isReordered: !isMixed };
+}

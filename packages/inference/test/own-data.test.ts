@@ -1,0 +1,67 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { applyOverrides, parseRecipe, presetText } from '@circlet/recipe';
+import { afterAll, describe, expect, it } from 'vitest';
+import { type DataSelection, openEvaluationData, selectImages } from '../src/evaluate/evaluation-data.ts';
+import { arrangeFolds } from '../src/evaluate/path-pairs.ts';
+import { protocolOf } from '../src/evaluate/protocols.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'circlet-own-data-'));
+afterAll(() => rmSync(root, { recursive: true }));
+for (const folder of ['train/a', 'train/b', 'val/a', 'val/b', 'test/c', 'test/d']) {
+  const path = join(root, folder, '1.png');
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, '');
+}
+
+/** Returns the images that `evaluate` would embed for a model that was trained on `trainedOn`. */
+async function evaluated(source: string, trainedOn: string, split?: string) {
+  const recipe = applyOverrides(parseRecipe(presetText('emoji-quickstart')), { 'data.source': trainedOn });
+  const selection: DataSelection = { kind: undefined, outsideLinks: false, pairs: undefined, split, labels: {} };
+  const { dataset, heldOut } = selectImages(
+    await openEvaluationData(source, recipe, selection),
+    source,
+    recipe,
+    selection,
+  );
+  const unset = { protocol: undefined, pairs: undefined, ks: undefined, reRanking: undefined, curve: undefined };
+  const { items } = protocolOf({ ...unset, singleShot: false, share: undefined, data: source })(dataset);
+  return { ids: [...items].map((index) => dataset.items.at(index)?.id), heldOut };
+}
+
+describe('evaluate', () => {
+  it('takes the test split unless val is asked for, and calls only untrained classes held out', async () => {
+    const [test, val] = [
+      ['test/c/1.png', 'test/d/1.png'],
+      ['val/a/1.png', 'val/b/1.png'],
+    ];
+    expect(await evaluated(root, root)).toEqual({ ids: test, heldOut: true });
+    expect(await evaluated(root, root, 'val')).toEqual({ ids: val, heldOut: false });
+    expect(await evaluated(root, 'emoji')).toEqual({ ids: test, heldOut: false });
+    expect(await evaluated(root, 'emoji', 'val')).toEqual({ ids: val, heldOut: false });
+  });
+
+  it('refuses a split that is not there, and a single class', async () => {
+    await expect(evaluated(join(root, 'train'), 'emoji', 'test')).rejects.toThrow('--split');
+    mkdirSync(join(root, '.single/images'), { recursive: true });
+    writeFileSync(join(root, '.single/images/1.png'), '');
+    await expect(evaluated(join(root, '.single'), 'emoji')).rejects.toThrow('one class');
+  });
+});
+
+describe('the folds of a list of pairs', () => {
+  const list = (answers: string) =>
+    Array.from(answers, (answer, line) => ({ line, paths: ['a', 'b'] as const, same: answer === '1' }));
+
+  it('keep the order of a mixed list', () => {
+    const pairs = list('1100'.repeat(10));
+    expect(arrangeFolds(pairs)).toEqual({ pairs, numFolds: 10, isReordered: false });
+  });
+
+  it('are dealt from a sorted list, and are fewer for a short one', () => {
+    const { pairs, numFolds } = arrangeFolds(list('1110000'));
+    expect([numFolds, pairs.map(({ line }) => line)]).toEqual([3, [0, 3, 6, 1, 4, 2, 5]]);
+    expect(() => arrangeFolds(list('1000'))).toThrow(expect.objectContaining({ code: 'CIRCLET_EVALUATION_PAIR_LIST' }));
+  });
+});
