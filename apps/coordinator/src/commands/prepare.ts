@@ -73,7 +73,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   [...dataset.notes, ...dataset.caveats].forEach((note) => process.stdout.write(`${note}\n`));
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
-  const manifest = await prepareTold(dataset, { ...options, readerVersion, folder: flags.out, signal: stop.signal });
+  const manifest = await prepareTold(dataset, { ...options, folder: flags.out, signal: stop.signal });
   if (manifest === null) {
     process.stdout.write('interrupted; give the same command again: it goes on from here\n');
     return EXIT.INTERRUPTED;

@@ -94,7 +94,9 @@ describe('reader version 1', () => {
   it('stays with a prepared set', async () => {
     await using folder = await tree([], { 'set/a/1.pgm': flatGrey(1), 'begun/preparing.json': '{}' });
     const dataset = await openDataset(join(folder.path, 'set'));
-    await prepareDataset(dataset, { folder: join(folder.path, 'old'), readerVersion: 1 });
+    await prepareDataset(await openDataset(join(folder.path, 'set'), { readerVersion: 1 }), {
+      folder: join(folder.path, 'old'),
+    });
     await prepareDataset(dataset, { folder: join(folder.path, 'new') });
     const versions = ['old', 'begun', 'new', 'none'].map((name) => readerVersionOfPrepared(join(folder.path, name)));
     expect(versions).toEqual([1, 1, 2, 2]);

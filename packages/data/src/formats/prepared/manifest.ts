@@ -2,7 +2,6 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isCount, isRecord } from '@circlet/common';
 import type { Decoding, IgnoredReason } from '../../core/image-dataset.ts';
-import type { ReaderVersion } from '../../core/reader-version.ts';
 import { FormatError, FormatUnsupportedError } from '../../errors.ts';
 import { MAX_MANIFEST_BYTES } from '../../limits.ts';
 import { IJB_LIST } from '../faces/ijb-lists.ts';
@@ -30,8 +29,6 @@ export interface PreparedList {
 /** `prepared.json`: written last, so that a set that has it is whole. */
 export interface Manifest {
   readonly version: number;
-  /** The rules that the source was read with. A set without it was made with version 1. */
-  readonly readerVersion?: ReaderVersion;
   readonly name: string;
   /** The fingerprint of what was prepared, and how images are stored: `as encoded`, or their size as pixels. */
   readonly from: { readonly fingerprint: string; readonly stored: string };
@@ -79,7 +76,6 @@ function problemOf(found: unknown): string | null {
   for (const key of ['version', 'images', 'classes', 'pairs', 'broken', 'duplicates', 'duplicatesAcrossClasses']) {
     if (!isCount(found[key])) return `${key}: expected a whole number from 0`;
   }
-  if (![undefined, 1, 2].includes(found['readerVersion'] as number)) return 'readerVersion: expected 1 or 2';
   if (typeof found['name'] !== 'string') return 'name: expected a text';
   if (![undefined, 'viewer', 'reference', 'version-1'].includes(found['decoding'] as string)) {
     return 'decoding: expected viewer, reference or version-1';

@@ -6,8 +6,8 @@ import { dirname, join, resolve } from 'node:path';
 import { isAlive, writeWhole } from '@circlet/common';
 import type { ImageShape, Item } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
-import type { ImageDataset } from '../../core/image-dataset.ts';
-import { READER_VERSION, type ReaderOptions, type ReaderVersion } from '../../core/reader-version.ts';
+import type { Decoding, ImageDataset } from '../../core/image-dataset.ts';
+import { READER_VERSION, type ReaderVersion } from '../../core/reader-version.ts';
 import { DataError, PrepareError, PrepareWriteError } from '../../errors.ts';
 import type { ResizeOptions } from '../../image/decode.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
@@ -68,28 +68,29 @@ interface Settings {
   readonly fingerprint: string;
   readonly pixels: string;
   readonly shardBytes: number;
-  readonly readerVersion: ReaderVersion;
+  readonly decoding: Decoding;
 }
 
-function settingsOf(dataset: ImageDataset, options: PrepareOptions): Settings {
-  const { pixels, resize = {}, shardBytes = 2 ** 30, readerVersion = READER_VERSION } = options;
+function settingsOf(dataset: ImageDataset, { pixels, resize = {}, shardBytes = 2 ** 30 }: PrepareOptions): Settings {
   const { fit = 'fill', kernel = 'linear' } = resize;
   return {
     fingerprint: dataset.fingerprint,
     pixels:
       pixels === undefined ? 'as encoded' : `${pixels.height}×${pixels.width}×${pixels.channels} ${fit} ${kernel}`,
     shardBytes,
-    readerVersion,
+    decoding: dataset.locate(0).decoding ?? 'viewer',
   };
 }
 
 /** Returns the reader version that the set in a folder was prepared or begun with, or the newest one if there is no set yet. */
 export function readerVersionOfPrepared(folder: string): ReaderVersion {
-  if (existsSync(join(folder, MANIFEST))) return readManifest(folder).readerVersion ?? 1;
+  const path = [MANIFEST, UNFINISHED].map((name) => join(folder, name)).find((file) => existsSync(file));
+  if (path === undefined) return READER_VERSION;
   try {
-    const begun = JSON.parse(readFileSync(join(folder, UNFINISHED), 'utf8')) as Partial<Settings>;
-    return begun.readerVersion === undefined ? 1 : READER_VERSION;
+    const { decoding = 'version-1' } = JSON.parse(readFileSync(path, 'utf8')) as Partial<Settings>;
+    return decoding === 'version-1' ? 1 : READER_VERSION;
   } catch {
+    // Preparing reports a damaged file, or starts again.
     return READER_VERSION;
   }
 }
@@ -140,7 +141,7 @@ async function mustBeOurs(folder: string, wanted: Settings): Promise<void> {
 async function unfinishedPreparation(
   folder: string,
   dataset: ImageDataset,
-  { pixels, shardBytes, readerVersion }: Settings,
+  { pixels, shardBytes, decoding }: Settings,
 ): Promise<Preparation> {
   const index = await open(join(folder, INDEX), 'w');
   const duplicatesFile = await open(join(folder, DUPLICATES), 'w');
@@ -214,10 +215,9 @@ async function unfinishedPreparation(
         if (pairs !== null) await writeFile(join(folder, PAIRS), pairs, { flush: true });
         const manifest: Manifest = {
           version: PREPARED_VERSION,
-          readerVersion,
           name: dataset.name,
           from: { fingerprint: dataset.fingerprint, stored: pixels },
-          decoding: dataset.locate(0).decoding ?? 'viewer',
+          decoding,
           images: numImages,
           classes: dataset.classes.length,
           sources: dataset.sources,
@@ -286,7 +286,7 @@ function asWriteError(folder: string, error: unknown): Error {
   return new PrepareWriteError(folder, (error as Error).message, { cause: error });
 }
 
-export interface PrepareOptions extends ReaderOptions {
+export interface PrepareOptions {
   /** Where the set is to be: a folder of its own, which is made. */
   readonly folder: string;
   /** Stores pixels of this size instead of images as they are encoded. Default: as encoded. */
