@@ -16,7 +16,10 @@ import { NO_OPTIONS } from './support/protocol-options.ts';
 import { testRuntime } from './support/runtime.ts';
 
 const setOf = (parts: (Part | undefined)[], name = 'set'): ImageDataset =>
-  ({ name, items: parts.map((part, index) => ({ id: `i${index}`, classIndex: 0, ...(part && { part }) })) }) as never;
+  ({
+    name,
+    items: parts.map((part, index) => ({ id: `i${index}`, classIndex: index % 2, ...(part && { part }) })),
+  }) as never;
 
 describe('what evaluate is asked for', () => {
   it.each<[string, Partial<ProtocolOptions>, Error]>([
