@@ -5,6 +5,16 @@ export class RunFailedError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_RUN_FAILED';
 }
 
+/** The tasks of a multi-node job have not found each other in time. */
+export class RendezvousError extends CircletError {
+  readonly code = 'CIRCLET_COORDINATOR_RENDEZVOUS';
+
+  constructor(message: string) {
+    super(message);
+    this.name = 'RendezvousError';
+  }
+}
+
 /** What a coordinator wrote for its successor is of another release. */
 export class StateVersionError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_STATE_VERSION';

@@ -30,8 +30,23 @@ export function threadsOf(recipe: number | null, flag: string | undefined, numWo
   if (recipe !== null) {
     return { value: recipe, because: flag === undefined ? 'threads of the recipe' : '--threads says so' };
   }
-  const cores = usableCores();
+  const allocated = allocatedCores(process.env);
+  const cores = Math.min(allocated.cores, allocated.maxCores ?? Infinity);
   return { value: Math.max(1, Math.floor(cores / numWorkers)), because: `${cores} cores, shared out to ${numWorkers}` };
+}
+
+/**
+ * Returns the cores that this process shares with the job's other tasks on its node, and the most that it may use itself. Slurm
+ * enforces its allocation through the affinity or the cgroup only where the site has configured that.
+ */
+export function allocatedCores(environment: NodeJS.ProcessEnv): { cores: number; maxCores: number | null } {
+  const count = (name: string): number | null =>
+    /^[1-9]\d*$/.test(environment[name] ?? '') ? Number(environment[name]) : null;
+  // torchrun divides one Slurm task further, so that task's limit also bounds what its processes share.
+  const perTask = count('SLURM_CPUS_PER_TASK');
+  const isNested = environment['LOCAL_WORLD_SIZE'] !== undefined && environment['SLURM_STEP_ID'] !== undefined;
+  const shared = Math.min(count('SLURM_CPUS_ON_NODE') ?? Infinity, (isNested ? perTask : null) ?? Infinity);
+  return { cores: Math.min(usableCores(), shared), maxCores: perTask };
 }
 
 /** Returns what `precision: auto` means for workers on these GPUs, or on this CPU. A resumed run keeps its precision. */

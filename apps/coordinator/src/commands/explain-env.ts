@@ -5,11 +5,12 @@ import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
 import { overriddenRecipe, type RecipeFlags, readRecipe } from '../cli/effective-recipe.ts';
 import { deviceChoice, resumePoint } from '../cli/options.ts';
 import { explainEnvironment } from '../launchers/explain.ts';
+import type { TaskFlags } from '../launchers/task.ts';
 import { formatExplanation } from '../output/explanation-text.ts';
 import { command as launchCommand, DEFAULT_RECIPE } from './launch.ts';
 
 /** Flags of `explain-env`, as text: those of `launch` that change what is explained. */
-export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'threads' | 'set'> {
+export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'threads' | 'set'>, TaskFlags {
   readonly recipe?: string;
   readonly workers?: string;
   readonly device?: string;
@@ -18,6 +19,8 @@ export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'thread
   readonly json?: boolean;
 }
 
+const TASK_FLAGS = ['standalone', 'nodes', 'node-rank', 'rendezvous'];
+
 export const command: Command<ExplainEnvFlags> = {
   group: 'Prepare and examine',
   summary: 'Show where rank, world size and devices come from',
@@ -25,7 +28,7 @@ export const command: Command<ExplainEnvFlags> = {
     'Shows where the rank, world size, addresses and devices of a run started here would come from, and which variables of torchrun, Slurm, MPI or Kubernetes are set.',
   flags: [
     ...launchCommand.flags.filter(({ name }) =>
-      ['recipe', 'workers', 'threads', 'device', 'precision', 'set', 'resume', 'runs'].includes(name),
+      ['recipe', 'workers', 'threads', 'device', 'precision', 'set', 'resume', 'runs', ...TASK_FLAGS].includes(name),
     ),
     { name: 'json', help: 'Print the explanation as one JSON object' },
   ],
@@ -42,15 +45,19 @@ export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
   const workers = numWorkersOf(flags.workers, resume, gpus);
   const { value: auto, because: whyAuto } = autoPrecision(resume, gpus.slice(0, workers.value));
   const recipe = overriddenRecipe(readRecipe(flags.recipe ?? resume?.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
-  const explanation = explainEnvironment(process.env, {
-    workers,
-    gpus: { value: gpus.map(({ id }) => id), because: reasonFor(device, selection) },
-    threads: threadsOf(recipe.threads, flags.threads, workers.value),
-    precision: {
-      value: recipe.precision,
-      because: `of recipe ${recipe.name} and the flags; auto is ${auto} here, because ${whyAuto}`,
+  const explanation = explainEnvironment(
+    process.env,
+    {
+      workers,
+      gpus: { value: gpus.map(({ id }) => id), because: reasonFor(device, selection) },
+      threads: threadsOf(recipe.threads, flags.threads, workers.value),
+      precision: {
+        value: recipe.precision,
+        because: `of recipe ${recipe.name} and the flags; auto is ${auto} here, because ${whyAuto}`,
+      },
     },
-  });
+    flags,
+  );
   process.stdout.write(
     flags.json === true
       ? `${JSON.stringify(explanation)}\n`

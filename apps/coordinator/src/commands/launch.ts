@@ -1,6 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, styleFor, UsageError } from '@circlet/common';
+import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, missingWeights, presetNames, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
@@ -19,8 +20,18 @@ import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { deviceChoice, listenAddress, resumePoint, wholeNumber } from '../cli/options.ts';
 import { DEVICE, LABEL_FLAGS, OUTPUT_FLAGS, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
-import { formatJobRecipe, type JobOptions, type LocalWorkers } from '../job/job-options.ts';
+import {
+  formatJobRecipe,
+  type JobOptions,
+  type LocalWorkers,
+  type ScheduledJob,
+  type TaskGroup,
+} from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
+import { earlierAttempt, isAlreadyDone } from '../launchers/restart.ts';
+import { runTask } from '../launchers/run-task.ts';
+import { launchOverSsh } from '../launchers/ssh.ts';
+import { idleNodesWarning, LOOPBACK, resolveTask, type TaskFlags } from '../launchers/task.ts';
 import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { textReporter } from '../output/text-reporter.ts';
@@ -29,7 +40,9 @@ import { withLocalRuns } from '../storage/download-run.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 
 /** Flags of `launch` and `serve`, as text. */
-export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags {
+export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags, TaskFlags {
+  readonly hosts?: string;
+  readonly rendezvousTimeout: string;
   readonly recipe?: string;
   readonly workers?: string;
   readonly device?: string;
@@ -53,10 +66,13 @@ export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags {
   readonly tensorflowLog?: boolean;
 }
 
+/** The heading of the flags that `serve` lacks. */
+export const MULTI_NODE = 'Multi-node (docs/multi-node.md)';
+
 export const command: Command<LaunchFlags> = {
   group: 'Train',
-  summary: 'Train with workers on this machine',
-  description: `Trains with workers on this machine. The built-in recipes are ${presetNames.join(', ')}; --recipe=paper lists one for each row of the paper's tables (docs/paper.md).
+  summary: 'Train on this machine, or on several nodes',
+  description: `Trains with workers on this machine. Under srun, mpirun, torchrun or a Kubernetes Indexed Job, the same command on every node is one run. The built-in recipes are ${presetNames.join(', ')}; --recipe=paper lists one for each row of the paper's tables (docs/paper.md).
 
 Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at once. Afterwards runs/latest holds report/index.html, report.json, recipe.yaml, model.safetensors and the checkpoints.`,
   flags: [
@@ -107,7 +123,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'workers',
         value: 'N',
-        help: 'Number of worker processes; default: one for each GPU, 2 on a CPU, or the resumed run’s',
+        help: 'Number of worker processes on all nodes; default: one for each GPU, 2 on a CPU, or the resumed run’s',
       },
       THREADS,
       DEVICE,
@@ -116,6 +132,25 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         value: 'N',
         help: 'Image-decoding processes for each worker; default: 1 on the CPU, up to 8 on a GPU',
       },
+    ]),
+    ...section(MULTI_NODE, [
+      { name: 'hosts', value: 'A,B,…', help: 'Start the run on these hosts over ssh' },
+      {
+        name: 'standalone',
+        help: 'Train on this machine alone, ignoring the variables of Slurm, MPI, torchrun and Kubernetes',
+      },
+      {
+        name: 'nodes',
+        value: 'N',
+        help: 'Number of tasks that run this command; default: the launcher’s, or WORLD_SIZE',
+      },
+      { name: 'node-rank', value: 'N', help: 'Index of this task, from 0; default: the launcher’s' },
+      {
+        name: 'rendezvous',
+        value: 'HOST[:PORT]',
+        help: 'Address of task 0, where the tasks meet; default: MASTER_ADDR, or the launcher’s first node',
+      },
+      { name: 'rendezvous-timeout', value: 'SECONDS', help: 'Time to wait for all tasks to start', default: '600' },
     ]),
     ...section('Elastic training', [
       {
@@ -195,6 +230,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
   examples: [
     'launch --recipe=face-r100 --data=PATH --workers=8',
     'launch --resume=runs/latest',
+    'launch --recipe=face-r100 --data=PATH --hosts=a,b --run-dir=runs/face',
     '# With very many classes, shard the class weights over the workers and sample a tenth of them in each step:',
     'launch --recipe=face-r100 --data=PATH --workers=8 --set=head.sharded=true --set=head.sampleRate=0.1',
   ],
@@ -208,9 +244,26 @@ const MOST_WAIT_SECONDS = 7 * 24 * 3600;
 const EMULATED =
   'no bf16 arithmetic here: operands are rounded to bf16 and computed in fp32; --precision=fp32 is faster';
 
-/** Starts local workers and trains; with `serve`, waits for workers that come on their own. Returns the exit code. */
-export async function launch(given: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
-  using reporter = caller === undefined ? reporterOf(given) : eventReporter(caller.emit, Date.now);
+/** Trains on this host, or as one task of a multi-node job. With `serve` it waits for workers instead. Returns the exit code. */
+export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
+  using reporter = caller === undefined ? reporterOf(flags) : eventReporter(caller.emit, Date.now);
+  const run = (scheduled?: ScheduledJob): Promise<number> => coordinate(flags, command, reporter, caller, scheduled);
+  if (command === 'serve' || flags.check === true) return await run();
+  if (flags.hosts !== undefined) return await launchOverSsh({ ...flags, hosts: flags.hosts });
+  const task = resolveTask(process.env, flags);
+  const warning = idleNodesWarning(process.env, task);
+  if (warning !== null) reporter.warn(warning);
+  return await (task === null ? run() : runTask(task, flags, reporter, run, caller));
+}
+
+/** Runs the coordinator in this process. */
+async function coordinate(
+  given: LaunchFlags,
+  command: 'launch' | 'serve',
+  reporter: Reporter,
+  caller: Caller | undefined,
+  scheduled: ScheduledJob | undefined,
+): Promise<number> {
   const flags = await withLocalRuns(given, (text) => reporter.warn(text));
   // Everything that can be wrong is found out before anything is started or written.
   if (flags.resume !== undefined && flags.pretrained !== undefined) {
@@ -218,18 +271,34 @@ export async function launch(given: LaunchFlags, command: 'launch' | 'serve', ca
       '--resume continues with the run’s own weights, so it cannot take --pretrained; pass one of the two',
     );
   }
-  const resume = flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs);
+  const group = scheduled?.group ?? null;
+  const earlier = scheduled === undefined ? null : await earlierAttempt(flags.runDir);
+  const resume = earlier?.resume ?? (flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs));
   const device = deviceChoice(flags.device);
   // With `serve`, this host's GPUs do not matter: each worker brings its own.
   const { gpus, problem } = await chooseGpus(command === 'launch' ? device : 'cpu', process.env);
-  const { value: numWorkers } = numWorkersOf(flags.workers, resume, gpus);
+  // A restarted job may have other nodes than its earlier attempt.
+  const numWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, earlier === null ? resume : null, gpus).value;
   const { value: auto } = autoPrecision(resume, gpus.slice(0, numWorkers));
-  const written = writtenRecipe(flags.recipe ?? resume?.recipe ?? DEFAULT_RECIPE, flags, resume?.recipe);
-  // A new run that is served learns what `auto` means from the workers that join.
-  const isPrecisionOpen = command === 'serve' && resume === null && written.precision === 'auto';
+  const written = writtenRecipe(
+    flags.recipe ?? (flags.resume === undefined ? undefined : resume?.recipe) ?? DEFAULT_RECIPE,
+    flags,
+    resume?.recipe,
+  );
+  // A new run on several hosts learns what `auto` means from the workers that join.
+  const isPrecisionOpen = (command === 'serve' || group !== null) && resume === null && written.precision === 'auto';
   const recipe = effectiveRecipe(written, flags, isPrecisionOpen ? 'fp32' : auto);
+  if (earlier !== null && isAlreadyDone(earlier, recipe, written)) {
+    const report = { ...earlier.finished, complete: true, directory: flags.runUrl ?? earlier.folder, page: null };
+    reporter.note(`the run in ${report.directory} is finished; to train it further, raise --epochs or --steps`);
+    caller?.emit('report', report);
+    scheduled?.onReport(report);
+    return 0;
+  }
   if (command === 'launch' && resume === null) mustHaveInitialWeights(recipe);
   const numShards = shardsFor(recipe, numWorkers, resume?.shards);
+  const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
+  const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
   const options: JobOptions = {
     recipe,
     isPrecisionOpen,
@@ -243,9 +312,11 @@ export async function launch(given: LaunchFlags, command: 'launch' | 'serve', ca
     runUrl: flags.runUrl,
     resumePath: resume?.checkpoint ?? '',
     resumedRun: resume?.run ?? null,
-    bind: listenAddress('--bind', flags.bind ?? 'tcp://127.0.0.1:*'),
-    local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags) : null,
-    access: accessOptions(flags, command === 'launch' ? null : (flags.bind ?? null)),
+    bind,
+    scheduled,
+    reopens: earlier !== null,
+    local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, group) : null,
+    access: accessOptions(flags, isOneHost ? null : bind),
     metrics: pageAccess(flags, wholeNumber('--metrics-port', flags.metricsPort, 0, 65_535)),
     trace: traceOptions(flags),
     skipEmbeddings: flags.skipEmbeddings === true,
@@ -282,7 +353,12 @@ function localWorkers(
   numWorkers: number,
   gpus: readonly Gpu[],
   { tensorflowLog = false }: LaunchFlags,
+  group: TaskGroup | null,
 ): LocalWorkers {
+  if (group !== null) {
+    const { own } = group;
+    return { threads: threads ?? own.threads, gpus: own.gpus, verbose: tensorflowLog, numOwn: own.numWorkers };
+  }
   return {
     threads: threadsOf(threads, undefined, numWorkers).value,
     gpus: gpus.slice(0, numWorkers).map(({ id }) => id),
@@ -349,9 +425,19 @@ function introduce(options: JobOptions, reporter: Reporter): void {
   if (local !== null) {
     const each = `${local.threads} thread${local.threads === 1 ? '' : 's'} each`;
     const gpus = local.gpus.length === 0 ? 'on the CPU' : `on GPU ${local.gpus.join(', ')}`;
-    reporter.note(`starting ${numWorkers} worker${numWorkers === 1 ? '' : 's'} ${gpus}, ${each}`);
+    const { numTasks, numNodes } = options.scheduled?.group ?? {};
+    const where =
+      numTasks === undefined
+        ? ''
+        : ` in ${numTasks} tasks on ${numNodes} node${numNodes === 1 ? '' : 's'}; in this task`;
+    reporter.note(`starting ${numWorkers} worker${numWorkers === 1 ? '' : 's'}${where} ${gpus}, ${each}`);
   }
   if (resumePath !== '') reporter.note(`resuming from ${resumePath}`);
+  else if (options.scheduled !== undefined && options.runs.path !== undefined) {
+    reporter.note(
+      `training from the beginning, because no node of this job finds a checkpoint in ${options.runUrl ?? options.runs.path}`,
+    );
+  }
 }
 
 function headNote({ head: { sampleRate } }: Recipe, numWorkers: number): string {

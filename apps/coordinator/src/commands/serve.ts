@@ -1,5 +1,5 @@
 import type { Command } from '../cli/command.ts';
-import { command as launchCommand, launch, type LaunchFlags } from './launch.ts';
+import { command as launchCommand, launch, type LaunchFlags, MULTI_NODE } from './launch.ts';
 
 export const command: Command<LaunchFlags> = {
   group: 'Train',
@@ -18,7 +18,7 @@ export const command: Command<LaunchFlags> = {
       value: 'FILE',
       help: 'File that holds the join token during the run; default: a file in ~/.circlet',
     },
-    ...launchCommand.flags,
+    ...launchCommand.flags.filter(({ section }) => section !== MULTI_NODE),
   ],
   examples: [
     'serve --bind=tcp://10.0.0.1:7000 --workers=4 --recipe=face-r100 --data=PATH',

@@ -45,6 +45,11 @@ const DEFAULT_RUN = 'runs/latest';
  */
 export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN): Promise<number> {
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
+  if (predecessor.state.job.local?.numOwn !== undefined) {
+    throw new UsageError(
+      `The workers of ${run} have ended with their coordinator, because a launcher started them. Repeat its command with the same --run-dir, or use --resume.`,
+    );
+  }
   mustKeepDevice(predecessor, flags);
   const options = optionsOf(predecessor, flags);
   using reporter = reporterOf(flags);

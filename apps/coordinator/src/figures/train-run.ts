@@ -49,6 +49,7 @@ export function trainRun(
     `--workers=${numWorkers}`,
     `--device=${device}`,
     '--skip-embeddings',
+    '--standalone',
   ];
   const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...flags], {
     // By its channel it notices that this process has ended, however it did.

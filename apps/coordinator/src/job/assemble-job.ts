@@ -44,7 +44,8 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
     nowMs: () => performance.now(),
     told: metrics.cluster.ledger,
   });
-  const history = keepHistory({ folder, before: inherited, totals: metrics.totals, nowMs: Date.now, warn });
+  const isReopened = options.reopens === true && options.resumedRun !== null;
+  const history = keepHistory({ folder, isReopened, before: inherited, totals: metrics.totals, nowMs: Date.now, warn });
   const file = stateFile(folder, incarnation, options.circletVersion, warn);
   const failover = succession({
     ...{ file, ledger, observer, send: control.send, superseded: context.superseded },

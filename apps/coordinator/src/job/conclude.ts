@@ -35,7 +35,9 @@ export async function conclude(
       metrics.failure(outcome.code);
       throw outcome.userError ? new UsageError(outcome.message) : new RunFailedError(outcome.message);
     case 'cancelled':
-      reporter.note('stopped before the first step: nothing was trained, nothing is kept');
+      reporter.note(
+        `stopped before the first step: nothing was trained${options.reopens === true ? '' : ', nothing is kept'}`,
+      );
       return EXIT.OK;
     case 'complete':
     case 'stopped': {
@@ -64,7 +66,9 @@ export async function conclude(
       directory.log('ended', { complete: report.complete, steps: report.steps });
       const page = await finalPage(report, options, { folder: directory.path, reporter, workersGone, stop });
       await uploadRecords(job);
-      reporter.report(report, job.mirror?.url ?? directory.path, page);
+      const location = { directory: job.mirror?.url ?? directory.path, page };
+      reporter.report(report, location.directory, page);
+      options.scheduled?.onReport({ ...report, ...location });
       return EXIT.OK;
     }
   }

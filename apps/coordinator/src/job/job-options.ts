@@ -4,6 +4,8 @@ import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { AccessOptions } from '../security/access-options.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
+import type { StopHandlers } from './stop-requests.ts';
+import type { WorkerProcesses, WorkerProcessesHandlers, WorkerProcessesOptions } from './worker-processes.ts';
 
 export interface JobOptions {
   readonly recipe: Recipe;
@@ -34,6 +36,41 @@ export interface JobOptions {
   /** Whether the report goes without what the model makes of images that it never saw. */
   readonly skipEmbeddings: boolean;
   readonly circletVersion: string;
+  /** Set when a launcher has started this process. */
+  readonly scheduled?: ScheduledJob | undefined;
+  /** Whether the run folder may hold an earlier attempt at this run, which is continued in place. */
+  readonly reopens?: boolean;
+}
+
+/** A job that a launcher has started, as its coordinator sees it. */
+export interface ScheduledJob {
+  /** The source of stop requests, in place of this process's signals. `subscribe` returns a function that ends the subscription. */
+  readonly stop: { subscribe(handlers: StopHandlers): () => void };
+  /** Null when the job has a single task. */
+  readonly group: TaskGroup | null;
+  /** Receives the closing report. */
+  onReport(report: { readonly complete: boolean }): void;
+}
+
+/** The tasks of a job, each of which runs some of its workers. */
+export interface TaskGroup {
+  /** The address at which all tasks reach this node. */
+  readonly address: string;
+  readonly numTasks: number;
+  readonly numNodes: number;
+  readonly numWorkers: number;
+  /** The workers of this task. */
+  readonly own: { readonly numWorkers: number; readonly gpus: readonly string[]; readonly threads: number };
+  /** Starts the workers of all tasks, as `startWorkers` does on one host. */
+  startWorkers(options: WorkerProcessesOptions, handlers: WorkerProcessesHandlers, run: GroupRun): WorkerProcesses;
+}
+
+export interface GroupRun {
+  /** The recipe's threads for each worker, or null for a share of each task's cores. */
+  readonly threads: number | null;
+  /** A join token that lasts as long as the run, or null if workers need none. */
+  readonly token: string | null;
+  hasTrained(): boolean;
 }
 
 /** Who may take part once training has begun. */
@@ -56,6 +93,8 @@ export interface LocalWorkers {
   readonly gpus: readonly string[];
   /** TensorFlow's own log is shown. */
   readonly verbose: boolean;
+  /** How many of the workers run in this task, if the job has other tasks too. */
+  readonly numOwn?: number;
 }
 
 /** Returns the recipe as the workers get it and the run's folder keeps it. */

@@ -27,16 +27,16 @@ export interface LocalWorkersDependencies {
 }
 
 /**
- * Starts the workers of this host and tells the membership of their ends.
+ * Starts the workers of this host, or of all tasks of the job, and tells the membership of their ends.
  *
  * @param adopted those of a coordinator that was killed: none is started then
  */
 export function startLocalWorkers(
-  { numWorkers, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,
+  { recipe, numWorkers, scheduled, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,
   { threads, gpus, verbose }: LocalWorkers,
   {
     address: coordinatorAddress,
-    security: { joinToken },
+    security: { joinToken, memberToken },
     membership,
     reporter,
     tree,
@@ -55,7 +55,11 @@ export function startLocalWorkers(
     peerTimeoutMs: peerTimeoutMs(timeouts),
     tree,
   };
-  return startWorkers(
+  const group = scheduled?.group ?? null;
+  const run = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
+  const start: typeof startWorkers =
+    group === null ? startWorkers : (...args) => group.startWorkers(...args, { ...run, token: memberToken() || null });
+  return start(
     { numWorkers, coordinatorAddress, ...each, ...(adopted === undefined ? {} : { adopted }) },
     {
       exited(slot, how, bySignal, lastLines) {

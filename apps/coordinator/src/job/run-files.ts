@@ -1,23 +1,43 @@
-import { removePartials } from '@circlet/common';
-import { removeKeys } from '../failover/keys-file.ts';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { readTextFile, removePartials } from '@circlet/common';
+import { KEYS_FILE, removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
+import { MAX_REPORT_BYTES } from '../report/limits.ts';
+import { SUMMARY_FILE } from '../report/summary-file.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
-import { createRunDirectory, type RunDirectory, runDirectoryAt } from './run-directory.ts';
+import { createRunDirectory, type RunDirectory, runDirectoryAt, STATE_FILE_NAME } from './run-directory.ts';
 
 // What a run has on the disk beside what it trains: its folder, what it was begun with, and what lets another coordinator take over.
 
-/** A new folder, or that of the other coordinator, which is this one's from now on. @throws UsageError */
+/** Returns a new folder, or that of an earlier attempt or of the dead coordinator, which is this one's from now on. @throws UsageError */
 export function directoryOf(
-  { runs, recipe, circletVersion }: JobOptions,
+  { runs, recipe, circletVersion, reopens }: JobOptions,
   predecessor: Predecessor | null,
 ): RunDirectory {
   const now = (): Date => new Date();
+  if (reopens === true && runs.path !== undefined) return reopen(runDirectoryAt(runs.path, null, now));
   if (predecessor === null) return createRunDirectory({ ...runs, recipeName: recipe.name, now });
   const { incarnation, state } = predecessor;
   const { runDirectory } = state.membership.settings;
   claimIncarnation(runDirectory, incarnation + 1, state, circletVersion);
   return runDirectoryAt(runDirectory, runs.path === undefined ? { root: runs.root, isMade: false } : null, now);
+}
+
+/** Clears what an earlier attempt has left of its processes, and of a model that will be replaced. */
+function reopen(directory: RunDirectory): RunDirectory {
+  const { path } = directory;
+  const stale = readdirSync(path).filter(
+    (name) => STATE_FILE_NAME.test(name) || name === KEYS_FILE || name === SUMMARY_FILE,
+  );
+  stale.forEach((name) => rmSync(join(path, name)));
+  // A finished run that is lengthened is unfinished again. The report is rewritten, because a bucket would keep a deleted one.
+  if (existsSync(join(path, 'report.json'))) {
+    const report = readTextFile('the report of a run', join(path, 'report.json'), MAX_REPORT_BYTES);
+    directory.write('report.json', report.replace(/^ {2}"complete": true/m, '  "complete": false'));
+  }
+  return directory;
 }
 
 /** The two files that a run has from its beginning: what is trained, and with what. */

@@ -93,7 +93,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
   const first = (reason: string): void => {
     if (membership.state.phase === 'ended') return reporting.abort(reason);
     const what = membership.state.hasTrained ? 'finishing this step and saving' : 'nothing is trained yet';
-    reporter.note(`${reason}: ${what}; once more to stop at once`);
+    reporter.note(`${reason}: ${what}${job.options.scheduled === undefined ? '; once more to stop at once' : ''}`);
     membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
   };
   const second = (): void => {
@@ -103,6 +103,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
     reporter[Symbol.dispose]();
     process.exit(EXIT.INTERRUPTED);
   };
+  if (job.options.scheduled !== undefined) return job.options.scheduled.stop.subscribe({ first, second });
   const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => first('aborted'));
   const sources = { process, tree, nowMs: () => performance.now(), intervalMs: 1_000 };
   const stopListening = caller?.handlesSignals === false ? undefined : onStopRequests({ first, second }, sources);

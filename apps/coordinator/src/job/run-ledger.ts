@@ -1,3 +1,4 @@
+import { realpathSync } from 'node:fs';
 import { basename } from 'node:path';
 import { type FoundLedger, keepLedger, ledgerFile, type LedgerKeeper, ledgerOf, planOf, replay } from '@circlet/ledger';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
@@ -73,7 +74,9 @@ export function runLedger({
   }
   const history = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
   const isSameRun = own !== null;
-  const store = ledgerFile(folder, history, warn, isSameRun);
+  // Such a ledger is appended to. Writing it anew would lose all of it in a crash.
+  const isContinuedInPlace = resumed !== null && before !== null && realpathSync(resumed.run) === realpathSync(folder);
+  const store = ledgerFile(folder, history, warn, isSameRun || isContinuedInPlace);
   const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told });
   // Its workers go on in a generation: a ledger that does not have it would pass over every step of theirs.
   if (takenOver !== null && isTraining(takenOver)) beginGeneration(keeper, recipe, basename(folder), takenOver);

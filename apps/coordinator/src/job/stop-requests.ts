@@ -12,6 +12,8 @@ export interface StopSources {
   readonly tree: ProcessTree;
   readonly nowMs: () => number;
   readonly intervalMs: number;
+  /** Schedulers and launchers repeat SIGTERM on their own, so under one only a Ctrl-C counts as a second request. */
+  readonly isScheduled?: boolean;
 }
 
 /**
@@ -44,7 +46,7 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources): ()
     isEnd ||= signal === 'SIGHUP' || endedStarter() !== undefined;
     const isSame = sinceMs < (isEnd && signal !== 'SIGINT' ? SAME_END_MS : SAME_PRESS_MS);
     lastMs = sources.nowMs();
-    if (isSame) return;
+    if (isSame || (sources.isScheduled === true && requests > 0 && signal !== 'SIGINT')) return;
     requests++;
     if (requests === 1) {
       handlers.first(signal === 'SIGINT' ? 'interrupted' : `received ${signal}`);

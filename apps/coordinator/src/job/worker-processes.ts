@@ -20,6 +20,10 @@ export interface WorkerProcesses {
 
 export interface WorkerProcessesOptions {
   readonly numWorkers: number;
+  /** The slot of the first worker. Default: 0. */
+  readonly firstSlot?: number;
+  /** Whether the workers ignore signals and end with this process. Default: they wait for a coordinator's successor. */
+  readonly isSupervised?: boolean;
   readonly coordinatorAddress: string;
   readonly threads: number;
   /** Entries for CUDA_VISIBLE_DEVICES, one worker each; empty: CPU. */
@@ -66,12 +70,21 @@ interface Worker {
  */
 export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerProcessesHandlers): WorkerProcesses {
   const { numWorkers, coordinatorAddress, threads, gpus, environment, joinToken, patienceMs, tree, adopted } = options;
+  const { firstSlot = 0, isSupervised = false } = options;
   const start = (slot: number): Worker => {
     const patience = ['--patience', String(Math.max(1, Math.ceil(patienceMs / 1000)))];
-    const gpu = gpus[slot % Math.max(1, gpus.length)];
+    const gpu = gpus[(slot - firstSlot) % Math.max(1, gpus.length)];
     const place = ['--slot', String(slot), '--threads', String(threads), '--device', gpu === undefined ? 'cpu' : 'gpu'];
     const timeout = options.peerTimeoutMs === undefined ? [] : ['--peer-timeout-ms', String(options.peerTimeoutMs)];
-    const args = ['join', '--coordinator', coordinatorAddress, ...place, ...patience, ...timeout];
+    const args = [
+      'join',
+      '--coordinator',
+      coordinatorAddress,
+      ...place,
+      ...patience,
+      ...timeout,
+      ...(isSupervised ? ['--supervised'] : []),
+    ];
     const child = spawn(process.execPath, [programPath('worker'), ...args], {
       detached: true,
       stdio: ['ignore', ...WORKER_PIPES],
@@ -130,7 +143,8 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     if (running.size === 0) allGone();
   };
   const workers = new Map<number, Worker>();
-  if (adopted === undefined) for (let slot = 0; slot < numWorkers; slot++) workers.set(slot, start(slot));
+  if (adopted === undefined)
+    for (let slot = firstSlot; slot < firstSlot + numWorkers; slot++) workers.set(slot, start(slot));
   else adopted.forEach((started) => workers.set(started.slot, adopt(started)));
   return {
     get started() {

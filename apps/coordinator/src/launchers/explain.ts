@@ -1,4 +1,6 @@
+import { UsageError } from '@circlet/common';
 import { type LauncherHint, launcherHints } from './launchers.ts';
+import { resolveTask, type Task, type TaskFlags } from './task.ts';
 
 /** One thing that a training here would have, and why. */
 export interface Derivation {
@@ -9,7 +11,7 @@ export interface Derivation {
 
 export interface Explanation {
   readonly derived: readonly Derivation[];
-  /** What launchers say: seen, and not used. */
+  /** What each launcher says, the innermost first. */
   readonly hints: readonly LauncherHint[];
   /** Other variables that were seen and used, with what they do. */
   readonly used: readonly Derivation[];
@@ -41,35 +43,33 @@ const USED: Readonly<Record<string, string>> = {
 };
 
 /** Explains where rank, world size, addresses and devices come from. Pure: the environment is an argument. */
-export function explainEnvironment(environment: NodeJS.ProcessEnv, facts: LaunchFacts): Explanation {
+export function explainEnvironment(
+  environment: NodeJS.ProcessEnv,
+  facts: LaunchFacts,
+  flags: TaskFlags = {},
+): Explanation {
   const { workers, threads, gpus, precision } = facts;
   const hints = launcherHints(environment);
+  const warnings = nestingWarnings(hints);
+  let task: Task | null = null;
+  try {
+    task = resolveTask(environment, flags);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    warnings.push(`launch would be refused. ${error.message}`);
+  }
+  const isAlone = task === null || task.size === 1;
   return {
     derived: [
-      {
-        what: 'rank',
-        value: workers.value === 1 ? '0' : `0 to ${workers.value - 1}`,
-        because: 'given by the coordinator, by slot to workers that it starts, by arrival to those of worker:join',
-      },
-      { what: 'world size', value: String(workers.value), because: workers.because },
-      {
-        what: 'coordinator',
-        value: 'tcp://127.0.0.1 and a free port',
-        because:
-          'coordinator:launch listens there for workers of this host; coordinator:serve listens on --bind, and worker:join goes to --coordinator',
-      },
-      {
-        what: 'own address',
-        value: 'none, since all workers are on this host',
-        because:
-          'worker:join gives the other workers its --host, else the address from which its route to the coordinator leaves',
-      },
+      ...(task === null || isAlone ? onOneHost(workers) : asTask(task)),
       {
         what: 'devices',
         value: gpus.value.length === 0 ? 'the CPU' : `GPU ${gpus.value.join(', ')}`,
         because: gpus.because,
       },
-      { what: 'threads', value: String(threads.value), because: threads.because },
+      isAlone
+        ? { what: 'threads', value: String(threads.value), because: threads.because }
+        : { what: 'threads', value: 'a share of this task’s cores', because: 'tasks on the same cores divide them' },
       { what: 'precision', value: precision.value, because: precision.because },
     ],
     hints,
@@ -77,25 +77,48 @@ export function explainEnvironment(environment: NodeJS.ProcessEnv, facts: Launch
       const value = environment[what];
       return value === undefined ? [] : [{ what, value, because }];
     }),
-    warnings: warningsOf(hints),
+    warnings,
   };
 }
 
-function warningsOf(hints: readonly LauncherHint[]): string[] {
-  const many = hints.find(({ isOneOfSeveral }) => isOneOfSeveral);
+function onOneHost(workers: Reasoned<number>): Derivation[] {
+  return [
+    {
+      what: 'rank',
+      value: workers.value === 1 ? '0' : `0 to ${workers.value - 1}`,
+      because: 'the coordinator numbers the workers',
+    },
+    { what: 'world size', value: String(workers.value), because: workers.because },
+    { what: 'coordinator', value: 'tcp://127.0.0.1 and a free port', because: 'all workers are on this host' },
+    { what: 'own address', value: 'none', because: 'all workers are on this host' },
+  ];
+}
+
+function asTask({ launcher, rank, size, host, port }: Task): Derivation[] {
+  return [
+    { what: 'rank', value: `task ${rank}`, because: `${launcher} says so, and the coordinator numbers the workers` },
+    {
+      what: 'world size',
+      value: `${size} tasks`,
+      because: 'each runs one worker for each of its GPUs, or one on the CPU',
+    },
+    {
+      what: 'coordinator',
+      value: `${host}:${port}`,
+      because: 'the tasks meet at task 0, and the port follows from the job’s id',
+    },
+    {
+      what: 'own address',
+      value: 'that of the route to the coordinator',
+      because: 'a host’s name may resolve to the loopback',
+    },
+  ];
+}
+
+function nestingWarnings(hints: readonly LauncherHint[]): string[] {
   const [first, ...others] = hints.filter(({ rank, worldSize }) => rank !== null && worldSize !== null);
   const other = others.find(({ rank, worldSize }) => rank !== first?.rank || worldSize !== first?.worldSize);
-  return [
-    ...(many === undefined
-      ? []
-      : [
-          `${many.launcher} starts ${many.worldSize ?? 'several'} processes, and coordinator:launch in each would be as many trainings of their own: run coordinator:serve --workers=${many.worldSize ?? 'N'} in one of them, and worker:join in all`,
-        ]),
-    ...(first === undefined || other === undefined
-      ? []
-      : [
-          `${first.launcher} says rank ${first.rank} of ${first.worldSize}, ${other.launcher} rank ${other.rank} of ${other.worldSize}: one of them was started inside the other; neither is used`,
-        ]),
-    ...hints.flatMap(({ launcher, problems }) => problems.map((problem) => `${launcher}: ${problem}; it is not used`)),
-  ];
+  if (first === undefined || other === undefined) return [];
+  const says = ({ launcher, rank, worldSize }: LauncherHint): string => `${launcher} says rank ${rank} of ${worldSize}`;
+  return [`${says(first)}, and ${says(other)}. The first is used, because it runs inside the other.`];
 }

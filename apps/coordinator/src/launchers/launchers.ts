@@ -8,6 +8,10 @@ export interface LauncherHint {
   readonly rank: number | null;
   readonly worldSize: number | null;
   readonly localRank: number | null;
+  /** The number of its processes on this host. */
+  readonly localSize: number | null;
+  /** Text that tells this job from others on the same nodes. */
+  readonly jobId: string | null;
   /** Where its processes would meet: a host, or a host with a port. */
   readonly meetingPoint: string | null;
   /** Whether there are others beside this process; it may not say how many. */
@@ -27,14 +31,16 @@ interface Launcher {
   readonly rank?: string;
   readonly worldSize?: string;
   readonly localRank?: string;
-  /** A variable with the number of its hosts. */
-  readonly numHosts?: string;
+  readonly localSize?: string;
+  /** The variables that together identify a job. */
+  readonly jobId?: readonly string[];
+  /** Corrects what the variables above would say. */
+  correct?(environment: Environment): Partial<LauncherHint>;
   meetingPoint?(environment: Environment): string | null;
-  problems?(environment: Environment): string[];
 }
 
 /**
- * In the order in which a program that used them would prefer them: the innermost launcher first. What each sets is in its own
+ * The innermost launcher comes first, since torchrun and mpirun are often started inside a Slurm job or a pod. What each sets is in its own
  * source: torch/distributed/run.py, kubeflow/trainer's plugins, Slurm's srun(1), Open MPI's and MPICH's process managers.
  */
 const LAUNCHERS: readonly Launcher[] = [
@@ -45,21 +51,19 @@ const LAUNCHERS: readonly Launcher[] = [
     rank: 'RANK',
     worldSize: 'WORLD_SIZE',
     localRank: 'LOCAL_RANK',
+    localSize: 'LOCAL_WORLD_SIZE',
+    jobId: ['TORCHELASTIC_RUN_ID', 'MASTER_PORT'],
     meetingPoint: master,
   },
   {
     name: 'Kubeflow (PyTorch)',
     signs: ['PET_NODE_RANK', 'PET_NNODES', 'PET_NPROC_PER_NODE', 'PET_MASTER_ADDR', 'PET_RDZV_ENDPOINT'],
-    numHosts: 'PET_NNODES',
+    // One task runs in each pod. PyTorchJob's RANK counts pods, but its WORLD_SIZE counts GPUs.
+    rank: 'PET_NODE_RANK',
+    worldSize: 'PET_NNODES',
     others: ['PET_MASTER_PORT', 'MASTER_ADDR', 'MASTER_PORT', 'WORLD_SIZE', 'RANK'],
     meetingPoint: (env) =>
       join(env['PET_MASTER_ADDR'], env['PET_MASTER_PORT']) ?? env['PET_RDZV_ENDPOINT'] ?? master(env),
-    problems(env) {
-      const perNode = env['PET_NPROC_PER_NODE'];
-      const isPods =
-        perNode !== undefined && perNode !== '1' && env['RANK'] !== undefined && env['LOCAL_RANK'] === undefined;
-      return isPods ? [`RANK=${env['RANK']} counts pods and WORLD_SIZE=${env['WORLD_SIZE'] ?? ''} processes`] : [];
-    },
   },
   {
     name: 'a launcher of PyTorch',
@@ -71,28 +75,19 @@ const LAUNCHERS: readonly Launcher[] = [
     meetingPoint: master,
   },
   {
-    name: 'Slurm',
-    signs: ['SLURM_PROCID', 'SLURM_JOB_ID'],
-    others: [
-      'SLURM_NODEID',
-      'SLURM_NNODES',
-      'SLURM_JOB_NODELIST',
-      'SLURM_STEP_NODELIST',
-      'SLURMD_NODENAME',
-      'SLURM_RESTART_COUNT',
-    ],
-    rank: 'SLURM_PROCID',
-    worldSize: 'SLURM_NTASKS',
-    localRank: 'SLURM_LOCALID',
-    meetingPoint: (env) => firstHost(env['SLURM_STEP_NODELIST'] ?? env['SLURM_JOB_NODELIST'] ?? ''),
-  },
-  {
     name: 'Open MPI',
     signs: ['OMPI_COMM_WORLD_RANK', 'OMPI_COMM_WORLD_SIZE'],
     others: ['OMPI_COMM_WORLD_LOCAL_SIZE', 'OMPI_COMM_WORLD_NODE_RANK', 'PMIX_RANK'],
     rank: 'OMPI_COMM_WORLD_RANK',
     worldSize: 'OMPI_COMM_WORLD_SIZE',
     localRank: 'OMPI_COMM_WORLD_LOCAL_RANK',
+    localSize: 'OMPI_COMM_WORLD_LOCAL_SIZE',
+    jobId: ['PMIX_NAMESPACE'],
+    // Open MPI 4 names the host of mpirun, which is usually that of rank 0 too.
+    meetingPoint: (env) =>
+      firstHost(env['SLURM_JOB_NODELIST'] ?? '') ??
+      /tcp:\/\/([\d.]+)/.exec(env['OMPI_MCA_orte_hnp_uri'] ?? '')?.[1] ??
+      null,
   },
   {
     name: 'MPI (PMI)',
@@ -101,6 +96,26 @@ const LAUNCHERS: readonly Launcher[] = [
     rank: 'PMI_RANK',
     worldSize: 'PMI_SIZE',
     localRank: 'MPI_LOCALRANKID',
+    localSize: 'MPI_LOCALNRANKS',
+  },
+  {
+    name: 'Slurm',
+    signs: ['SLURM_PROCID', 'SLURM_JOB_ID'],
+    others: [
+      'SLURM_NODEID',
+      'SLURM_NNODES',
+      'SLURM_JOB_NODELIST',
+      'SLURM_STEP_NODELIST',
+      'SLURM_STEP_NUM_TASKS',
+      'SLURMD_NODENAME',
+      'SLURM_RESTART_COUNT',
+    ],
+    rank: 'SLURM_PROCID',
+    worldSize: 'SLURM_NTASKS',
+    localRank: 'SLURM_LOCALID',
+    jobId: ['SLURM_JOB_ID', 'SLURM_STEP_ID'],
+    correct: slurmStep,
+    meetingPoint: (env) => firstHost(env['SLURM_STEP_NODELIST'] ?? env['SLURM_JOB_NODELIST'] ?? ''),
   },
   { name: 'MPI (PMIx)', signs: ['PMIX_RANK'], others: ['PMIX_NAMESPACE'], rank: 'PMIX_RANK' },
   {
@@ -133,7 +148,7 @@ const LAUNCHERS: readonly Launcher[] = [
 export function launcherHints(environment: Environment): LauncherHint[] {
   const claimed = new Set<string>();
   return LAUNCHERS.flatMap((launcher) => {
-    const { name, signs, others = [], rank, worldSize, localRank, numHosts } = launcher;
+    const { name, signs, others = [], rank, worldSize, localRank, localSize, jobId = [] } = launcher;
     const isSet = (variable: string): boolean => (environment[variable] ?? '') !== '';
     if (!signs.some((sign) => isSet(sign) && !claimed.has(sign))) return [];
     const all = [rank, worldSize, localRank, ...signs, ...others].filter((variable) => variable !== undefined);
@@ -144,24 +159,41 @@ export function launcherHints(environment: Environment): LauncherHint[] {
     const malformed = [rank, worldSize, localRank].filter(
       (variable) => variable !== undefined && isSet(variable) && number(variable) === null,
     );
-    const [own, size] = [number(rank), number(worldSize)];
-    return [
-      {
-        launcher: name,
-        variables,
-        rank: own,
-        worldSize: size,
-        localRank: number(localRank),
-        meetingPoint: launcher.meetingPoint?.(environment) ?? null,
-        isOneOfSeveral: (size ?? number(numHosts) ?? 1) > 1 || (own ?? 0) > 0,
-        problems: [
-          ...malformed.map((variable) => `${variable}=${environment[variable as string]} is no number`),
-          ...(own !== null && size !== null && own >= size ? [`rank ${own} is not below the world size ${size}`] : []),
-          ...(launcher.problems?.(environment) ?? []),
-        ],
-      },
-    ];
+    const hint = {
+      launcher: name,
+      variables,
+      rank: number(rank),
+      worldSize: number(worldSize),
+      localRank: number(localRank),
+      localSize: number(localSize),
+      jobId: jobId.some(isSet) ? jobId.map((variable) => environment[variable]).join(':') : null,
+      meetingPoint: launcher.meetingPoint?.(environment) ?? null,
+      ...launcher.correct?.(environment),
+    };
+    const { rank: own, worldSize: size } = hint;
+    return {
+      ...hint,
+      isOneOfSeveral: (size ?? 1) > 1 || (own ?? 0) > 0,
+      problems: [
+        ...malformed.map((variable) => `${variable}=${environment[variable as string]} is no number`),
+        ...(own !== null && size !== null && own >= size ? [`rank ${own} is not below the world size ${size}`] : []),
+      ],
+    };
   });
+}
+
+/** Slurm numbers the batch script, the external step and salloc's shell from here on. */
+const FIRST_SPECIAL_STEP = 0xffff_fff0;
+
+/** SLURM_NTASKS describes the allocation. A batch script is a single process whatever it says, and a step may be smaller. */
+function slurmStep(env: Environment): Partial<LauncherHint> {
+  const { SLURM_STEP_ID: id, SLURM_STEP_NODELIST: nodes, SLURM_PROCID: rank } = env;
+  const isStep = id === undefined ? nodes !== undefined || Number(rank) > 0 : Number(id) < FIRST_SPECIAL_STEP;
+  if (!isStep) return { worldSize: rank === undefined ? null : 1 };
+  const size = Number(env['SLURM_STEP_NUM_TASKS'] ?? env['SLURM_NTASKS']);
+  return Number.isInteger(size)
+    ? { worldSize: size, localSize: env['SLURM_STEP_NUM_NODES'] === '1' ? size : null }
+    : {};
 }
 
 function master({ MASTER_ADDR: host, MASTER_PORT: port }: Environment): string | null {

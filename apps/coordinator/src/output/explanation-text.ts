@@ -2,7 +2,7 @@ import type { Style } from '@circlet/common';
 import type { Derivation, Explanation } from '../launchers/explain.ts';
 import type { LauncherHint } from '../launchers/launchers.ts';
 
-/** What is used first, then what was seen and is not. */
+/** Formats what a launch would have, then the variables behind it. */
 export function formatExplanation({ derived, hints, used, warnings }: Explanation, style: Style): string {
   return [
     style.bold('A training started here with coordinator:launch has'),
@@ -11,7 +11,7 @@ export function formatExplanation({ derived, hints, used, warnings }: Explanatio
     ...(used.length === 0 ? [] : [style.bold('Variables of the environment that are used'), ...rows(used), '']),
     ...(hints.length === 0
       ? ['No launcher has left its variables here.']
-      : [style.bold('Launchers whose variables are seen, and not used'), ...hints.flatMap(hintLines)]),
+      : [style.bold('Launchers whose variables are set, the innermost first'), ...hints.flatMap(hintLines)]),
     ...warnings.map((text) => `${style.warning('warning:')} ${text}`),
   ].join('\n');
 }

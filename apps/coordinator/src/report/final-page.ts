@@ -63,7 +63,7 @@ async function summarise(
   const limit = AbortSignal.timeout(1000 * limitSeconds);
   try {
     await summariseRun(folder, {
-      threads: local.threads * numWorkers,
+      threads: local.threads * (local.numOwn ?? numWorkers),
       gpu: local.gpus[0] ?? '',
       signal: AbortSignal.any([stop, limit]),
       onLine: (text) => reporter.note(text),

@@ -75,7 +75,14 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
       void ended.then(() => resolve(false));
     });
   };
-  let coordinator = start(['launch', '--log-format=json', '--skip-embeddings', `--run-dir=${runFolder}`, ...args]);
+  let coordinator = start([
+    'launch',
+    '--standalone',
+    '--log-format=json',
+    '--skip-embeddings',
+    `--run-dir=${runFolder}`,
+    ...args,
+  ]);
   return {
     get pid() {
       return coordinator.pid ?? -1;

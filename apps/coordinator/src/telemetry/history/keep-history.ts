@@ -23,6 +23,8 @@ export interface HistoryOptions {
   readonly folder: string;
   /** The membership of the coordinator that was killed and whose place this one takes; null: the run begins. */
   readonly before: MembershipState | null;
+  /** Whether the run resumes in its own folder, whose curves are then continued. */
+  readonly isReopened?: boolean;
   readonly totals: Pick<WorkerTotals, 'valuesOf'>;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
@@ -31,9 +33,16 @@ export interface HistoryOptions {
 /** So much of the curves is lost where the coordinator is killed. */
 const SAVE_MS = 10_000;
 
-export function keepHistory({ folder, before: membership, totals, nowMs, warn }: HistoryOptions): HistoryKeeper {
+export function keepHistory({
+  folder,
+  before: membership,
+  isReopened = false,
+  totals,
+  nowMs,
+  warn,
+}: HistoryOptions): HistoryKeeper {
   const path = join(folder, HISTORY_FILE);
-  const before = membership === null ? null : earlierHistory(folder, warn);
+  const before = membership === null && !isReopened ? null : earlierHistory(folder, warn);
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, before?.steps);
   const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, before?.validations);
   let work = before?.work ?? NO_WORK;
@@ -101,7 +110,7 @@ export function keepHistory({ folder, before: membership, totals, nowMs, warn }:
     },
     changed(before, after) {
       if (!hasCommitted(before, after)) return;
-      begunMs ??= nowMs();
+      begunMs ??= nowMs() - 1000 * seconds;
       workers = sizeOf(after);
     },
     get curves() {

@@ -1,0 +1,113 @@
+import { hkdfSync } from 'node:crypto';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { connect, createServer } from 'node:tls';
+import { PortInUseError } from '@circlet/common';
+import type { WorkerProcessesOptions } from '../job/worker-processes.ts';
+import type { Offer } from './placement.ts';
+
+/** What the tasks of a job say to each other. The leader is the task that runs the coordinator. */
+export type TaskMessage =
+  // From a follower:
+  | { readonly kind: 'offer'; readonly offer: Offer }
+  | { readonly kind: 'stop'; readonly reason: string }
+  | { readonly kind: 'line'; readonly slot: number; readonly text: string }
+  | {
+      readonly kind: 'exited';
+      readonly slot: number;
+      readonly how: string;
+      readonly bySignal: boolean;
+      readonly lastLines: readonly string[];
+    }
+  // From the leader:
+  | { readonly kind: 'redirect'; readonly rank: number; readonly host: string }
+  | { readonly kind: 'start'; readonly workers: RemoteWorkers; readonly token: string | null }
+  | { readonly kind: 'restart'; readonly slot: number }
+  | { readonly kind: 'end'; readonly code: number; readonly error: string | null; readonly report: object | null };
+
+export type RemoteWorkers = Omit<WorkerProcessesOptions, 'environment' | 'joinToken' | 'tree' | 'adopted'>;
+
+/** An encrypted connection between two tasks that know the job's secret. It carries one JSON object in each line. */
+export interface Channel extends AsyncIterable<TaskMessage> {
+  readonly localHost: string;
+  readonly remoteHost: string;
+  send(message: TaskMessage): void;
+  /** Sends what is still queued and closes the connection, which then no longer keeps the process alive. */
+  close(): Promise<void>;
+}
+
+/** This cipher suite has no certificates, so a peer can finish the handshake only with the pre-shared key. */
+const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
+const HANDSHAKE_TIMEOUT_MS = 30_000;
+/** The kernel probes an idle connection after this time, which finds a node that has lost its power. */
+const KEEP_ALIVE_MS = 20_000;
+const CLOSE_TIMEOUT_MS = 2_000;
+
+/** Accepts tasks at a port, on all addresses unless `host` is given. Returns a function that stops it. @throws PortInUseError */
+export async function listenForTasks(
+  { host, port }: { readonly host: string | undefined; readonly port: number },
+  secret: string,
+  onChannel: (channel: Channel) => void,
+): Promise<() => void> {
+  const psk = keyOf(secret, port);
+  const server = createServer({ ...TLS, pskCallback: () => psk, handshakeTimeout: HANDSHAKE_TIMEOUT_MS });
+  server.on('secureConnection', (socket) => onChannel(channelOf(socket)));
+  server.on('tlsClientError', (_error, socket) => socket.destroy());
+  // A peer that never finishes its handshake must not delay this process's exit.
+  server.on('connection', (socket: Socket) => socket.unref());
+  try {
+    await once(server.listen({ port, ...(host === undefined ? {} : { host }) }), 'listening');
+  } catch (cause) {
+    throw new PortInUseError('the rendezvous (--rendezvous=HOST:PORT)', `port ${port}`, { cause });
+  }
+  return () => void server.close();
+}
+
+/** Makes one attempt to connect. An error's code begins with `ERR_SSL_` when the peer does not have the same secret. */
+export async function connectToTask(host: string, port: number, secret: string, signal: AbortSignal): Promise<Channel> {
+  const psk = keyOf(secret, port);
+  const pskCallback = () => ({ psk, identity: 'circlet' });
+  const socket = connect({ ...TLS, host, port, pskCallback, checkServerIdentity: () => undefined });
+  socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => socket.destroy(new Error('the connection timed out')));
+  try {
+    await once(socket, 'secureConnect', { signal });
+  } catch (error) {
+    socket.on('error', () => undefined).destroy();
+    throw error;
+  }
+  return channelOf(socket.setTimeout(0));
+}
+
+function keyOf(secret: string, port: number): Buffer {
+  return Buffer.from(hkdfSync('sha256', secret, '', `circlet rendezvous ${port}`, 32));
+}
+
+function channelOf(socket: Socket): Channel {
+  const plain = (address = ''): string => address.replace(/^::ffff:(?=\d+\.)/, '');
+  socket.setKeepAlive(true, KEEP_ALIVE_MS).setNoDelay(true);
+  const lines = createInterface({ input: socket });
+  const received = lines[Symbol.asyncIterator]();
+  const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()));
+  void closed.then(() => lines.close());
+  // Whatever breaks the connection ends the iteration, which is all that a reader needs to know.
+  [socket, lines].forEach((emitter) => emitter.on('error', () => undefined));
+  return {
+    localHost: plain(socket.localAddress),
+    remoteHost: plain(socket.remoteAddress),
+    send: (message) => void (socket.writable && socket.write(`${JSON.stringify(message)}\n`)),
+    async close() {
+      const timer = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS);
+      socket.end().resume();
+      await closed;
+      clearTimeout(timer);
+    },
+    async *[Symbol.asyncIterator]() {
+      try {
+        for await (const line of received) yield JSON.parse(line) as TaskMessage;
+      } catch {
+        socket.destroy();
+      }
+    },
+  };
+}

@@ -1,0 +1,123 @@
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EXIT, UsageError } from '@circlet/common';
+import { RendezvousError, RunFailedError } from '../errors.ts';
+import { leave } from '../job/local-workers.ts';
+import { hostProcessTree } from '../job/process-tree.ts';
+import { startWorkers, type WorkerProcesses } from '../job/worker-processes.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { type Channel, connectToTask, type TaskMessage } from './channel.ts';
+import type { Offer } from './placement.ts';
+import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
+
+/** The task that a follower connects to. */
+export interface Leader {
+  readonly rank: number;
+  readonly host: string;
+}
+
+export interface FollowOptions {
+  readonly port: number;
+  readonly offer: Offer;
+  readonly secret: JobSecret;
+  readonly timeoutMs: number;
+  readonly stop: AbortSignal;
+  readonly reporter: Reporter;
+  readonly onReport: (report: object) => void;
+}
+
+const RETRY_MS = 250;
+/** A follower says what it is waiting for after this time. */
+const SLOW_MS = 15_000;
+
+/**
+ * Runs this task's workers for the leader. Nodes start in any order and their names may not resolve at first, so it keeps trying
+ * to connect.
+ *
+ * @returns The job's exit code, or another task that leads it.
+ * @throws RendezvousError, UsageError
+ */
+export async function follow(leader: Leader, options: FollowOptions): Promise<number | Leader> {
+  const { port, secret, timeoutMs, stop, reporter } = options;
+  const where = `task ${leader.rank} at ${leader.host}:${port}`;
+  const beganMs = performance.now();
+  let hasWarned = false;
+  while (!stop.aborted) {
+    let obstacle = `${secret.file} has not appeared. If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
+    const text = secret.read();
+    const channel =
+      text === null
+        ? null
+        : await connectToTask(leader.host, port, text, stop).catch((error: NodeJS.ErrnoException) => {
+            if (secret.file === null && error.code?.startsWith('ERR_SSL_') === true) {
+              throw new UsageError(
+                `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
+              );
+            }
+            obstacle = `${error.message.trim() || error.code}. Check that it runs, or name its host with --rendezvous=HOST`;
+            return null;
+          });
+    if (channel !== null) {
+      const result = await work(leader, channel, options).finally(() => channel.close());
+      if (result !== null) return result;
+      obstacle = 'it closed the connection before the job began. Read its output';
+    }
+    const waitedMs = performance.now() - beganMs;
+    if (waitedMs > timeoutMs)
+      throw new RendezvousError(`This task has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`);
+    if (waitedMs > SLOW_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${obstacle}.`);
+    hasWarned ||= waitedMs > SLOW_MS;
+    await sleep(RETRY_MS);
+  }
+  return EXIT.PREEMPTED;
+}
+
+/** Returns null when the connection ends before the job has begun. */
+async function work(
+  leader: Leader,
+  channel: Channel,
+  { offer, stop, reporter, onReport }: FollowOptions,
+): Promise<number | Leader | null> {
+  const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
+  const passStopOn = (): void => channel.send({ kind: 'stop', reason: `task ${offer.rank} ${String(stop.reason)}` });
+  let workers: WorkerProcesses | null = null;
+  channel.send({ kind: 'offer', offer });
+  if (stop.aborted) passStopOn();
+  stop.addEventListener('abort', passStopOn);
+  try {
+    for await (const message of channel) {
+      if (message.kind === 'redirect') return { rank: message.rank, host: message.host };
+      if (message.kind === 'restart') workers?.restart(message.slot);
+      if (message.kind === 'start') {
+        workers = startOwnWorkers(message, channel);
+        reporter.note(`${self} runs ${message.workers.numWorkers} of the workers; task ${leader.rank} prints the log`);
+      }
+      if (message.kind === 'end') {
+        await leave(workers);
+        if (message.error !== null)
+          throw new (message.code === EXIT.USAGE ? UsageError : RunFailedError)(`${self}: ${message.error}`);
+        if (message.report !== null) onReport(message.report);
+        return message.code;
+      }
+    }
+    if (workers === null) return null;
+    reporter.warn(`${self} has lost the coordinator. Start the job again with the same --run-dir to resume it.`);
+    return EXIT.PREEMPTED;
+  } finally {
+    stop.removeEventListener('abort', passStopOn);
+    workers?.kill();
+  }
+}
+
+function startOwnWorkers(
+  { workers, token }: TaskMessage & { readonly kind: 'start' },
+  channel: Channel,
+): WorkerProcesses {
+  return startWorkers(
+    { ...workers, environment: process.env, joinToken: () => token, tree: hostProcessTree(process.platform) },
+    {
+      exited: (slot, how, bySignal, lastLines) => channel.send({ kind: 'exited', slot, how, bySignal, lastLines }),
+      line: (slot, text) => workers.verbose && channel.send({ kind: 'line', slot, text }),
+    },
+  );
+}

@@ -1,0 +1,185 @@
+import { EXIT, UsageError } from '@circlet/common';
+import { isLoopback } from '@circlet/security';
+import { RendezvousError } from '../errors.ts';
+import type { TaskGroup } from '../job/job-options.ts';
+import { startWorkers } from '../job/worker-processes.ts';
+import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
+import { type Offer, type Placement, placeWorkers } from './placement.ts';
+import { LOOPBACK, type Task } from './task.ts';
+import type { TaskStop } from './task-stop.ts';
+
+/** The leader's connections to the other tasks of a job. */
+export interface Followers {
+  /**
+   * Waits for all tasks, and returns their offers with the leader's first. Returns null when the job is stopped before that.
+   *
+   * @throws RendezvousError, and UsageError for a task that cannot train.
+   */
+  gather(timeoutMs: number): Promise<Offer[] | null>;
+  /** The address at which all tasks reach the node of a task. */
+  addressOf(rank: number): string;
+  /** Returns what the coordinator needs to run workers in all tasks. @throws UsageError */
+  group(totalWorkers: number | undefined): TaskGroup;
+  /** Stops listening, sends a last message to every task and disconnects. */
+  close(last: TaskMessage): Promise<void>;
+}
+
+interface Follower {
+  readonly offer: Offer;
+  readonly channel: Channel;
+}
+
+/** What happens to the followers once their workers run. */
+interface Listeners {
+  arrived(follower: Follower): void;
+  message(message: TaskMessage): void;
+  lost(follower: Follower): void;
+}
+
+/** Opens the rendezvous of a job. @throws PortInUseError */
+export async function acceptFollowers(task: Task, own: Offer, secret: string, stop: TaskStop): Promise<Followers> {
+  const present = new Map<number, Follower>();
+  let offers: Offer[] = [];
+  let listeners: Listeners | null = null;
+  let onChange = (): void => undefined;
+  let isClosed = false;
+  const serve = async (channel: Channel): Promise<void> => {
+    let follower: Follower | null = null;
+    for await (const message of channel) {
+      if (message.kind === 'stop') stop.request(message.reason);
+      else if (message.kind !== 'offer') listeners?.message(message);
+      // A task that a scheduler has restarted early must not join the job that is ending. It keeps trying, and finds the next one.
+      else if (isClosed || stop.signal.aborted) void channel.close();
+      else admit((follower = { offer: message.offer, channel }));
+    }
+    if (follower === null || present.get(follower.offer.rank) !== follower) return;
+    present.delete(follower.offer.rank);
+    if (!isClosed) listeners?.lost(follower);
+  };
+  const admit = (follower: Follower): void => {
+    const { offer, channel } = follower;
+    const problem = problemOf(offer, own);
+    if (problem !== null && offers.length > 0) return void dismiss(channel, problem);
+    const former = present.get(offer.rank);
+    present.set(offer.rank, follower);
+    if (former !== undefined)
+      void dismiss(former.channel, `Another task with rank ${offer.rank} has started on ${offer.host}.`);
+    listeners?.arrived(follower);
+    onChange();
+  };
+  const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
+  const stopListening = await listenForTasks(address, secret, (channel) => void serve(channel));
+  // A node may resolve its own name to 127.0.1.1, so its address is learnt from the connection of another node.
+  const ownAddress = (): string =>
+    [...present.values()].map(({ channel }) => channel.localHost).find((host) => !isLoopback(host)) ?? LOOPBACK;
+  return {
+    gather: (timeoutMs) =>
+      new Promise<Offer[] | null>((resolve, reject) => {
+        const timer = setTimeout(() => reject(missingTasks(task, present, timeoutMs)), timeoutMs).unref();
+        onChange = () => {
+          if (offers.length > 0) return;
+          const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
+          // A task's problem ends the job only once all have come, so that all of them hear of it. A wrong size cannot wait.
+          const isComplete = others.length === task.size - 1 || others.some(({ size }) => size !== task.size);
+          if (!isComplete && !stop.signal.aborted) return;
+          clearTimeout(timer);
+          if (stop.signal.aborted) return resolve(null);
+          const [problem] = [own, ...others].flatMap((offer) => problemOf(offer, own) ?? []);
+          if (problem === undefined) resolve((offers = [own, ...others]));
+          else reject(new UsageError(problem));
+        };
+        stop.signal.addEventListener('abort', onChange);
+        onChange();
+      }),
+    addressOf(rank) {
+      const host = present.get(rank)?.channel.remoteHost ?? LOOPBACK;
+      return isLoopback(host) ? ownAddress() : host;
+    },
+    group(totalWorkers) {
+      const placements = placeWorkers(offers, totalWorkers);
+      return {
+        address: ownAddress(),
+        numTasks: task.size,
+        numNodes: new Set(offers.map(({ host }) => host)).size,
+        numWorkers: placements.reduce((sum, { numWorkers }) => sum + numWorkers, 0),
+        own: placements[0] as Placement,
+        startWorkers(options, handlers, job) {
+          const { environment: _environment, joinToken: _joinToken, tree: _tree, ...common } = options;
+          const workersOf = ({ rank: _rank, ...placement }: Placement) => ({
+            ...{ ...common, ...placement, isSupervised: true },
+            threads: job.threads ?? placement.threads,
+          });
+          const ownerOf = (slot: number): number =>
+            placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
+          const lose = (slot: number): void => handlers.exited(slot, `was lost with task ${ownerOf(slot)}`, true, []);
+          listeners = {
+            arrived({ offer, channel }) {
+              const index = placements.findIndex(({ rank }) => rank === offer.rank);
+              // A replacement keeps the slots of its predecessor, but its node may number the GPUs differently.
+              const idOf = (id: string): string =>
+                offer.gpus[offers[index]?.gpus.findIndex((gpu) => gpu.id === id) ?? 0]?.id ?? id;
+              const placement = placements[index] as Placement;
+              const workers = workersOf({ ...placement, gpus: placement.gpus.map(idOf) });
+              channel.send({ kind: 'start', workers, token: job.token });
+            },
+            message(message) {
+              if (message.kind === 'line') handlers.line(message.slot, message.text);
+              if (message.kind === 'exited')
+                handlers.exited(message.slot, message.how, message.bySignal, message.lastLines);
+            },
+            lost({ offer }) {
+              for (let slot = 0; slot < options.numWorkers; slot++) if (ownerOf(slot) === offer.rank) lose(slot);
+            },
+          };
+          present.forEach(listeners.arrived);
+          for (let slot = 0; slot < options.numWorkers; slot++) {
+            if (ownerOf(slot) !== own.rank && !present.has(ownerOf(slot))) lose(slot);
+          }
+          const local = startWorkers({ ...options, ...workersOf(placements[0] as Placement) }, handlers);
+          return {
+            ...local,
+            started: [],
+            restart(slot) {
+              const follower = present.get(ownerOf(slot));
+              if (ownerOf(slot) === own.rank) local.restart(slot);
+              else if (follower !== undefined) follower.channel.send({ kind: 'restart', slot });
+              // A run in progress waits for the scheduler to replace the task. One that has not begun would wait for ever.
+              else if (!job.hasTrained()) lose(slot);
+            },
+          };
+        },
+      };
+    },
+    async close(last) {
+      isClosed = true;
+      stopListening();
+      present.forEach(({ channel }) => channel.send(last));
+      await Promise.all([...present.values()].map(({ channel }) => channel.close()));
+    },
+  };
+}
+
+function problemOf(offer: Offer, own: Offer): string | null {
+  const who = `Task ${offer.rank} on ${offer.host}`;
+  if (offer.version !== own.version) {
+    return `${who} runs Circlet ${offer.version}, and task ${own.rank} runs ${own.version}. Install the same release on all nodes.`;
+  }
+  if (offer.size !== own.size || (offer !== own && offer.rank === own.rank)) {
+    return `${who} belongs to a job of ${offer.size} tasks, and task ${own.rank} to one of ${own.size}. Give all nodes the same --nodes, and each its own rank.`;
+  }
+  return offer.problem === null ? null : `${who}: ${offer.problem}`;
+}
+
+function dismiss(channel: Channel, error: string): Promise<void> {
+  channel.send({ kind: 'end', code: EXIT.USAGE, error, report: null });
+  return channel.close();
+}
+
+function missingTasks({ rank, size, port }: Task, present: ReadonlyMap<number, unknown>, timeoutMs: number): Error {
+  const missing = Array.from({ length: size }, (_, other) => other).filter(
+    (other) => other !== rank && !present.has(other),
+  );
+  return new RendezvousError(
+    `Of ${size} tasks, these have not reached port ${port} of this node within ${timeoutMs / 1000} s: ${missing.join(', ')}. Read their output, and check the firewall. To train in this process alone, pass --standalone.`,
+  );
+}

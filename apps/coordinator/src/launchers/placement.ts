@@ -1,0 +1,72 @@
+import { UsageError } from '@circlet/common';
+
+/** What a task brings to the job. */
+export interface Offer {
+  readonly version: string;
+  readonly rank: number;
+  readonly size: number;
+  readonly host: string;
+  /** The CPUs that the task may run on, as Linux lists them. Tasks of one host with the same list share `cores`. */
+  readonly cpuSet: string;
+  readonly cores: number;
+  /** The launcher's limit for this task alone, or null. */
+  readonly maxCores: number | null;
+  /** The visible GPUs. Tasks that see the same ones divide them. */
+  readonly gpus: readonly { readonly id: string; readonly uuid: string }[];
+  /** The step of the newest checkpoint in this node's `--run-dir`, or -1. */
+  readonly savedStep: number;
+  /** Why the task cannot train, or null. */
+  readonly problem: string | null;
+}
+
+/** The workers of one task. Slots number the workers of the whole job. */
+export interface Placement {
+  readonly rank: number;
+  readonly firstSlot: number;
+  readonly numWorkers: number;
+  /** Entries for CUDA_VISIBLE_DEVICES, one for each worker. It is empty on the CPU. */
+  readonly gpus: readonly string[];
+  readonly threads: number;
+}
+
+/** Returns the task that runs the coordinator: the first one whose node holds the newest checkpoint. */
+export function electLeader(offers: readonly Offer[]): Offer {
+  return offers.reduce((best, offer) => (offer.savedStep > best.savedStep ? offer : best));
+}
+
+/**
+ * Gives each task its workers, GPUs and threads, with slots in the order of `offers`.
+ *
+ * @param totalWorkers - The value of `--workers`. By default there is one worker for each GPU, or for each task on the CPU.
+ * @throws UsageError when a task would have nothing to do.
+ */
+export function placeWorkers(offers: readonly Offer[], totalWorkers?: number): Placement[] {
+  if (totalWorkers !== undefined && totalWorkers < offers.length) {
+    throw new UsageError(
+      `--workers=${totalWorkers} counts the workers of the whole job, which has ${offers.length} tasks. Omit the flag, or start fewer tasks.`,
+    );
+  }
+  const gpusKey = ({ gpus }: Offer): string => gpus.map(({ uuid }) => uuid).join();
+  const shares = offers.map((offer, index) => {
+    const peers = offers.filter((other) => gpusKey(other) === gpusKey(offer));
+    const ids = offer.gpus.map(({ id }) => id);
+    if (ids.length > 0 && ids.length < peers.length && totalWorkers === undefined) {
+      throw new UsageError(
+        `${peers.length} tasks on ${offer.host} see the same ${ids.length} GPU(s). Start one task for each node or for each GPU, or pass --workers to share GPUs on purpose.`,
+      );
+    }
+    const at = (position: number): number => Math.floor((position * ids.length) / peers.length);
+    const position = peers.indexOf(offer);
+    const gpus = ids.slice(at(position), Math.max(at(position) + 1, at(position + 1)));
+    const numWorkers =
+      totalWorkers === undefined ? Math.max(1, gpus.length) : Math.ceil((totalWorkers - index) / offers.length);
+    return { offer, numWorkers, gpus: gpus.slice(0, numWorkers) };
+  });
+  const count = (some: typeof shares): number => some.reduce((sum, { numWorkers }) => sum + numWorkers, 0);
+  return shares.map(({ offer, numWorkers, gpus }, index) => {
+    const neighbours = shares.filter(({ offer: other }) => other.host === offer.host && other.cpuSet === offer.cpuSet);
+    const cores = Math.min(offer.cores / count(neighbours), (offer.maxCores ?? Infinity) / numWorkers);
+    const firstSlot = count(shares.slice(0, index));
+    return { rank: offer.rank, firstSlot, numWorkers, gpus, threads: Math.max(1, Math.floor(cores)) };
+  });
+}

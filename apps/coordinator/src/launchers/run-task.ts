@@ -1,0 +1,145 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join, resolve } from 'node:path';
+import { CIRCLET_VERSION, EXIT } from '@circlet/common';
+import { chooseGpus } from '@circlet/tensorflow/hardware';
+import { installForDevice } from '@circlet/tensorflow/install';
+import type { Caller } from '../cli/command.ts';
+import { allocatedCores } from '../cli/derive.ts';
+import { deviceChoice, MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { exitCodeOf } from '../errors.ts';
+import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { follow, type Leader } from './follower.ts';
+import { acceptFollowers } from './leader.ts';
+import { electLeader, type Offer } from './placement.ts';
+import { savedStepOf } from './restart.ts';
+import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
+import { obeySshClient } from './ssh.ts';
+import type { Task } from './task.ts';
+import { type TaskStop, watchForStop } from './task-stop.ts';
+
+/** The flags of `launch` that a task reads before the coordinator exists. */
+export interface RunTaskFlags {
+  readonly device?: string;
+  readonly workers?: string;
+  readonly security?: string;
+  readonly runs: string;
+  readonly runDir?: string;
+  readonly rendezvousTimeout: string;
+}
+
+/** Runs the coordinator in this process, and returns its exit code. */
+type Coordinate = (job: ScheduledJob) => Promise<number>;
+
+/**
+ * Runs one task of a job. All tasks meet at task 0. The one whose node holds the run's newest checkpoint leads: it runs the
+ * coordinator, and the others run workers for it. All exit with the same code, after the leader has written everything.
+ *
+ * @throws RendezvousError, UsageError, PortInUseError, and what `coordinate` throws.
+ */
+export async function runTask(
+  task: Task,
+  flags: RunTaskFlags,
+  reporter: Reporter,
+  coordinate: Coordinate,
+  caller?: Caller,
+): Promise<number> {
+  using stop = watchForStop(caller);
+  using _client = await obeySshClient(stop);
+  const fromEnvironment = takeSecret(process.env);
+  if (task.size === 1) {
+    const { code } = await runCoordinator(coordinate, stop, null);
+    // Without --run-dir, a restart would not resume a single task's run, and stopping it is an ordinary end.
+    return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
+  }
+  const timeoutMs = 1000 * wholeNumber('--rendezvous-timeout', flags.rendezvousTimeout, 1, 86_400);
+  using secret = fromEnvironment ?? defaultSecret(task, flags);
+  const offer = await offerOf(task, flags, stop.signal);
+  const onReport = (report: object): void => caller?.emit('report', report);
+  let leader: Leader = { rank: 0, host: task.host };
+  for (;;) {
+    const result =
+      leader.rank === task.rank
+        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter }, coordinate)
+        : await follow(leader, { port: task.port, offer, secret, timeoutMs, stop: stop.signal, reporter, onReport });
+    if (typeof result === 'number') return result;
+    leader = result;
+  }
+}
+
+interface LeadOptions {
+  readonly task: Task;
+  readonly flags: RunTaskFlags;
+  readonly offer: Offer;
+  readonly secret: JobSecret;
+  readonly stop: TaskStop;
+  readonly timeoutMs: number;
+  readonly reporter: Reporter;
+}
+
+/** Returns the job's exit code, or another task that is to lead it. */
+async function lead(options: LeadOptions, coordinate: Coordinate): Promise<number | Leader> {
+  const { task, flags, offer, secret, stop, timeoutMs, reporter } = options;
+  const followers = await acceptFollowers(task, offer, secret.read() as string, stop);
+  try {
+    reporter.note(`task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}`);
+    const offers = await followers.gather(timeoutMs);
+    // Every task has read the secret's file, and the run folder must be empty again.
+    secret[Symbol.dispose]();
+    const { rank, host } = electLeader(offers ?? [offer]);
+    if (rank !== task.rank) {
+      reporter.note(`task ${rank} coordinates, because ${host} holds the newest checkpoint`);
+      const leader = { rank, host: followers.addressOf(rank) };
+      await followers.close({ kind: 'redirect', ...leader });
+      return leader;
+    }
+    const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MOST_WORKERS);
+    const { code, report } =
+      offers === null
+        ? { code: EXIT.PREEMPTED, report: null }
+        : await runCoordinator(coordinate, stop, followers.group(workers));
+    await followers.close({ kind: 'end', code, error: null, report });
+    return code;
+  } catch (error) {
+    await followers.close({ kind: 'end', code: exitCodeOf(error), error: (error as Error).message, report: null });
+    throw error;
+  }
+}
+
+async function runCoordinator(
+  coordinate: Coordinate,
+  stop: TaskStop,
+  group: TaskGroup | null,
+): Promise<{ code: number; report: object | null }> {
+  const ending: { report: { readonly complete: boolean } | null } = { report: null };
+  const code = await coordinate({ stop, group, onReport: (report) => (ending.report = report) });
+  // A scheduler must not take a preempted job for a finished one.
+  const isPreempted = code === EXIT.OK && stop.signal.aborted && ending.report?.complete !== true;
+  return { code: isPreempted ? EXIT.PREEMPTED : code, ...ending };
+}
+
+function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
+  if (security === 'plain') return fixedSecret('--security=plain');
+  const isFolder = runDir !== undefined && !runDir.includes('://');
+  return sharedSecret(resolve(isFolder ? join(runDir, '.job-secret') : join(runs, `.job-secret-${port}`)), rank === 0);
+}
+
+async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
+  const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
+  const offer: Offer = {
+    ...{ version: CIRCLET_VERSION, rank, size, host: hostname(), gpus: [], problem: null },
+    cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
+    ...allocatedCores(process.env),
+    savedStep: flags.runDir === undefined ? -1 : savedStepOf(flags.runDir),
+  };
+  try {
+    const device = deviceChoice(flags.device);
+    const { gpus } = await chooseGpus(device, process.env);
+    await installForDevice(device, signal);
+    return { ...offer, gpus: gpus.map(({ id, uuid }) => ({ id, uuid })) };
+  } catch (error) {
+    // The leader ends the whole job with it, so that no task waits for this one.
+    return { ...offer, problem: (error as Error).message };
+  }
+}

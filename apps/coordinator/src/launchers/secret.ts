@@ -1,0 +1,78 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { UsageError } from '@circlet/common';
+import { readPrivateFile, writePrivateFile } from '@circlet/security';
+
+/** The secret by which the tasks of a job recognize each other. */
+export interface JobSecret extends Disposable {
+  /** The file that holds it, or null when it came from the environment. */
+  readonly file: string | null;
+  /** Returns null while the file has not appeared on this node. */
+  read(): string | null;
+}
+
+export const SECRET_VARIABLE = 'CIRCLET_SECRET';
+const MIN_LENGTH = 16;
+
+export function newSecret(): string {
+  return randomBytes(32).toString('hex');
+}
+
+export function fixedSecret(text: string): JobSecret {
+  return { file: null, read: () => text, [Symbol.dispose]: () => undefined };
+}
+
+/** Takes the secret out of the environment, so that no child process inherits it. @throws UsageError */
+export function takeSecret(environment: NodeJS.ProcessEnv): JobSecret | null {
+  const text = environment[SECRET_VARIABLE]?.trim() ?? '';
+  delete environment[SECRET_VARIABLE];
+  if (text === '') return null;
+  if (text.length >= MIN_LENGTH) return fixedSecret(text);
+  throw new UsageError(
+    `${SECRET_VARIABLE}: expected at least ${MIN_LENGTH} characters, got ${text.length}. Make one with: openssl rand -hex 32`,
+  );
+}
+
+/**
+ * Passes a secret through a folder that all nodes share. Task 0 writes the file, and removes it on disposal. It reuses the file of
+ * a killed job, which other tasks may have read already.
+ *
+ * @throws UsageError when the file cannot be written.
+ */
+export function sharedSecret(file: string, isWriter: boolean): JobSecret {
+  let last: string | null = null;
+  const read = (): string | null => {
+    try {
+      const { text, isOpenToOthers } = readPrivateFile(file);
+      if (!isOpenToOthers && statSync(file).uid === process.getuid?.()) last = text;
+    } catch {
+      // The file is not there yet, or task 0 has removed it.
+    }
+    return last;
+  };
+  const isNewFolder = !existsSync(dirname(file));
+  try {
+    if (isWriter && read() === null) writePrivateFile(file, newSecret());
+  } catch (cause) {
+    const why = (cause as Error).message;
+    throw new UsageError(`The job's secret cannot be written to ${file}: ${why}. Set ${SECRET_VARIABLE} instead.`, {
+      cause,
+    });
+  }
+  let mustRemove = isWriter;
+  return {
+    file,
+    read,
+    [Symbol.dispose]() {
+      if (!mustRemove) return;
+      mustRemove = false;
+      rmSync(file, { force: true });
+      try {
+        if (isNewFolder) rmdirSync(dirname(file));
+      } catch {
+        // Another job has put something into the folder.
+      }
+    },
+  };
+}

@@ -1,0 +1,123 @@
+import { execFile, spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import { CIRCLET_VERSION, EXIT, programPath, UsageError } from '@circlet/common';
+import { argumentsOf } from '../cli/worker-program.ts';
+import { hostProcessTree } from '../job/process-tree.ts';
+import { onStopRequests } from '../job/stop-requests.ts';
+import { newSecret, SECRET_VARIABLE } from './secret.ts';
+import { parseRendezvous, type TaskFlags } from './task.ts';
+import type { TaskStop } from './task-stop.ts';
+
+// `--hosts` starts one task on each host. The standard input of a task is its lifeline: the first line holds the variables, with
+// the secret, and the end of the input stops the job. The kernel closes it even when this process is killed.
+
+const OVER_SSH = 'CIRCLET_OVER_SSH';
+const FORCE = 'force';
+/** The tasks have no terminal for a password prompt, and ssh exits when a host stops answering. */
+const SSH_OPTIONS = ['-T', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=30', '-o', 'ServerAliveInterval=15'];
+/** This range lies between the ports of scheduled jobs and Linux's ephemeral ports. */
+const PORTS = [30_000, 32_000] as const;
+
+const run = promisify(execFile);
+
+/** Runs `launch` on each host, in the same folder and from the same installation path. Returns the exit code. @throws UsageError */
+export async function launchOverSsh({
+  hosts: list,
+  ...flags
+}: TaskFlags & { readonly hosts: string }): Promise<number> {
+  const hosts = list.split(',');
+  if (hosts.some((host) => !/^\w[\w.@:-]*$/.test(host))) {
+    throw new UsageError(`--hosts: expected host names separated by commas, as in a,b or user@a,user@b, got '${list}'`);
+  }
+  if (flags.standalone === true || flags.nodes !== undefined || flags.nodeRank !== undefined) {
+    throw new UsageError('--hosts cannot be combined with --standalone, --nodes or --node-rank.');
+  }
+  await Promise.all(hosts.map(mustRunCirclet));
+  const { host, port = randomInt(...PORTS) } = parseRendezvous(
+    flags.rendezvous ?? (await hostNameOf(hosts[0] as string)),
+  );
+  const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const inherited = Object.entries(process.env).filter(([name]) => name.startsWith('CIRCLET_'));
+  const variables = JSON.stringify({ ...Object.fromEntries(inherited), [SECRET_VARIABLE]: newSecret() });
+  const clients = hosts.map((target, rank) => {
+    const args = [
+      'launch',
+      ...argumentsOf({ ...flags, nodes: String(hosts.length), nodeRank: String(rank), rendezvous }),
+    ];
+    // In a process group of its own, ssh survives Ctrl-C and relays the output until the checkpoint is written.
+    const client = spawn('ssh', sshArguments(target, args), { stdio: ['pipe', 'inherit', 'inherit'], detached: true });
+    client.stdin.on('error', () => undefined).write(`${variables}\n`);
+    return client;
+  });
+  let isStopped = false;
+  const first = (reason: string): void => {
+    isStopped = true;
+    clients.forEach(({ stdin }) => stdin.write(`${reason}\n`));
+  };
+  const second = (): void => clients.forEach(({ stdin }) => stdin.end(`${FORCE}\n`));
+  const tree = hostProcessTree(process.platform);
+  const stopListening = onStopRequests(
+    { first, second },
+    { process, tree, nowMs: () => performance.now(), intervalMs: 1_000 },
+  );
+  const codes = await Promise.all(clients.map(async (client) => (await once(client, 'exit'))[0] as number | null));
+  stopListening();
+  if (codes.includes(EXIT.INTERRUPTED)) return EXIT.INTERRUPTED;
+  // The run may have finished without a host that it lost.
+  if (codes.includes(EXIT.OK) || (isStopped && codes.every((code) => code === EXIT.PREEMPTED))) return EXIT.OK;
+  return codes.includes(EXIT.USAGE) ? EXIT.USAGE : EXIT.FAILURE;
+}
+
+/** In a task that `--hosts` has started, takes over the variables and passes the client's requests to `stop`. Otherwise returns null. */
+export async function obeySshClient(stop: TaskStop): Promise<Disposable | null> {
+  if (process.env[OVER_SSH] === undefined) return null;
+  delete process.env[OVER_SSH];
+  let isFirst = true;
+  await new Promise<void>((resolve) => {
+    const lines = createInterface({ input: process.stdin });
+    lines.on('line', (line) => {
+      if (isFirst) Object.assign(process.env, JSON.parse(line));
+      else if (line === FORCE) stop.force();
+      else stop.request(line);
+      isFirst = false;
+      resolve();
+    });
+    lines.on('close', () => {
+      stop.request('lost its ssh connection');
+      resolve();
+    });
+  });
+  return { [Symbol.dispose]: () => void process.stdin.destroy() };
+}
+
+function sshArguments(target: string, args: readonly string[]): string[] {
+  const quote = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
+  const program = [process.execPath, programPath('coordinator'), ...args].map(quote).join(' ');
+  return [...SSH_OPTIONS, '--', target, `cd ${quote(process.cwd())} && exec env ${OVER_SSH}=1 ${program}`];
+}
+
+/** Checks a host before any task starts, because the others would wait for it. @throws UsageError */
+async function mustRunCirclet(target: string): Promise<void> {
+  const { stdout } = await run('ssh', sshArguments(target, ['--version'])).catch(
+    (cause: Error & { stderr?: string }) => {
+      throw new UsageError(
+        `Circlet cannot be started on ${target}: ${cause.stderr?.trim() || cause.message}\nThe host needs an ssh login without a prompt, the folder ${process.cwd()}, and Node and Circlet at the same paths as here.`,
+        { cause },
+      );
+    },
+  );
+  const version = stdout.trim().split('\n').at(-1);
+  if (version === CIRCLET_VERSION) return;
+  throw new UsageError(
+    `${target} has Circlet ${version}, and this host has ${CIRCLET_VERSION}. Install the same release on all hosts.`,
+  );
+}
+
+/** Resolves an alias of ssh's configuration, which the other hosts do not know. */
+async function hostNameOf(target: string): Promise<string> {
+  const { stdout } = await run('ssh', ['-G', '-T', '--', target]);
+  return /^hostname (\S+)$/m.exec(stdout)?.[1] ?? target;
+}

@@ -1,0 +1,47 @@
+import { addAbortListener } from 'node:events';
+import { EXIT } from '@circlet/common';
+import type { Caller } from '../cli/command.ts';
+import { hostProcessTree } from '../job/process-tree.ts';
+import { onStopRequests, type StopHandlers } from '../job/stop-requests.ts';
+
+/** The requests to stop a job, from signals to this task and from the other tasks. */
+export interface TaskStop extends Disposable {
+  /** Aborted, with the reason, by the first request. */
+  readonly signal: AbortSignal;
+  request(reason: string): void;
+  /** Ends the task now, as a second Ctrl-C does. */
+  force(): void;
+  /** Hands the requests to a running coordinator, including one that came earlier. Returns a function that takes them back. */
+  subscribe(handlers: StopHandlers): () => void;
+}
+
+export function watchForStop(caller?: Caller): TaskStop {
+  const controller = new AbortController();
+  let subscriber: StopHandlers | null = null;
+  const request = (reason: string): void => {
+    if (controller.signal.aborted) return;
+    controller.abort(reason);
+    subscriber?.first(reason);
+  };
+  const force = (): void => (subscriber === null ? process.exit(EXIT.INTERRUPTED) : subscriber.second());
+  const tree = hostProcessTree(process.platform);
+  const sources = { process, tree, nowMs: () => performance.now(), intervalMs: 1_000, isScheduled: true };
+  const stopListening =
+    caller?.handlesSignals === false ? null : onStopRequests({ first: request, second: force }, sources);
+  const aborting = caller === undefined ? null : addAbortListener(caller.signal, () => request('aborted'));
+  return {
+    signal: controller.signal,
+    request,
+    force,
+    subscribe(handlers) {
+      subscriber = handlers;
+      // The coordinator is still being set up in this turn of the event loop.
+      if (controller.signal.aborted) setImmediate(() => subscriber?.first(String(controller.signal.reason)));
+      return () => (subscriber = null);
+    },
+    [Symbol.dispose]() {
+      stopListening?.();
+      aborting?.[Symbol.dispose]();
+    },
+  };
+}

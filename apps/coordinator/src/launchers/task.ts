@@ -1,0 +1,91 @@
+import { createHash } from 'node:crypto';
+import { UsageError } from '@circlet/common';
+import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { launcherHints } from './launchers.ts';
+
+/** The flags that say, or override, which task of a job this process is. */
+export interface TaskFlags {
+  readonly standalone?: boolean;
+  readonly nodes?: string;
+  readonly nodeRank?: string;
+  readonly rendezvous?: string;
+}
+
+/** One of the processes that a launcher started with the same command. A task runs one or more workers. */
+export interface Task {
+  readonly launcher: string;
+  readonly rank: number;
+  /** The number of tasks in the job. */
+  readonly size: number;
+  /** The host of task 0, where the tasks meet. It is 127.0.0.1 when all of them are on this host. */
+  readonly host: string;
+  readonly port: number;
+}
+
+export const LOOPBACK = '127.0.0.1';
+
+/** The port of a job without an id. Others get one of the next `NUM_PORTS`, all below Linux's ephemeral ports. */
+const BASE_PORT = 24_000;
+const NUM_PORTS = 5_000;
+
+const OR_ALONE = 'or pass --standalone to train in this process alone';
+
+/**
+ * Works out which task of a job this process is. The flags come first, then the innermost launcher that sets a rank.
+ *
+ * @returns Null without a launcher, and with `--standalone`.
+ * @throws UsageError when the launcher leaves the job's size or address open.
+ */
+export function resolveTask(environment: NodeJS.ProcessEnv, flags: TaskFlags): Task | null {
+  if (flags.standalone === true) return null;
+  const hints = launcherHints(environment);
+  const hint = hints.find(({ rank, problems }) => rank !== null || problems.length > 0);
+  if (flags.nodeRank === undefined && hint === undefined) {
+    if (flags.nodes === undefined && flags.rendezvous === undefined) return null;
+    throw new UsageError('--nodes and --rendezvous need --node-rank, because no launcher has set a rank.');
+  }
+  const own = flags.nodeRank === undefined ? hint : undefined;
+  const launcher = own?.launcher ?? '--node-rank';
+  if (own !== undefined && own.problems.length > 0) {
+    throw new UsageError(
+      `The variables of ${launcher} are invalid: ${own.problems.join('; ')}. Correct them, ${OR_ALONE}.`,
+    );
+  }
+  const sizeText = flags.nodes ?? own?.worldSize?.toString() ?? (environment['WORLD_SIZE'] || undefined);
+  if (sizeText === undefined) {
+    throw new UsageError(`${launcher} does not say how many tasks the job has. Pass --nodes=N, ${OR_ALONE}.`);
+  }
+  const size = wholeNumber('--nodes', sizeText, 1, MOST_WORKERS);
+  const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(own?.rank), 0, size - 1);
+  // MASTER_PORT is left alone, because torchrun's own store listens on it.
+  const jobId = own === undefined ? '' : (own.jobId ?? environment['SLURM_JOB_ID'] ?? environment['MASTER_PORT'] ?? '');
+  const port =
+    BASE_PORT + (jobId === '' ? 0 : 1 + (createHash('sha256').update(jobId).digest().readUInt32BE() % NUM_PORTS));
+  if (flags.rendezvous !== undefined) return { launcher, rank, size, port, ...parseRendezvous(flags.rendezvous) };
+  if (size === 1 || own?.localSize === size) return { launcher, rank, size, port, host: LOOPBACK };
+  const named = [environment['MASTER_ADDR'], own?.meetingPoint, ...hints.map(({ meetingPoint }) => meetingPoint)];
+  const address = named.find((one) => one != null && one !== '');
+  if (address == null) {
+    throw new UsageError(
+      `${launcher} does not say where task 0 runs. Pass --rendezvous=HOST or set MASTER_ADDR on every node, ${OR_ALONE}.`,
+    );
+  }
+  return { launcher, rank, size, port, host: parseRendezvous(address).host };
+}
+
+/** Parses `HOST`, `HOST:PORT`, an IPv6 address or `[IPv6]:PORT`. @throws UsageError */
+export function parseRendezvous(text: string): { readonly host: string; readonly port?: number } {
+  const [, host, port] = /^\[([\da-f:.]+)\](?::(.*))?$/i.exec(text) ?? /^([\w.-]+)(?::([^:/]*))?$/.exec(text) ?? [];
+  if (host === undefined && /^[\da-f]*:[\da-f:.]+$/i.test(text)) return { host: text };
+  if (host === undefined) throw new UsageError(`--rendezvous: expected HOST or HOST:PORT, got '${text}'`);
+  return port === undefined ? { host } : { host, port: wholeNumber('The port of --rendezvous', port, 1, 65_535) };
+}
+
+/** Returns a warning when a batch script has several nodes but starts Circlet without srun, and otherwise null. */
+export function idleNodesWarning(
+  { SLURM_JOB_NUM_NODES: nodes, SLURM_STEP_ID: step }: NodeJS.ProcessEnv,
+  task: Task | null,
+): string | null {
+  if (task?.launcher !== 'Slurm' || task.size > 1 || step !== undefined || !(Number(nodes) > 1)) return null;
+  return `This Slurm job has ${nodes} nodes, but only this one trains. Put srun in front of the command to use all of them.`;
+}

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { usageError } from '../../../../vitest.matchers.ts';
+import { electLeader, type Offer, placeWorkers } from '../../src/launchers/placement.ts';
+import { offerOf } from '../support/offer.ts';
+
+function task(host: string, gpus: readonly number[], more: Partial<Offer> = {}): Offer {
+  return offerOf({ host, gpus: gpus.map((index) => ({ id: String(index), uuid: `${host}${index}` })), ...more });
+}
+
+/** Each task as `first slot + workers [GPUs] threads`. */
+function placed(offers: readonly Offer[], total?: number): string[] {
+  return placeWorkers(offers, total).map(
+    (one) => `${one.firstSlot}+${one.numWorkers} [${one.gpus.join()}] ${one.threads}`,
+  );
+}
+
+it('starts one worker for each GPU of nodes that differ', () => {
+  expect(placed([task('a', [0, 1, 2, 3]), task('b', [2, 3])])).toEqual(['0+4 [0,1,2,3] 4', '4+2 [2,3] 8']);
+});
+
+it('divides the GPUs and cores that several tasks see', () => {
+  expect(placed([task('a', [0, 1]), task('a', [0, 1])])).toEqual(['0+1 [0] 8', '1+1 [1] 8']);
+  expect(placed([task('a', [0, 1, 2]), task('a', [0, 1, 2])])).toEqual(['0+1 [0] 5', '1+2 [1,2] 5']);
+});
+
+it('leaves each task the GPU and the cores that the launcher bound it to', () => {
+  const bound = (uuid: string, cpuSet: string): Offer => offerOf({ gpus: [{ id: '0', uuid }], cpuSet, cores: 8 });
+  expect(placed([bound('x', '0-7'), bound('y', '8-15')])).toEqual(['0+1 [0] 8', '1+1 [0] 8']);
+});
+
+it('deals --workers out evenly, within the cores of a task', () => {
+  expect(placed([task('a', [], { maxCores: 4 }), task('b', [])], 3)).toEqual(['0+2 [] 2', '2+1 [] 16']);
+});
+
+it('refuses tasks that would have no GPU or no worker', () => {
+  const crowd = [task('a', [0]), task('a', [0])];
+  expect(() => placeWorkers(crowd)).toThrow(usageError('2 tasks', '--workers'));
+  expect(() => placeWorkers(crowd, 1)).toThrow(usageError('--workers=1'));
+  expect(placed(crowd, 2)).toEqual(['0+1 [0] 8', '1+1 [0] 8']);
+});
+
+it('elects the first task that holds the newest checkpoint', () => {
+  const leaderOf = (...steps: number[]): number =>
+    electLeader(steps.map((savedStep, rank) => offerOf({ rank, savedStep }))).rank;
+  expect([leaderOf(-1, -1), leaderOf(5, 5), leaderOf(5, 9, 9, -1)]).toEqual([0, 0, 1]);
+});

@@ -1,0 +1,127 @@
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { failure, usageError } from '../../../../vitest.matchers.ts';
+import { follow } from '../../src/launchers/follower.ts';
+import { acceptFollowers, type Followers } from '../../src/launchers/leader.ts';
+import type { Offer } from '../../src/launchers/placement.ts';
+import { fixedSecret, sharedSecret, takeSecret } from '../../src/launchers/secret.ts';
+import { watchForStop } from '../../src/launchers/task-stop.ts';
+import { eventReporter } from '../../src/output/json-reporter.ts';
+import { offerOf } from '../support/offer.ts';
+
+const SECRET = 'the secret of this job';
+/** It only ends a test that hangs. */
+const PATIENCE_MS = 120_000;
+const END = { kind: 'end', code: 0, error: null, report: null } as const;
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}
+
+async function leader(port: number, size = 2): Promise<Followers> {
+  const stop = watchForStop({ signal: new AbortController().signal, handlesSignals: false, emit: () => undefined });
+  const task = { launcher: 'test', rank: 0, size, host: '127.0.0.1', port };
+  const followers = await acceptFollowers(task, offerOf({ size }), SECRET, stop);
+  onTestFinished(() => followers.close(END));
+  return followers;
+}
+
+function follower(
+  port: number,
+  offer: Partial<Offer>,
+  more: Partial<Parameters<typeof follow>[1]> = {},
+): Promise<unknown> {
+  const options = {
+    ...{ port, offer: offerOf({ rank: 1, ...offer }), secret: fixedSecret(SECRET), timeoutMs: PATIENCE_MS },
+    ...{
+      stop: new AbortController().signal,
+      reporter: eventReporter(() => undefined, Date.now),
+      onReport: () => undefined,
+    },
+  };
+  return follow({ rank: 0, host: '127.0.0.1' }, { ...options, ...more }).catch((error: unknown) => error);
+}
+
+describe('the rendezvous', () => {
+  it('gathers tasks that start in any order, and gives all the exit code', async () => {
+    const port = await freePort();
+    const early = follower(port, { rank: 2, size: 3 });
+    const followers = await leader(port, 3);
+    const late = follower(port, { rank: 1, size: 3 });
+    expect((await followers.gather(PATIENCE_MS))?.map(({ rank }) => rank)).toEqual([0, 1, 2]);
+    await followers.close({ ...END, code: 75 });
+    expect([await early, await late]).toEqual([75, 75]);
+  });
+
+  it('admits no task with another secret, and names the tasks that are missing', async () => {
+    const port = await freePort();
+    const followers = await leader(port);
+    expect(await follower(port, {}, { secret: fixedSecret('the secret of another job') })).toEqual(
+      usageError('CIRCLET_SECRET'),
+    );
+    await expect(followers.gather(1)).rejects.toEqual(failure('CIRCLET_COORDINATOR_RENDEZVOUS', ': 1.'));
+  });
+
+  it.each([
+    [{ problem: 'no GPU is visible' }, 'no GPU is visible'],
+    [{ version: '2.0.0' }, '2.0.0'],
+    [{ size: 4 }, '--nodes'],
+  ])('ends the job for a task with %j', async (offer, named) => {
+    const port = await freePort();
+    const followers = await leader(port);
+    void follower(port, offer);
+    await expect(followers.gather(PATIENCE_MS)).rejects.toEqual(usageError('Task 1', named));
+  });
+
+  it('ends when a task is stopped before all have come', async () => {
+    const port = await freePort();
+    const followers = await leader(port, 3);
+    const stop = new AbortController();
+    // The task has read the secret, so it is about to connect.
+    const secret = {
+      ...fixedSecret(SECRET),
+      read: () => (setTimeout(() => stop.abort('received SIGTERM'), 200), SECRET),
+    };
+    const stopped = follower(port, { size: 3 }, { stop: stop.signal, secret });
+    await Promise.race([followers.gather(PATIENCE_MS), stopped]);
+    await followers.close({ ...END, code: 75 });
+    expect(await stopped).toBe(75);
+  });
+
+  it('names the variable when no shared folder brings the secret', async () => {
+    const secret = sharedSecret('/no/such/folder/.job-secret', false);
+    expect(await follower(await freePort(), {}, { secret, timeoutMs: 0 })).toEqual(
+      failure('CIRCLET_COORDINATOR_RENDEZVOUS', 'CIRCLET_SECRET'),
+    );
+  });
+});
+
+describe('the secret', () => {
+  it('leaves the environment, and must be long', () => {
+    const environment = { CIRCLET_SECRET: SECRET };
+    expect(takeSecret(environment)?.read()).toBe(SECRET);
+    expect(environment).toEqual({});
+    expect(() => takeSecret({ CIRCLET_SECRET: 'CHANGE-ME' })).toThrow(usageError('CIRCLET_SECRET', '16'));
+  });
+
+  it('passes through a private file, which outlasts a killed job but not a rendezvous', () => {
+    const root = mkdtempSync(join(tmpdir(), 'circlet-secret-'));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const file = join(root, 'run/.job-secret');
+    const reader = sharedSecret(file, false);
+    expect(reader.read()).toBe(null);
+    const killed = sharedSecret(file, true).read();
+    expect([reader.read(), statSync(file).mode & 0o777]).toEqual([killed, 0o600]);
+    const writer = sharedSecret(file, true);
+    writer[Symbol.dispose]();
+    expect([writer.read(), existsSync(file)]).toEqual([killed, false]);
+  });
+});
