@@ -229,10 +229,13 @@ export class OneImagePerClassError extends DataError {
 export class TooFewClassesError extends DataError {
   readonly code = 'CIRCLET_DATA_TOO_FEW_CLASSES';
 
-  constructor(what: string, needed: number, found: number) {
-    super(
-      `${what}: needs at least ${needed} classes, found ${found}; lower the number of classes per batch (data.sampler.P of a recipe) or add classes`,
-    );
+  constructor(
+    what: string,
+    needed: number,
+    found: number,
+    remedy = 'lower the number of classes per batch (data.sampler.P of a recipe) or add classes',
+  ) {
+    super(`${what}: needs at least ${needed} classes, found ${found}; ${remedy}`);
   }
 }
 

@@ -133,7 +133,13 @@ function imagesWhere(
     if (isKept(item)) has[item.classIndex] = 1;
   });
   const classIndices = [...has.keys()].filter((classIndex) => has[classIndex] === 1);
-  if (classIndices.length === 0) throw new TooFewClassesError(`${name} images of ${dataset.name}`, 1, 0);
+  if (classIndices.length === 0)
+    throw new TooFewClassesError(
+      `${name} images of ${dataset.name}`,
+      1,
+      0,
+      'add images to that split, or use other data',
+    );
   return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 

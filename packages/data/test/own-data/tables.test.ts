@@ -87,6 +87,20 @@ describe('a table', () => {
     expect(skipCounts(dataset)).toEqual({ incompleteRow: 1, duplicate: 1, notListed: 1 });
   });
 
+  it('reads a decimal comma, and refuses what may be a thousands separator', async () => {
+    const boxes = (right: string): string =>
+      table('path;label;x1;y1;x2;y2', (path, label) => `${path};${label};0;0,5;${right};9`);
+    expect((await open(boxes('12,5'))).locate(0)).toMatchObject({ box: [0, 0.5, 12.5, 9] });
+    for (const right of ['1.200', '1,200'])
+      await expect(open(boxes(right))).rejects.toThrow(failure('CIRCLET_DATA_TABLE'));
+  });
+
+  it("takes Python's NaN in JSON Lines for a missing value", async () => {
+    const lines = table('', (path, _, at) => `{"path": "${path}", "label": ${at === 0 ? 'NaN' : '"a NaN"'}}`);
+    const dataset = await open(lines, {}, 'labels.jsonl');
+    expect([dataset.classes, skipCounts(dataset)]).toEqual([['a NaN'], { incompleteRow: 1, notListed: 1 }]);
+  });
+
   it('needs no labels for embedding', async () => {
     expect(
       (
@@ -242,6 +256,7 @@ describe('a list of pairs by path', () => {
     'a/my photo.png a/2.png 1\na/2.png   b/2.png\t0\n',
     '1 a/my photo.png a/2.png\r\n\r\n0 a/2.png b/2.png',
     'Pairs\n,first,second,same\n0,"a/my photo.png",a/2.png,True\n1,a/2.png,b/2.png,False',
+    'a/my photo.png,a/2.png,1E+00,checked\na/2.png,b/2.png,0E+00,new',
     'a/my photo.png;a/2.png;1\na/2.png;b/2.png;-1',
   ])('is read from %j', (text) => {
     expect(parsePathPairs('pairs.txt', text)).toMatchObject(pairs);

@@ -12,8 +12,8 @@ export interface PathPair {
   readonly same: boolean;
 }
 
-const SAME = /^(?:\+?1(?:[.,]0+)?|true|yes|same)$/i;
-const DIFFERENT = /^(?:0(?:[.,]0+)?|-1|false|no|diff(?:erent)?)$/i;
+const SAME = /^(?:\+?1(?:[.,]0+)?(?:e\+?0+)?|true|yes|same)$/i;
+const DIFFERENT = /^(?:(?:0|-1)(?:[.,]0+)?(?:e\+?0+)?|false|no|diff(?:erent)?)$/i;
 
 /** The first pair may follow this many title and header rows. */
 const MAX_TITLE_ROWS = 50;
@@ -80,8 +80,14 @@ function joinSpacedPaths(cells: readonly string[]): readonly string[] {
 function pairOf(cells: readonly string[], line: number): PathPair | null {
   const [first, second, third] = cells.filter(isImage);
   // pandas writes the row's index before the other columns.
-  const hasIndex = cells.length === 4 && /^\d+$/.test(cells[0] ?? '') && !isImage(cells[3] ?? '');
-  const [answer = '', extra] = cells.slice(hasIndex ? 1 : 0).filter((cell) => !isImage(cell));
+  const hasIndex =
+    cells.length === 4 &&
+    /^\d+$/.test(cells[0] ?? '') &&
+    [SAME, DIFFERENT].some((answer) => answer.test(cells[3] ?? ''));
+  // Further columns of text are ignored. A second number could be the answer too.
+  const [answer = '', extra] = cells
+    .slice(hasIndex ? 1 : 0)
+    .filter((cell) => SAME.test(cell) || DIFFERENT.test(cell) || !Number.isNaN(Number(cell)));
   if (first === undefined || second === undefined || third !== undefined || extra !== undefined) return null;
   return SAME.test(answer) || DIFFERENT.test(answer) ? { line, paths: [first, second], same: SAME.test(answer) } : null;
 }

@@ -92,7 +92,8 @@ function jsonLinesTable(path: string, text: string): Table {
 function parseRecord(path: string, line: string, row: number): Readonly<Record<string, unknown>> {
   let value: unknown = null;
   try {
-    value = JSON.parse(line.trim());
+    // Python's json module writes a missing number as NaN. Strings are matched first, so that they stay as they are.
+    value = JSON.parse(line.trim().replace(/"(?:[^"\\]|\\.)*"|NaN/g, (token) => (token === 'NaN' ? 'null' : token)));
   } catch {
     // The message below covers this too.
   }

@@ -60,6 +60,7 @@ export async function readRows(
   const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
   const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
   const rows: TableRow[] = [];
+  const numberOf = numberReader();
   let unknownSplit: string | undefined;
   await table.read([...new Set([...of.values(), ...rivalLabels])], (cells, row) => {
     const cell = (role: string): string => {
@@ -72,7 +73,10 @@ export async function readRows(
       const values = texts.length === 1 ? numbersInList(texts[0] as string) : texts.map(numberOf);
       if (values.length === count && values.every(Number.isFinite)) return values;
       const found = `"${texts.join(' ')}" in ${roles.map((role) => header[of.get(role) ?? -1]).join(', ')}`;
-      throw new DataTableError(path, `Row ${row} has ${found}. Give ${count} numbers there, or none.`);
+      throw new DataTableError(
+        path,
+        `Row ${row} has ${found}. Give ${count} numbers there, without thousands separators, or none.`,
+      );
     };
     // A label in a list of one is a single label.
     const label = cell('label').replace(/^\['?([^\s,']*)'?\]$/, '$1');
@@ -93,7 +97,7 @@ export async function readRows(
     rows.push({
       row,
       path: cell('path'),
-      label: label.normalize('NFC'),
+      label: label.normalize('NFC').replaceAll('\xa0', ' '),
       part,
       camera: cell('camera') || undefined,
       box: box && cornersOf(path, row, box, boxRoles),
@@ -173,10 +177,19 @@ function cornersOf(path: string, row: number, box: readonly number[], roles: rea
   throw new DataTableError(path, `The box in row ${row} (${box.join(' ')}) covers less than a pixel. ${remedy}`);
 }
 
-/** Accepts a decimal comma. `1,234` could also be a thousand, so it is not a number here. */
-function numberOf(text: string): number {
-  if (text === '' || /^-?[1-9]\d{0,2},\d{3}$/.test(text)) return Number.NaN;
-  return Number(text.replace(',', '.').replace('−', '-'));
+/**
+ * Returns a parser for the numbers of one table, which accepts a decimal comma. What could also have a thousands separator is NaN:
+ * `1,234` always, and `1.234` once the table has shown a decimal comma.
+ */
+function numberReader(): (text: string) => number {
+  let [hasDecimalComma, hasGroupingPoint] = [false, false];
+  return (text) => {
+    const isGrouped = /^-?[1-9]\d{0,2}[.,]\d{3}$/.test(text);
+    hasDecimalComma ||= text.includes(',');
+    hasGroupingPoint ||= isGrouped && text.includes('.');
+    if (text === '' || (hasDecimalComma && (isGrouped || hasGroupingPoint))) return Number.NaN;
+    return Number(text.replace(',', '.').replace('−', '-'));
+  };
 }
 
 function numbersInList(text: string): number[] {
