@@ -2,9 +2,10 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import { noCycle } from './eslint.no-cycle.js';
 
-/** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common`. */
+/** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common` and `plugins`. */
 const mayImport = {
   common: [],
+  plugins: [],
   loss: [],
   ops: [],
   pixels: [],
@@ -98,7 +99,7 @@ export default tseslint.config(
           allow: [],
           depConstraints: Object.entries(mayImport).map(([name, allowed]) => ({
             sourceTag: `package:${name}`,
-            onlyDependOnLibsWithTags: [name, ...allowed, ...(name === 'loss' ? [] : ['common'])].map(
+            onlyDependOnLibsWithTags: [name, ...allowed, ...(name === 'loss' ? [] : ['common', 'plugins'])].map(
               (a) => `package:${a}`,
             ),
           })),

@@ -8,6 +8,7 @@ import {
   type TrainingData,
 } from '@circlet/inference';
 import { selectedDevice } from '@circlet/inference/device';
+import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import {
   isHeadLayoutOpen,
@@ -80,6 +81,7 @@ export async function buildWorker(
   { setPhase, setShareDone }: Pick<ControlLink, 'setPhase' | 'setShareDone'>,
 ): Promise<BuiltWorker> {
   let recipe = parseStoredRecipe(welcome.recipe);
+  mustMatchPlugins(activePlugins(), recipe);
   const metrics = workerMetrics();
   metrics.belongTo(basename(welcome.runDirectory));
   const { directory } = locateTensorflow();

@@ -155,6 +155,8 @@ export function isUserError(error: unknown): boolean {
 const USER_ERRORS = [
   'CIRCLET_DATA_',
   'CIRCLET_RECIPE_',
+  'CIRCLET_PLUGIN_',
+  'CIRCLET_TENSORFLOW_TRACE_',
   'CIRCLET_CHECKPOINT_',
   'CIRCLET_BACKBONE_',
   'CIRCLET_WEIGHTS_',

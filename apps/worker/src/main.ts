@@ -54,6 +54,8 @@ process.on('disconnect', endWithStarter);
 process.stdout.on('error', () => undefined);
 process.stderr.on('error', () => undefined);
 
+const USE_PLUGINS = ['join', 'evaluate', 'summarise', 'embed', 'search'];
+
 const DEVICE_OPTION = ['--device <device>', 'auto, cpu or gpu; auto is a GPU when one is visible', 'auto'] as const;
 
 /** Selects the device of a command that does not train. */
@@ -268,6 +270,18 @@ program
   .action(async (directory: string) => {
     (await import('@circlet/tensorflow')).startRuntime({ directory, logLevel: 0 });
   });
+for (const command of program.commands.filter((one) => USE_PLUGINS.includes(one.name()))) {
+  command
+    .option(
+      '--plugin <file>',
+      'A plugin file to load; may be repeated',
+      (file, before: string[]) => [...before, file],
+      [],
+    )
+    .hook('preAction', async () => {
+      await (await import('@circlet/plugins')).usePlugins(command.opts<{ plugin: string[] }>().plugin);
+    });
+}
 
 async function main(): Promise<void> {
   try {

@@ -12,3 +12,12 @@ export { countParameters } from './network-table.ts';
 export { pcb, type PcbOptions } from './models/pcb.ts';
 export { type Pooling } from './layers/pooling.ts';
 export { resnet50, type ResNet50Options } from './models/resnet50.ts';
+export {
+  type BackboneContext,
+  type BackboneDefinition,
+  type BackboneSpec,
+  defineBackbone,
+  networkFrom,
+} from './custom/define-backbone.ts';
+export { fromLayersModel, type LayersModelLike } from './custom/from-layers-model.ts';
+export * as nn from './layers/nn.ts';

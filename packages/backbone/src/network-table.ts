@@ -20,7 +20,7 @@ export interface NetworkTable {
     initializer: Initializer,
     options?: { readonly trainable?: boolean },
   ): string;
-  buffer(name: string, shape: readonly number[], initial: number): string;
+  buffer(name: string, shape: readonly number[], initial: BufferSpec['initial'], momentum?: number): string;
   /**
    * A tensor that evaluation uses in place of others.
    * @param replaced names of the parameters and buffers that evaluation does not need any more
@@ -42,8 +42,8 @@ export function networkTable(): NetworkTable {
       parameters.push({ name, shape, role, initializer, trainable: options.trainable ?? true });
       return name;
     },
-    buffer(name, shape, initial) {
-      buffers.push({ name, shape, initial });
+    buffer(name, shape, initial, momentum) {
+      buffers.push({ name, shape, initial, ...(momentum === undefined ? {} : { momentum }) });
       return name;
     },
     fold(folded, replaced) {

@@ -7,7 +7,8 @@ export type ParameterRole = 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | '
 export type Initializer =
   | { readonly kind: 'constant'; readonly value: number }
   | { readonly kind: 'normal'; readonly standardDeviation: number }
-  | { readonly kind: 'uniform'; readonly bound: number };
+  | { readonly kind: 'uniform'; readonly bound: number }
+  | { readonly kind: 'values'; readonly values: Float32Array };
 
 export interface ParameterSpec {
   /** PyTorch-like path, unique in the network: `layer1.0.conv1.weight`. */
@@ -23,7 +24,10 @@ export interface ParameterSpec {
 export interface BufferSpec {
   readonly name: string;
   readonly shape: readonly number[];
-  readonly initial: number;
+  /** One value for all elements, or each element's own. */
+  readonly initial: number | Float32Array;
+  /** The weight of a batch in the running average, as PyTorch counts it. Default: 0.1. */
+  readonly momentum?: number;
 }
 
 /** A parameter or running statistic by its name. */

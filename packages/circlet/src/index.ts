@@ -9,3 +9,32 @@ export {
   type TrainProgress,
   type TrainResult,
 } from './train.ts';
+export { type BackboneContext, type BackboneSpec, defineBackbone, fromLayersModel, nn } from '@circlet/backbone';
+export {
+  type DatasetContext,
+  type DatasetItem,
+  type DatasetSpec,
+  defineDataset,
+  defineTransform,
+  type RawImage,
+  type TransformSpec,
+} from '@circlet/data/define';
+export {
+  type ClassLossInputs,
+  type ClassLossSpec,
+  defineLoss,
+  type PairLossInputs,
+  type PairLossSpec,
+} from '@circlet/training/define-loss';
+/**
+ * The tfjs-core that Circlet traces. Write losses and layers with it.
+ * @example
+ * const swish = (x) => tf.mul(x, tf.sigmoid(x));
+ */
+export * as tf from '@tensorflow/tfjs-core';
+/**
+ * Zod, for the options of a definition.
+ * @example
+ * defineLoss({ name: 'my-loss', options: { temperature: z.number().positive().default(0.1) }, build });
+ */
+export * as z from 'zod';

@@ -1,6 +1,6 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Report } from '@circlet/coordinator';
 import { call, type CallOptions } from './call.ts';
 import type { LabelOptions } from './label-options.ts';
@@ -84,7 +84,10 @@ export async function train({ recipe, ...options }: TrainOptions = {}): Promise<
   const folder = await mkdtemp(join(tmpdir(), 'circlet-recipe-'));
   try {
     const file = join(folder, 'recipe.yaml');
-    await writeFile(file, JSON.stringify({ name: 'custom', ...recipe }));
+    // A file's plugins are relative to the file, and an object's to the working directory.
+    const { plugins: listed } = recipe;
+    const plugins = Array.isArray(listed) ? listed.map((path: string) => resolve(path)) : listed;
+    await writeFile(file, JSON.stringify({ name: 'custom', ...recipe, plugins }));
     return await launch(file, options);
   } finally {
     await rm(folder, { recursive: true, force: true });

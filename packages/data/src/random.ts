@@ -24,6 +24,7 @@ export const randomUse = {
   erase: 8,
   classSample: 9,
   warp: 10,
+  plugin: 11,
 } as const;
 
 /**

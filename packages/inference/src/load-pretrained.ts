@@ -10,7 +10,7 @@ export async function putInitialWeights(
 ): Promise<void> {
   if (model.initialWeights === null) return;
   const file = await readWeights(model.initialWeights);
-  const matched = await matchWeights(file, buildNetwork(model), 'auto', seed);
+  const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed);
   const { step, tensors } = await trainer.snapshot();
   const begun = new Map<string, StateTensor>();
   for (const [name, tensor] of tensors) begun.set(name, matched.tensors.get(withoutAverage(name)) ?? tensor);

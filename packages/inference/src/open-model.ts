@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readable } from '@circlet/protocol';
-import { applyOverrides, MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
+import { activePlugins } from '@circlet/plugins';
+import { applyOverrides, MAX_RECIPE_BYTES, mustBeDefined, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import {
   createTrainer,
@@ -26,10 +27,12 @@ export interface FoundModel {
 /** What a model file has for embeddings, by name. */
 export type EmbeddingTensors = SafetensorsFile['tensors'];
 
-/** @param given a model file, or the folder of the run that trained it @throws WorkerUsageError */
+/** @param given a model file, or the folder of the run that trained it @throws WorkerUsageError, PluginError */
 export function findModel(given: string): FoundModel {
   const path = modelFile(given);
-  return { path, recipe: recipeOf(path) };
+  const recipe = recipeOf(path);
+  mustBeDefined(recipe, activePlugins(), 'backbone', recipe.model.backbone);
+  return { path, recipe };
 }
 
 /** @throws CheckpointMissingError, CheckpointDamagedError */
@@ -88,6 +91,7 @@ export function modelHash({ model, data }: Recipe, tensors: EmbeddingTensors): s
     ...(lastStride === 1 ? {} : { lastStride }),
     ...(stemPool === 'padded' ? {} : { stemPool }),
     ...(pooling === null ? {} : { pooling }),
+    ...(Object.keys(model.options ?? {}).length === 0 ? {} : { options: model.options }),
   };
   const { normalization, resize } = data;
   const hash = createHash('sha256').update(`circlet-model-1\n${JSON.stringify({ network, normalization, resize })}\n`);

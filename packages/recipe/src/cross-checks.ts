@@ -1,5 +1,12 @@
 import { determinismProblems } from './determinism.ts';
-import { type LossRecipe, type MemoryRecipe, type Recipe } from './recipe.ts';
+import {
+  BACKBONES,
+  DATA_KINDS,
+  type LossRecipe,
+  type MemoryRecipe,
+  type PluginLossRecipe,
+  type Recipe,
+} from './recipe.ts';
 
 /** Losses that compare samples of the batch with each other, and so need all embeddings of the global batch. */
 const PAIR_LEVEL: readonly LossRecipe['kind'][] = [
@@ -16,8 +23,17 @@ const PAIR_LEVEL: readonly LossRecipe['kind'][] = [
 ];
 
 /** Whether a loss compares samples with each other instead of with class weights. */
-export function isPairLevel({ kind }: LossRecipe): boolean {
-  return PAIR_LEVEL.includes(kind);
+export function isPairLevel(loss: LossRecipe): boolean {
+  return isPluginLoss(loss) ? loss.level !== 'class' : PAIR_LEVEL.includes(loss.kind);
+}
+
+export function isPluginLoss(loss: LossRecipe): loss is PluginLossRecipe {
+  return 'options' in loss;
+}
+
+/** Tells whether a plugin's loss needs the logits of all classes on one worker, so that the head cannot be sharded. */
+export function needsWholeHead({ losses }: Pick<Recipe, 'losses'>): boolean {
+  return losses.some((loss) => isPluginLoss(loss) && loss.level === 'class');
 }
 
 /** What no single key shows: sentences about values that do not fit each other. */
@@ -114,6 +130,23 @@ export function crossProblems(recipe: Recipe): string[] {
     );
   }
   const { backbone } = model;
+  const isOwnBackbone = !BACKBONES.some((name) => name === backbone);
+  refuse(
+    isOwnBackbone && (model.width !== 1 || model.recompute.length > 0),
+    `model: width and recompute are for built-in backbones; ${backbone} takes its options from model.options`,
+  );
+  refuse(
+    !isOwnBackbone && Object.keys(model.options ?? {}).length > 0,
+    `model.options: expected none for the built-in backbone ${backbone}, whose options are keys of model`,
+  );
+  refuse(
+    DATA_KINDS.some((kind) => kind === data.kind) && Object.keys(data.options ?? {}).length > 0,
+    `data.options: expected none unless data.kind names a plugin's data set, got some with ${data.kind}`,
+  );
+  refuse(
+    recipe.head.sharded && needsWholeHead(recipe),
+    "head.sharded: expected false with a plugin's class-level loss, which sees the cosines of all classes, got true",
+  );
   refuse(backbone !== 'iresnet' && model.depth !== 50, `model.depth: expected 50 for ${backbone}, got ${model.depth}`);
   refuse(
     backbone !== 'iresnet' && model.firstStageStride !== 2,

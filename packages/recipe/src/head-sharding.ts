@@ -1,4 +1,4 @@
-import { isPairLevel } from './cross-checks.ts';
+import { isPairLevel, needsWholeHead } from './cross-checks.ts';
 import type { Recipe, WrittenRecipe } from './recipe.ts';
 
 /**
@@ -16,7 +16,7 @@ export function needsShardedHead({ head, losses }: WrittenRecipe): boolean {
 /** Tells whether `head.sharded` is `auto` and both layouts can train the recipe, so that the head's size decides. */
 export function isHeadLayoutOpen(written: WrittenRecipe): boolean {
   const { head, losses, deterministic } = written;
-  const canShard = !losses.every(isPairLevel) && !deterministic;
+  const canShard = !losses.every(isPairLevel) && !deterministic && !needsWholeHead(written);
   return head.sharded === 'auto' && canShard && !needsShardedHead(written);
 }
 

@@ -1,5 +1,5 @@
 export { shardCount } from './batch-plan.ts';
-export { isPairLevel, memoryOf } from './cross-checks.ts';
+export { isPairLevel, isPluginLoss, memoryOf } from './cross-checks.ts';
 export { RecipeBatchError, RecipeError, RecipeInvalidError, RecipeNotFoundError } from './errors.ts';
 export { isHeadLayoutOpen, shardedIfLarge } from './head-sharding.ts';
 export { recipeJsonSchema } from './json-schema.ts';
@@ -8,8 +8,10 @@ export { LESS_MEMORY } from './less-memory.ts';
 export { MAX_RECIPE_BYTES } from './limits.ts';
 export { missingWeights } from './missing-weights.ts';
 export { formatRecipe, parseRecipe, parseStoredRecipe, parseWrittenRecipe } from './parse.ts';
+export { isBuiltIn, mustBeDefined, resolvePlugins } from './plugins.ts';
 export { paperNames, presetNames, presetText, type PresetName } from './presets.ts';
 export type {
+  BuiltInLossRecipe,
   CheckpointsRecipe,
   CollectiveRecipe,
   DataKind,
@@ -20,6 +22,7 @@ export type {
   ModelRecipe,
   OptimizerRecipe,
   ParameterGroup,
+  PluginLossRecipe,
   Recipe,
   ResizeKernel,
   ScheduleRecipe,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type LossRecipe } from './recipe.ts';
+import { type BuiltInLossRecipe, type PluginLossRecipe } from './recipe.ts';
 
 const shared = {
   weight: z.number().positive().default(1).describe('Factor in the sum of losses.'),
@@ -73,7 +73,7 @@ const memory = z
  * One loss with its weight in the sum. `pair-…`, triplet, contrastive, unified, n-pair, lifted-structure, multi-similarity, abe, hdc and bier compare
  * samples; the others use class weights.
  */
-export const lossSchema: z.ZodType<LossRecipe> = z.discriminatedUnion('kind', [
+const builtInLoss = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('pair-circle'),
     ...circle,
@@ -188,3 +188,12 @@ export const lossSchema: z.ZodType<LossRecipe> = z.discriminatedUnion('kind', [
     ...shared,
   }),
 ]);
+
+export const lossSchema: z.ZodType<BuiltInLossRecipe> = builtInLoss;
+
+export const LOSS_KINDS: readonly string[] = builtInLoss.options.flatMap(({ shape: { kind } }) =>
+  'options' in kind ? kind.options : [kind.value],
+);
+
+/** The keys that every loss has. Others are kept. */
+export const lossShareSchema: z.ZodType<Pick<PluginLossRecipe, 'weight' | 'input' | 'parts'>> = z.looseObject(shared);

@@ -4,7 +4,7 @@ import { RecipeInvalidError } from './errors.ts';
 import { needsShardedHead } from './head-sharding.ts';
 import { problemsOf } from './problems.ts';
 import { type Recipe, type WrittenRecipe } from './recipe.ts';
-import { recipeSchema } from './schema.ts';
+import { recipeSchema, recipeSchemaWithPlugins } from './schema.ts';
 import { readYaml } from './yaml.ts';
 
 /**
@@ -21,10 +21,14 @@ export function parseRecipe(text: string, auto: Recipe['precision'] = 'fp32'): R
 /**
  * Reads a recipe and fills in the defaults, but leaves every `auto` as it is.
  *
+ * @param plugins Plugin files that were named beside the recipe. They stand in for its own list where it has none, so that it may use
+ *   their names. Nothing is imported here.
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) with all problems of single keys
  */
-export function parseWrittenRecipe(text: string): WrittenRecipe {
-  return checkSchema(readYaml(text));
+export function parseWrittenRecipe(text: string, plugins: readonly string[] = []): WrittenRecipe {
+  const document = readYaml(text);
+  const isMapping = typeof document === 'object' && document !== null && !Array.isArray(document);
+  return checkSchema(isMapping && plugins.length > 0 && !listsPlugins(document) ? { ...document, plugins } : document);
 }
 
 /**
@@ -40,8 +44,14 @@ export function parseStoredRecipe(text: string, auto: Recipe['precision'] = 'fp3
   return settleRecipe(hasVersion ? written : { ...written, data: { ...written.data, readerVersion: 1 } }, auto);
 }
 
+function listsPlugins(document: unknown): boolean {
+  const plugins = (document as { plugins?: unknown } | null | undefined)?.plugins;
+  return Array.isArray(plugins) ? plugins.length > 0 : plugins !== undefined;
+}
+
 export function checkSchema(value: unknown): WrittenRecipe {
-  const result = recipeSchema.safeParse(value, { reportInput: true });
+  const schema = listsPlugins(value) ? recipeSchemaWithPlugins() : recipeSchema;
+  const result = schema.safeParse(value, { reportInput: true });
   if (!result.success) {
     throw new RecipeInvalidError(problemsOf(result.error.issues));
   }

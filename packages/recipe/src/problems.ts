@@ -8,7 +8,13 @@ type Issue = z.core.$ZodIssue;
 
 /** One line for each problem: `path: expected …, got …`, unknown keys with the key that was probably meant. */
 export function problemsOf(issues: readonly Issue[]): string[] {
-  return issues.flatMap((issue) => lines(issue, []));
+  return issues.flatMap((issue) => lines(issue, [])).map(withPluginHint);
+}
+
+/** A name that resembles no built-in one may be that of a plugin which was not passed. */
+function withPluginHint(problem: string): string {
+  const isUnknownName = /^(?:model\.backbone|losses\[\d+\]\.kind|data\.kind): .*, got "[^"]*"$/.test(problem);
+  return isUnknownName ? `${problem}; if a plugin defines it, pass --plugin=FILE` : problem;
 }
 
 function lines(issue: Issue, above: readonly PropertyKey[]): string[] {

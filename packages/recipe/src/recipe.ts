@@ -1,3 +1,5 @@
+import type { OptionValues } from '@circlet/plugins';
+
 /**
  * A recipe in its effective form: every default filled in. What a user writes is a YAML file with any subset of it
  * (`schema.ts`, where each key's meaning stands); `null` means off or chosen at the start.
@@ -5,6 +7,9 @@
 export interface Recipe {
   readonly name: string;
   readonly description: string;
+  /** The plugin files. This key and the other optional ones are absent from a recipe without plugins. */
+  readonly plugins?: readonly string[] | undefined;
+  readonly pluginsHash?: string | undefined;
   readonly model: ModelRecipe;
   readonly losses: readonly LossRecipe[];
   readonly head: { readonly sharded: boolean; readonly sampleRate: number };
@@ -37,8 +42,12 @@ export type WrittenRecipe = Omit<Recipe, 'precision' | 'head'> & {
   readonly head: { readonly sharded: boolean | 'auto'; readonly sampleRate: number };
 };
 
+export const BACKBONES = ['iresnet', 'resnet50', 'bn-inception', 'abe', 'hdc', 'bier', 'mgn', 'pcb'] as const;
+
 export interface ModelRecipe {
-  readonly backbone: 'iresnet' | 'resnet50' | 'bn-inception' | 'abe' | 'hdc' | 'bier' | 'mgn' | 'pcb';
+  /** One of BACKBONES, or the name of a plugin's backbone. */
+  readonly backbone: string;
+  readonly options?: OptionValues | undefined;
   readonly diversityWeight: number;
   readonly depth: 10 | 18 | 34 | 50 | 100 | 200;
   readonly width: number;
@@ -90,7 +99,18 @@ export interface MemoryRecipe {
   readonly warmupSteps: number;
 }
 
-export type LossRecipe = LossShare &
+export type LossRecipe = BuiltInLossRecipe | PluginLossRecipe;
+
+/** The loss of a plugin. `isPluginLoss` tells it from the others. */
+export interface PluginLossRecipe extends LossShare {
+  /** This is any name but the built-in ones. The type stands for them all, so that `kind` still narrows a LossRecipe. */
+  readonly kind: `<${string}>`;
+  /** This is copied from the definition, so that a stored recipe can be read without its plugins. */
+  readonly level?: 'pair' | 'class' | undefined;
+  readonly options: OptionValues;
+}
+
+export type BuiltInLossRecipe = LossShare &
   (
     | ({
         readonly kind: 'pair-circle';
@@ -195,7 +215,10 @@ export type SamplerRecipe =
 
 export interface DataRecipe {
   readonly source: string | null;
-  readonly kind: DataKind;
+  /** A DataKind, or the name of a plugin's data set. */
+  readonly kind: string;
+  readonly options?: OptionValues | undefined;
+  readonly transforms?: readonly { readonly kind: string; readonly options: OptionValues }[] | undefined;
   readonly readerVersion: 1 | 2;
   readonly layout: 'auto' | 'classes' | 'splits' | 'names';
   readonly namePattern: string | null;

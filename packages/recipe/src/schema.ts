@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { lossSchema } from './loss-schema.ts';
-import { DATA_KINDS, RESIZE_KERNELS, type WrittenRecipe } from './recipe.ts';
+import { optionsSchema, pluginLossSchema, transformSchema } from './plugin-schema.ts';
+import { BACKBONES, DATA_KINDS, RESIZE_KERNELS, type WrittenRecipe } from './recipe.ts';
 import { optimizerSchema, scheduleSchema } from './update-schema.ts';
 
 const count = z.int().positive();
@@ -8,10 +9,11 @@ const share = z.number().min(0).max(1);
 
 const model = z.strictObject({
   backbone: z
-    .enum(['iresnet', 'resnet50', 'bn-inception', 'abe', 'hdc', 'bier', 'mgn', 'pcb'])
+    .enum(BACKBONES)
     .describe(
       'iresnet: faces and small images; resnet50: re-ID and retrieval; bn-inception, abe, hdc and bier: retrieval; mgn and pcb: re-ID.',
     ),
+  options: optionsSchema.optional().describe('The options of a backbone that a plugin defines.'),
   depth: z
     .union([z.literal(10), z.literal(18), z.literal(34), z.literal(50), z.literal(100), z.literal(200)])
     .default(50)
@@ -123,6 +125,7 @@ const data = z.strictObject({
     .nullable()
     .default(null)
     .describe("Folder that holds the images of a table; null: the table's folder."),
+  options: optionsSchema.optional().describe('The options of a data set that a plugin defines.'),
   outsideLinks: z
     .boolean()
     .default(false)
@@ -197,6 +200,10 @@ const data = z.strictObject({
       erase: share.default(0).describe('Probability of random erasing.'),
     })
     .prefault({}),
+  transforms: z
+    .array(transformSchema)
+    .optional()
+    .describe('Transforms that plugins define. They run on each training image in this order, after the augmentation.'),
   sampler: z
     .union([
       z.enum(['shuffled', 'class-balanced']),
@@ -220,10 +227,16 @@ const validation = z.strictObject({
     .default(null),
 });
 
-/** What a user may write. The effective recipe, with every default and everything settled, is `Recipe`. */
-export const recipeSchema: z.ZodType<WrittenRecipe> = z.strictObject({
+const recipe = z.strictObject({
   name: z.string().min(1),
   description: z.string().default(''),
+  plugins: z
+    .array(z.string().min(1))
+    .optional()
+    .describe(
+      'Files that define backbones, losses, data sets or transforms (docs/extending.md), relative to this file.',
+    ),
+  pluginsHash: z.string().optional().describe('The hash of their source. Circlet sets it when a run begins.'),
   model,
   losses: z
     .array(lossSchema)
@@ -339,3 +352,17 @@ export const recipeSchema: z.ZodType<WrittenRecipe> = z.strictObject({
       'The same bits for any number of workers and whatever happens to them: needs batch.shardSize and threads, and hosts that are alike.',
     ),
 });
+
+/** What a user may write. The effective recipe, with every default and everything settled, is `Recipe`. */
+export const recipeSchema: z.ZodType<WrittenRecipe> = recipe;
+
+/** Returns the schema of a recipe that has plugins. It takes any names; `resolvePlugins` checks them and their options. */
+export function recipeSchemaWithPlugins(): z.ZodType<WrittenRecipe> {
+  const name = z.string().min(1);
+  const options = optionsSchema.default({});
+  return recipe.extend({
+    model: model.extend({ backbone: name, options }),
+    losses: z.array(pluginLossSchema).min(1),
+    data: data.extend({ kind: name.default('auto'), options }).prefault({}),
+  });
+}

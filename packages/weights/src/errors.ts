@@ -100,6 +100,22 @@ export class WeightsWriteError extends WeightsError {
   }
 }
 
+/** A plugin's backbone uses an op, or a form of it, that the exported formats have no translation for. */
+export class UnsupportedOpError extends WeightsError {
+  readonly code = 'CIRCLET_WEIGHTS_UNSUPPORTED_OP';
+  /** The tfjs kernel, and what is special about its use. */
+  readonly op: string;
+
+  constructor(
+    op: string,
+    remedy: string = 'Use the ops that docs/extending.md lists, or export the weights with --format=safetensors.',
+  ) {
+    super('', `the backbone cannot be exported, because it uses the op ${op}. ${remedy}`);
+    this.name = 'UnsupportedOpError';
+    this.op = op;
+  }
+}
+
 function describe({ missing, unexpected, shapes }: WeightDifferences): string {
   const parts = [
     ...(missing.length === 0 ? [] : [`it lacks ${missing.length}: ${listOf(missing)}`]),

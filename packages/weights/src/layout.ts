@@ -41,6 +41,7 @@ export function withInputsReversed({ shape, values }: NamedTensor): NamedTensor 
 
 /** Channels of the last map, which IResNet flattens; ResNet50 pools it, so that each feature is a channel. */
 export function flattenedChannels(network: Network): number {
+  if (!network.name.startsWith('iresnet')) return 0;
   return network.parameters.find(({ name }) => name === 'bn2.weight')?.shape[0] ?? 0;
 }
 

@@ -4,6 +4,7 @@ import { expandHome, readTextFile, UsageError } from '@circlet/common';
 import type { LabelFlags } from '@circlet/data';
 import {
   applyOverrides,
+  isBuiltIn,
   MAX_RECIPE_BYTES,
   type OverrideValue,
   overrideWritten,
@@ -37,6 +38,7 @@ export interface RecipeFlags extends LabelFlags {
   readonly threads?: string;
   readonly decoders?: string;
   readonly set?: readonly string[];
+  readonly plugin?: readonly string[];
   /** The recipe is only looked at: it need not name data yet. */
   readonly check?: boolean;
 }
@@ -59,10 +61,10 @@ export function readStoredRecipe(path: string): Recipe {
  */
 export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
   const kept = resumed === undefined ? {} : { 'data.readerVersion': readStoredRecipe(resumed).data.readerVersion };
-  return withFlags(overrideWritten(parseWrittenRecipe(recipeText(name)), kept), flags);
+  return withFlags(overrideWritten(parseWrittenRecipe(recipeText(name), flags.plugin), kept), flags);
 }
 
-function recipeText(name: string): string {
+export function recipeText(name: string): string {
   const isFile = existsSync(name) && statSync(name).isFile();
   return isFile ? readTextFile('a recipe', name, MAX_RECIPE_BYTES) : presetText(name);
 }
@@ -75,6 +77,11 @@ function recipeText(name: string): string {
  */
 export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision'] = 'fp32'): Recipe {
   const overridden = overriddenRecipe(recipe, flags, auto);
+  if (!isBuiltIn('dataset', overridden.data.kind)) {
+    // A plugin's source may be a URL or the name of a table, or absent.
+    const source = flags.data !== undefined && !existsSync(flags.data) ? flags.data : overridden.data.source;
+    return withAbsoluteWeights({ ...overridden, data: { ...overridden.data, source } });
+  }
   if (flags.check !== true || overridden.data.source !== null) mustHaveData(overridden, flags.data);
   return withAbsoluteWeights(overridden);
 }

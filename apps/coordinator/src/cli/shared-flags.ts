@@ -15,6 +15,13 @@ export const SET: Flag = {
   isRepeatable: true,
 };
 
+export const PLUGIN: Flag = {
+  name: 'plugin',
+  value: 'FILE',
+  help: 'Load a file that defines backbones, losses, data sets or transforms (docs/extending.md); may be repeated',
+  isRepeatable: true,
+};
+
 export const KIND: Flag = {
   name: 'kind',
   value: 'NAME',

@@ -1,10 +1,11 @@
 import { EXIT } from '@circlet/common';
 import type { Caller, Command } from '../cli/command.ts';
-import { DEVICE, FLIP, KIND, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
+import { DEVICE, FLIP, KIND, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, PLUGIN, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `embed`, as text. */
 export interface EmbedFlags {
+  readonly plugin?: readonly string[];
   readonly model: string;
   readonly images: string;
   readonly output: string;
@@ -25,6 +26,7 @@ export const command: Command<EmbedFlags> = {
     'Writes the embeddings of images to a file, for other programs or for the command search. After an interruption, the same command resumes.',
   flags: [
     MODEL,
+    PLUGIN,
     {
       name: 'images',
       value: 'PATH',

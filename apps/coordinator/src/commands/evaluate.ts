@@ -7,12 +7,13 @@ import { countParts } from '../cli/count-parts.ts';
 import { threadsOf } from '../cli/derive.ts';
 import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
-import { DEVICE, FLIP, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
+import { DEVICE, FLIP, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, PLUGIN, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 import { localModel } from '../storage/download-run.ts';
 
 /** Flags of `evaluate`, as text. */
 export interface EvaluateFlags {
+  readonly plugin?: readonly string[];
   readonly model: string;
   readonly data?: string;
   readonly kind?: string;
@@ -40,6 +41,7 @@ export const command: Command<EvaluateFlags> = {
   description: 'Evaluates a model on images: retrieval, re-identification, verification, IJB or MegaFace.',
   flags: [
     MODEL,
+    PLUGIN,
     { name: 'data', value: 'PATH', help: 'Images to evaluate on; default: the held-out classes of the training data' },
     { name: 'kind', value: 'NAME', help: 'Format of the data set (docs/formats.md); default: auto' },
     OUTSIDE_LINKS,

@@ -2,15 +2,17 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
-import { formatRecipe } from '@circlet/recipe';
+import { usePlugins } from '@circlet/plugins';
+import { formatRecipe, isBuiltIn, mustBeDefined } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { MODEL } from '../cli/shared-flags.ts';
+import { MODEL, PLUGIN } from '../cli/shared-flags.ts';
 import { storedModel } from '../cli/stored-model.ts';
 import { namesOf } from '../cli/weight-names.ts';
 import { localModel } from '../storage/download-run.ts';
 
 /** Flags of `export`, as text. */
 export interface ExportFlags {
+  readonly plugin?: readonly string[];
   readonly model: string;
   readonly format: string;
   readonly out: string;
@@ -26,6 +28,7 @@ export const command: Command<ExportFlags> = {
     'Exports a model as ONNX, as a tfjs graph model for browsers, as a TensorFlow SavedModel, or as safetensors for PyTorch.',
   flags: [
     MODEL,
+    PLUGIN,
     { name: 'format', value: 'NAME', help: 'Output format: onnx, tfjs, savedmodel or safetensors', isRequired: true },
     { name: 'out', value: 'PATH', help: 'File to write, or folder for tfjs and savedmodel', isRequired: true },
     { name: 'fold', help: 'Fold batch norms into the neighbouring layers (not for safetensors)' },
@@ -50,7 +53,7 @@ export const command: Command<ExportFlags> = {
  * Writes a model for other programs. Returns the exit code.
  * @throws UsageError, RecipeInvalidError, WeightsError, CheckpointError, EmbedderError
  */
-export async function exportModel({ model, format, out, fold, page, names }: ExportFlags): Promise<number> {
+export async function exportModel({ model, format, out, fold, page, names, plugin }: ExportFlags): Promise<number> {
   if (format !== 'onnx' && format !== 'tfjs' && format !== 'savedmodel' && format !== 'safetensors') {
     throw new UsageError(`--format: expected onnx, tfjs, savedmodel or safetensors, got '${format}'`);
   }
@@ -60,12 +63,18 @@ export async function exportModel({ model, format, out, fold, page, names }: Exp
     throw new UsageError('--fold: expected with --format=onnx, tfjs or savedmodel');
   if (page === true && format !== 'tfjs') throw new UsageError('--page: expected with --format=tfjs only');
   const { file, recipe } = storedModel(await localModel(model));
+  mustBeDefined(recipe, await usePlugins(plugin), 'backbone', recipe.model.backbone);
   // Only this command and `import` work on weights: the others start without what reads them.
   const { exportNetwork, matchWeights, readWeights, usualNames, WEIGHT_NAMES, writeWeights } =
     await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');
   const network = buildNetwork(recipe.model);
-  const chosen = names === undefined ? usualNames(network.name) : namesOf(names, WEIGHT_NAMES);
+  const chosen =
+    names === undefined
+      ? isBuiltIn('backbone', recipe.model.backbone)
+        ? usualNames(network.name)
+        : 'circlet'
+      : namesOf(names, WEIGHT_NAMES);
   const { tensors } = await matchWeights(await readWeights(file), network, 'circlet');
   const path = resolve(out);
   const { mustHavePage, writePage } = await import('@circlet/embedder/page');

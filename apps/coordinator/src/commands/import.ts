@@ -4,12 +4,14 @@ import { join, resolve } from 'node:path';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
 import { formatRecipe, type ModelRecipe } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { overriddenRecipe, readRecipe } from '../cli/effective-recipe.ts';
-import { SET } from '../cli/shared-flags.ts';
+import { overriddenRecipe, writtenRecipe } from '../cli/effective-recipe.ts';
+import { withPlugins } from '../cli/recipe-plugins.ts';
+import { PLUGIN, SET } from '../cli/shared-flags.ts';
 import { namesOf } from '../cli/weight-names.ts';
 
 /** Flags of `import`, as text. */
 export interface ImportFlags {
+  readonly plugin?: readonly string[];
   readonly weights: string;
   readonly recipe: string;
   readonly out: string;
@@ -38,6 +40,7 @@ export const command: Command<ImportFlags> = {
       default: 'auto',
     },
     SET,
+    PLUGIN,
   ],
   examples: ['import --weights=backbone.pth --recipe=face-r100 --out=runs/arcface-r100'],
   run: importWeights,
@@ -48,7 +51,7 @@ export const command: Command<ImportFlags> = {
  * @throws UsageError, RecipeInvalidError, RecipeNotFoundError, BackboneOptionsError, WeightsError
  */
 export async function importWeights(flags: ImportFlags): Promise<number> {
-  const recipe = overriddenRecipe(readRecipe(flags.recipe), flags.set === undefined ? {} : { set: flags.set }, 'fp32');
+  const recipe = overriddenRecipe(await withPlugins(writtenRecipe(flags.recipe, flags), flags), {}, 'fp32');
   const out = resolve(flags.out);
   const model = join(out, 'model.safetensors');
   if (existsSync(model)) throw new UsageError(`--out: expected a folder without a model, found ${model}`);
@@ -56,7 +59,7 @@ export async function importWeights(flags: ImportFlags): Promise<number> {
   const { describeMatch, matchWeights, readWeights, WEIGHT_NAMES, writeWeights } = await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');
   const names = namesOf(flags.names, ['auto', ...WEIGHT_NAMES]);
-  const network = buildNetwork(recipe.model);
+  const network = buildNetwork(recipe.model, recipe.seed);
   const file = await readWeights(resolve(flags.weights));
   const matched = await matchWeights(file, network, names, recipe.seed);
   await mkdir(out, { recursive: true }).catch((cause: Error) => {

@@ -4,11 +4,12 @@ import { chooseGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
 import { threadsOf } from '../cli/derive.ts';
 import { deviceChoice, MOST_WORKERS, wholeNumber } from '../cli/options.ts';
-import { DEVICE, METRICS_ACCESS_FLAGS } from '../cli/shared-flags.ts';
+import { DEVICE, METRICS_ACCESS_FLAGS, PLUGIN } from '../cli/shared-flags.ts';
 import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { SIGNALS, spawnWorker } from '../cli/worker-program.ts';
 
 interface JoinFlags {
+  readonly plugin?: readonly string[];
   readonly device: string;
   readonly workers?: string;
   readonly threads?: string;
@@ -58,6 +59,7 @@ export const command: Command<JoinFlags> = {
       help: 'Port of the first worker’s /metrics, which the others count up from; 0 picks free ones',
       default: '0',
     },
+    PLUGIN,
     ...METRICS_ACCESS_FLAGS,
   ],
   examples: ['join --coordinator=tcp://10.0.0.1:7000 --token-file=join.token'],

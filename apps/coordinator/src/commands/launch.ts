@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, styleFor, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import { isHeadLayoutOpen, missingWeights, presetNames, type Recipe } from '@circlet/recipe';
+import { isBuiltIn, isHeadLayoutOpen, missingWeights, presetNames, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { type Caller, type Command, section } from '../cli/command.ts';
@@ -18,7 +18,8 @@ import {
 } from '../cli/effective-recipe.ts';
 import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
 import { deviceChoice, listenAddress, resumePoint, wholeNumber } from '../cli/options.ts';
-import { DEVICE, LABEL_FLAGS, OUTPUT_FLAGS, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
+import { withPlugins } from '../cli/recipe-plugins.ts';
+import { DEVICE, LABEL_FLAGS, OUTPUT_FLAGS, PLUGIN, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import {
   formatJobRecipe,
@@ -116,6 +117,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       },
       { name: 'seed', value: 'N', help: 'Seed of the initial weights, the shuffling and the augmentation' },
       SET,
+      PLUGIN,
       { name: 'check', help: 'Check the flags and print the resulting recipe, without training' },
     ]),
     ...LABEL_FLAGS,
@@ -280,11 +282,12 @@ async function coordinate(
   // A restarted job may have other nodes than its earlier attempt.
   const numWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, earlier === null ? resume : null, gpus).value;
   const { value: auto } = autoPrecision(resume, gpus.slice(0, numWorkers));
-  const written = writtenRecipe(
+  const unresolved = writtenRecipe(
     flags.recipe ?? (flags.resume === undefined ? undefined : resume?.recipe) ?? DEFAULT_RECIPE,
     flags,
     resume?.recipe,
   );
+  const written = await withPlugins(unresolved, flags);
   // A new run on several hosts learns what `auto` means from the workers that join.
   const isPrecisionOpen = (command === 'serve' || group !== null) && resume === null && written.precision === 'auto';
   const recipe = effectiveRecipe(written, flags, isPrecisionOpen ? 'fp32' : auto);
@@ -301,6 +304,7 @@ async function coordinate(
   const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
   const options: JobOptions = {
     recipe,
+    plugins: recipe.plugins,
     isPrecisionOpen,
     isHeadOpen: isHeadLayoutOpen(written) && suitsShardedHead(flags, numWorkers, numShards),
     device,
@@ -338,6 +342,9 @@ async function coordinate(
     reporter.warn(
       `images come in another order than in the resumed run (${changes.join(', ')}): some may be trained again and others left out, as the audit will say`,
     );
+  }
+  if (resume !== null && readStoredRecipe(resume.recipe).pluginsHash !== recipe.pluginsHash) {
+    reporter.warn('The plugins differ from those of the resumed run. Training continues with the new ones.');
   }
   const ofWeights = resume === null ? missingWeights(recipe) : null;
   for (const text of [problem, ofWeights, accessWarning(options.access, options.bind), pageWarning(options.metrics)]) {
@@ -418,7 +425,7 @@ function introduce(options: JobOptions, reporter: Reporter): void {
   const { backbone, depth, inputShape, embeddingDimension } = recipe.model;
   const losses = recipe.losses.map(({ kind }) => kind).join(' + ');
   reporter.note(
-    `${backbone} ${depth}, ${inputShape.slice(0, 2).join('×')} pixels to ${embeddingDimension} dimensions, ${losses}, ${precision}; ` +
+    `${backbone}${isBuiltIn('backbone', backbone) ? ` ${depth}` : ''}, ${inputShape.slice(0, 2).join('×')} pixels to ${embeddingDimension} dimensions, ${losses}, ${precision}; ` +
       `batch ${recipe.batch.global} in ${numShards} shard${numShards === 1 ? '' : 's'}`,
   );
   if (recipe.head.sharded && numWorkers > 1) reporter.note(headNote(recipe, numWorkers));

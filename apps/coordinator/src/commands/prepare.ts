@@ -1,13 +1,15 @@
 import { EXIT, UsageError } from '@circlet/common';
 import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
-import { DATA_KINDS, type DataKind, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
+import { type Plugins, usePlugins } from '@circlet/plugins';
+import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
+import { KIND, LABEL_FLAGS, OUTSIDE_LINKS, PLUGIN } from '../cli/shared-flags.ts';
 import { prepareReporter } from '../output/prepare-progress.ts';
 import { preparedLines } from '../output/prepare-text.ts';
 
 /** Flags of `prepare`, as text. */
 export interface PrepareFlags extends LabelFlags {
+  readonly plugin?: readonly string[];
   readonly data: string;
   readonly out: string;
   readonly kind: string;
@@ -28,6 +30,7 @@ export const command: Command<PrepareFlags> = {
     { name: 'data', value: 'PATH', help: 'Data set to prepare (docs/formats.md)', isRequired: true },
     { name: 'out', value: 'FOLDER', help: 'Folder that receives the prepared set and nothing else', isRequired: true },
     KIND,
+    PLUGIN,
     OUTSIDE_LINKS,
     {
       name: 'pixels',
@@ -60,7 +63,7 @@ export const command: Command<PrepareFlags> = {
  * @throws UsageError, and DataError of @circlet/data for whatever is wrong with the data or the folder
  */
 export async function prepare(flags: PrepareFlags): Promise<number> {
-  const options = optionsOf(flags);
+  const options = optionsOf(flags, await usePlugins(flags.plugin));
   // Only this command works on images: the others start without what decodes them.
   const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared } = await import('@circlet/data');
   const readerVersion = readerVersionOfPrepared(flags.out);
@@ -106,12 +109,15 @@ function summaryOf(manifest: PreparedManifest, fingerprint: string): Readonly<Re
   };
 }
 
-function optionsOf({ kind, pixels, kernel, fit, shardMegabytes }: PrepareFlags) {
+function optionsOf({ kind, pixels, kernel, fit, shardMegabytes }: PrepareFlags, { definitions }: Plugins) {
   const problems: string[] = [];
   const mustBeOne = (flag: string, value: string, values: readonly string[]): void => {
     if (!values.includes(value)) problems.push(`--${flag}: expected ${values.join(', ')}, got '${value}'`);
   };
-  mustBeOne('kind', kind, DATA_KINDS);
+  mustBeOne('kind', kind, [
+    ...DATA_KINDS,
+    ...definitions.filter(({ defines }) => defines === 'dataset').map(({ name }) => name),
+  ]);
   mustBeOne('kernel', kernel, RESIZE_KERNELS);
   mustBeOne('fit', fit, ['fill', 'cover']);
   const megabytes = Number(shardMegabytes);
@@ -122,7 +128,7 @@ function optionsOf({ kind, pixels, kernel, fit, shardMegabytes }: PrepareFlags) 
   if (shape === null) problems.push(`--pixels: expected height,width,channels as 112,112,3, got '${pixels}'`);
   if (problems.length > 0) throw new UsageError(problems.join('\n'));
   return {
-    kind: kind as DataKind,
+    kind,
     resize: { kernel: kernel as ResizeKernel, fit: fit as 'fill' | 'cover' },
     shardBytes: megabytes * 2 ** 20,
     ...(shape === undefined || shape === null ? {} : { pixels: shape }),

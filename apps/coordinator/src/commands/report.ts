@@ -3,7 +3,7 @@ import { EXIT, UsageError } from '@circlet/common';
 import { MAX_COMPARED_RUNS } from '@circlet/report';
 import type { Command } from '../cli/command.ts';
 import { deviceChoice, wholeNumber } from '../cli/options.ts';
-import { DEVICE, SKIP_EMBEDDINGS, THREADS } from '../cli/shared-flags.ts';
+import { DEVICE, PLUGIN, SKIP_EMBEDDINGS, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 import { readRun } from '../report/read-run.ts';
 import { lacksSummary, SUMMARY_FILE } from '../report/summary-file.ts';
@@ -12,6 +12,7 @@ import { localRun } from '../storage/download-run.ts';
 
 /** Flags of `report`, as text. */
 export interface ReportFlags {
+  readonly plugin?: readonly string[];
   readonly out?: string;
   readonly hourlyPrice?: string;
   readonly skipEmbeddings?: boolean;
@@ -36,6 +37,7 @@ export const command: Command<ReportFlags> = {
       value: 'PRICE',
       help: 'Price of one worker for an hour, in any currency; the report then gives the cost of 1,000 images',
     },
+    PLUGIN,
     SKIP_EMBEDDINGS,
     THREADS,
     DEVICE,
@@ -71,7 +73,7 @@ export async function report(flags: ReportFlags, named: readonly string[]): Prom
     );
   }
   const [first = DEFAULT_RUN] = folders;
-  if (flags.skipEmbeddings !== true && (await summarise(folders, threads, device)) === EXIT.INTERRUPTED)
+  if (flags.skipEmbeddings !== true && (await summarise(folders, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
     return EXIT.INTERRUPTED;
   const told = folders.map(readRun);
   const folder = resolve(flags.out ?? join(first, runs.length === 1 ? 'report' : 'comparison'));
@@ -84,12 +86,18 @@ export async function report(flags: ReportFlags, named: readonly string[]): Prom
  * Has a worker process work out what the models make of images that they never saw, where nobody has: this program never loads TensorFlow.
  * What comes between, data that is not here say, is told, and the report goes without.
  */
-async function summarise(folders: readonly string[], threads: number | undefined, device: string): Promise<number> {
+async function summarise(
+  folders: readonly string[],
+  threads: number | undefined,
+  device: string,
+  plugin?: readonly string[],
+): Promise<number> {
   for (const folder of folders) {
     if (!lacksSummary(folder)) continue;
     const flags = {
       model: folder,
       device,
+      plugin,
       out: join(folder, SUMMARY_FILE),
       ...(threads === undefined ? {} : { threads: String(threads) }),
     };

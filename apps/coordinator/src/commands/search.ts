@@ -1,9 +1,10 @@
 import type { Command } from '../cli/command.ts';
-import { DEVICE, OUTSIDE_LINKS, THREADS } from '../cli/shared-flags.ts';
+import { DEVICE, OUTSIDE_LINKS, PLUGIN, THREADS } from '../cli/shared-flags.ts';
 import { runInWorker } from '../cli/worker-program.ts';
 
 /** Flags of `search`, as text. */
 export interface SearchFlags {
+  readonly plugin?: readonly string[];
   readonly index: string;
   readonly query: string;
   readonly model?: string;
@@ -42,6 +43,7 @@ export const command: Command<SearchFlags> = {
     },
     OUTSIDE_LINKS,
     { name: 'json', help: 'Print each query with its neighbours as one JSON object on the last line' },
+    PLUGIN,
     THREADS,
     DEVICE,
   ],

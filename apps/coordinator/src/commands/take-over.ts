@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
 import { CIRCLET_VERSION, PortInUseError, UsageError } from '@circlet/common';
+import { mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { pageAccess, type PageFlags, pageWarning } from '@circlet/security';
 import type { Command } from '../cli/command.ts';
 import { deviceChoice, wholeNumber } from '../cli/options.ts';
-import { DEVICE, OUTPUT_FLAGS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
+import { DEVICE, OUTPUT_FLAGS, PLUGIN, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
 import { type Predecessor, readPredecessor } from '../failover/predecessor.ts';
 import type { JobOptions } from '../job/job-options.ts';
@@ -14,6 +15,7 @@ import { reporterOf } from './launch.ts';
 
 /** Flags of `take-over`, as text. What was asked for when the run began is in its state. */
 export interface TakeOverFlags extends PageFlags, TimeoutFlags {
+  readonly plugin?: readonly string[];
   readonly device?: string;
   readonly metricsPort: string;
   readonly logFormat: string;
@@ -30,6 +32,7 @@ export const command: Command<TakeOverFlags> = {
   flags: [
     ...TIMEOUT_FLAGS.map((flag) => ({ ...flag, help: flag.help.replace(/default: .*/, 'default: the run’s own') })),
     { ...DEVICE, help: 'Refuse the run unless its workers compute on this device; they keep theirs in any case' },
+    PLUGIN,
     ...OUTPUT_FLAGS,
   ],
   examples: ['take-over runs/latest'],
@@ -51,7 +54,10 @@ export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN):
     );
   }
   mustKeepDevice(predecessor, flags);
-  const options = optionsOf(predecessor, flags);
+  const plugins = await usePlugins(flags.plugin);
+  const options = { ...optionsOf(predecessor, flags), plugins: plugins.files };
+  // Only a coordinator that restarts workers needs the plugins.
+  if (options.local !== null) mustMatchPlugins(plugins, options.recipe);
   using reporter = reporterOf(flags);
   const { recipe } = options;
   reporter.note(

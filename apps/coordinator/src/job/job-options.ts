@@ -15,6 +15,8 @@ export interface JobOptions {
   readonly device?: DeviceChoice;
   /** Whether the workers shard the head if they find many classes. `recipe` then says that it is replicated. */
   readonly isHeadOpen?: boolean;
+  /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
+  readonly plugins?: readonly string[] | undefined;
   readonly numWorkers: number;
   readonly numShards: number;
   readonly membership: MembershipOptions;

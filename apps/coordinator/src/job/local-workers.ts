@@ -32,7 +32,7 @@ export interface LocalWorkersDependencies {
  * @param adopted those of a coordinator that was killed: none is started then
  */
 export function startLocalWorkers(
-  { recipe, numWorkers, scheduled, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,
+  { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,
   { threads, gpus, verbose }: LocalWorkers,
   {
     address: coordinatorAddress,
@@ -48,6 +48,7 @@ export function startLocalWorkers(
   const each = {
     threads,
     gpus,
+    plugins,
     verbose,
     environment,
     joinToken,

@@ -28,6 +28,8 @@ export interface WorkerProcessesOptions {
   readonly threads: number;
   /** Entries for CUDA_VISIBLE_DEVICES, one worker each; empty: CPU. */
   readonly gpus: readonly string[];
+  /** The plugin files that each worker loads. */
+  readonly plugins?: readonly string[] | undefined;
   /** TensorFlow's own log. */
   readonly verbose: boolean;
   readonly environment: NodeJS.ProcessEnv;
@@ -83,6 +85,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
       ...place,
       ...patience,
       ...timeout,
+      ...(options.plugins ?? []).map((file) => `--plugin=${file}`),
       ...(isSupervised ? ['--supervised'] : []),
     ];
     const child = spawn(process.execPath, [programPath('worker'), ...args], {

@@ -20,6 +20,8 @@ export interface FollowOptions {
   readonly port: number;
   readonly offer: Offer;
   readonly secret: JobSecret;
+  /** The plugin files that were named on this node. Those of the leader's message are never loaded. */
+  readonly plugins?: readonly string[];
   readonly timeoutMs: number;
   readonly stop: AbortSignal;
   readonly reporter: Reporter;
@@ -76,7 +78,7 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
 async function work(
   leader: Leader,
   channel: Channel,
-  { offer, stop, reporter, onReport }: FollowOptions,
+  { offer, stop, reporter, onReport, plugins }: FollowOptions,
 ): Promise<number | Leader | null> {
   const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
   const passStopOn = (): void => channel.send({ kind: 'stop', reason: `task ${offer.rank} ${String(stop.reason)}` });
@@ -89,7 +91,7 @@ async function work(
       if (message.kind === 'redirect') return { rank: message.rank, host: message.host };
       if (message.kind === 'restart') workers?.restart(message.slot);
       if (message.kind === 'start') {
-        workers = startOwnWorkers(message, channel);
+        workers = startOwnWorkers(message, channel, plugins);
         reporter.note(`${self} runs ${message.workers.numWorkers} of the workers; task ${leader.rank} prints the log`);
       }
       if (message.kind === 'end') {
@@ -112,9 +114,10 @@ async function work(
 function startOwnWorkers(
   { workers, token }: TaskMessage & { readonly kind: 'start' },
   channel: Channel,
+  plugins: FollowOptions['plugins'],
 ): WorkerProcesses {
   return startWorkers(
-    { ...workers, environment: process.env, joinToken: () => token, tree: hostProcessTree(process.platform) },
+    { ...workers, plugins, environment: process.env, joinToken: () => token, tree: hostProcessTree(process.platform) },
     {
       exited: (slot, how, bySignal, lastLines) => channel.send({ kind: 'exited', slot, how, bySignal, lastLines }),
       line: (slot, text) => workers.verbose && channel.send({ kind: 'line', slot, text }),

@@ -7,6 +7,7 @@ import { installForDevice } from '@circlet/tensorflow/install';
 import type { Caller } from '../cli/command.ts';
 import { allocatedCores } from '../cli/derive.ts';
 import { deviceChoice, MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { namedPlugins } from '../cli/recipe-plugins.ts';
 import { exitCodeOf } from '../errors.ts';
 import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
 import type { Reporter } from '../output/reporter.ts';
@@ -21,6 +22,8 @@ import { type TaskStop, watchForStop } from './task-stop.ts';
 
 /** The flags of `launch` that a task reads before the coordinator exists. */
 export interface RunTaskFlags {
+  readonly recipe?: string;
+  readonly plugin?: readonly string[];
   readonly device?: string;
   readonly workers?: string;
   readonly security?: string;
@@ -55,6 +58,7 @@ export async function runTask(
   }
   const timeoutMs = 1000 * wholeNumber('--rendezvous-timeout', flags.rendezvousTimeout, 1, 86_400);
   using secret = fromEnvironment ?? defaultSecret(task, flags);
+  const plugins = namedPlugins(flags);
   const offer = await offerOf(task, flags, stop.signal);
   const onReport = (report: object): void => caller?.emit('report', report);
   let leader: Leader = { rank: 0, host: task.host };
@@ -62,7 +66,16 @@ export async function runTask(
     const result =
       leader.rank === task.rank
         ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter }, coordinate)
-        : await follow(leader, { port: task.port, offer, secret, timeoutMs, stop: stop.signal, reporter, onReport });
+        : await follow(leader, {
+            port: task.port,
+            offer,
+            secret,
+            plugins,
+            timeoutMs,
+            stop: stop.signal,
+            reporter,
+            onReport,
+          });
     if (typeof result === 'number') return result;
     leader = result;
   }

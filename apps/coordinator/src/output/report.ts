@@ -6,6 +6,8 @@ import { describeDevices, type WorkerDevice } from '../job/worker-devices.ts';
 /** What report.json holds. Scores are shares from 0 to 1. */
 export interface Report {
   readonly recipe: string;
+  /** The plugin files of the run, if it has any. */
+  readonly plugins?: readonly string[];
   /** False when the run was stopped before its last step. */
   readonly complete: boolean;
   /** Since the start of training, those before a resume included. */
@@ -55,7 +57,12 @@ export interface Report {
 
 /** What is known when a run has ended. */
 export interface ReportFacts {
-  readonly recipe: { readonly name: string; readonly precision: string; readonly batch: { readonly global: number } };
+  readonly recipe: {
+    readonly name: string;
+    readonly plugins?: readonly string[] | undefined;
+    readonly precision: string;
+    readonly batch: { readonly global: number };
+  };
   readonly numWorkers: number;
   readonly threads: number | null;
   readonly devices?: Report['devices'];
@@ -76,6 +83,7 @@ export function buildReport(facts: ReportFacts): Report {
   const images = (finished.step - agreed.firstStep) * recipe.batch.global;
   return {
     recipe: recipe.name,
+    ...(recipe.plugins === undefined ? {} : { plugins: recipe.plugins }),
     complete: finished.complete,
     steps: finished.step,
     epochs: finished.step / agreed.stepsPerEpoch,
@@ -155,10 +163,11 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     `${style.bold('Report')}  ${page ?? `${directory}/report.json`}`,
     '',
   );
+  const plugins = (report.plugins ?? []).map((file) => ` --plugin=${file}`).join('');
   lines.push(
     report.complete
-      ? `Score it again:  ${commandLine('evaluate')} --model=${report.model}`
-      : `Go on with it:  ${commandLine('launch')} --resume=${directory}`,
+      ? `Score it again:  ${commandLine('evaluate')} --model=${report.model}${plugins}`
+      : `Go on with it:  ${commandLine('launch')} --resume=${directory}${plugins}`,
   );
   return lines.join('\n');
 }

@@ -28,7 +28,7 @@ export interface FinalPageOptions {
  */
 export async function finalPage(
   report: Report,
-  job: Pick<JobOptions, 'recipe' | 'numWorkers' | 'local' | 'skipEmbeddings'>,
+  job: Pick<JobOptions, 'recipe' | 'numWorkers' | 'local' | 'plugins' | 'skipEmbeddings'>,
   options: FinalPageOptions,
 ): Promise<string | null> {
   const { folder, reporter } = options;
@@ -52,7 +52,7 @@ export async function finalPage(
 
 async function summarise(
   { trainSeconds }: Report,
-  { numWorkers, local }: Pick<JobOptions, 'numWorkers' | 'local'>,
+  { numWorkers, local, plugins }: Pick<JobOptions, 'numWorkers' | 'local' | 'plugins'>,
   { folder, reporter, workersGone, stop }: FinalPageOptions,
 ): Promise<void> {
   // Where workers come on their own, this host may have neither data nor TensorFlow.
@@ -64,6 +64,7 @@ async function summarise(
   try {
     await summariseRun(folder, {
       threads: local.threads * (local.numOwn ?? numWorkers),
+      plugins,
       gpu: local.gpus[0] ?? '',
       signal: AbortSignal.any([stop, limit]),
       onLine: (text) => reporter.note(text),

@@ -1,5 +1,5 @@
 import type { Fact } from '@circlet/report';
-import type { Recipe } from '@circlet/recipe';
+import { isBuiltIn, type Recipe } from '@circlet/recipe';
 import { describeDevices } from '../job/worker-devices.ts';
 import type { StoredReport, StoredStart } from './run-files-format.ts';
 
@@ -14,6 +14,7 @@ export function factsOf(
   const { model, data, losses, batch, optimizer, epochs } = recipe;
   const [height, width, channels] = model.inputShape;
   const threads = report?.threadsPerWorker ?? start?.threadsPerWorker ?? null;
+  const size = isBuiltIn('backbone', model.backbone) ? ` ${model.depth}, width ${model.width}` : '';
   const gpus = start?.gpus ?? [];
   const facts: readonly (readonly [string, string | null])[] = [
     ['Recipe', recipe.name],
@@ -21,7 +22,8 @@ export function factsOf(
     ['Classes trained', report === null ? null : report.data.classes.toLocaleString('en')],
     ['Images trained on', report === null ? null : report.data.images.toLocaleString('en')],
     ['Broken images', report === null || report.data.skipped.length === 0 ? null : String(report.data.skipped.length)],
-    ['Backbone', `${model.backbone} ${model.depth}, width ${model.width}, ${model.embeddingDimension} dimensions`],
+    ['Backbone', `${model.backbone}${size}, ${model.embeddingDimension} dimensions`],
+    ['Plugins', recipe.plugins?.join(', ') ?? null],
     ['Images', `${height} × ${width}, ${channels === 1 ? 'grey' : 'RGB'}`],
     ['Parameters', report === null ? null : report.parameters.toLocaleString('en')],
     ['Losses', losses.map(lossText).join(' + ')],

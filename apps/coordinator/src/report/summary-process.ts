@@ -7,6 +7,7 @@ import { SUMMARY_FILE } from './summary-file.ts';
 
 export interface SummaryOptions {
   readonly threads: number;
+  readonly plugins?: readonly string[] | undefined;
   /** As CUDA_VISIBLE_DEVICES has it; empty: none. */
   readonly gpu: string;
   /** Ends it at once. */
@@ -20,8 +21,11 @@ export interface SummaryOptions {
  *
  * @throws Error with the reason in one line
  */
-export async function summariseRun(folder: string, { threads, gpu, signal, onLine }: SummaryOptions): Promise<void> {
-  const flags = { model: folder, out: join(folder, SUMMARY_FILE), threads: String(threads) };
+export async function summariseRun(
+  folder: string,
+  { threads, plugins, gpu, signal, onLine }: SummaryOptions,
+): Promise<void> {
+  const flags = { model: folder, out: join(folder, SUMMARY_FILE), threads: String(threads), plugin: plugins };
   const child = spawnWorker('summarise', flags, {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     env: gpuEnvironment(gpu),

@@ -20,7 +20,10 @@ export function* drawParameters(network: Network, seed: number): Generator<[name
 /** First values of the running statistics: mean 0, variance 1. */
 export function initialBuffers(network: Network): Map<string, Float32Array> {
   return new Map(
-    network.buffers.map(({ name, shape, initial }) => [name, new Float32Array(numElements(shape)).fill(initial)]),
+    network.buffers.map(({ name, shape, initial }) => [
+      name,
+      typeof initial === 'number' ? new Float32Array(numElements(shape)).fill(initial) : initial.slice(),
+    ]),
   );
 }
 
@@ -29,6 +32,9 @@ function draw({ shape, initializer }: ParameterSpec, stream: RandomStream): Floa
   switch (initializer.kind) {
     case 'constant':
       return values.fill(initializer.value);
+    case 'values':
+      values.set(initializer.values);
+      return values;
     case 'normal':
       for (let i = 0; i < values.length; i += 1) values[i] = initializer.standardDeviation * stream.normal();
       return values;

@@ -12,6 +12,8 @@ import {
   matMul,
   maximum,
   mul,
+  sub,
+  tensor1d,
   type Tensor,
   type Tensor1D,
   type Tensor2D,
@@ -116,13 +118,18 @@ export function linear(table: NetworkTable, path: string, from: number, to: numb
     add(matMul(x_BI, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias) as Tensor1D);
 }
 
-/** Zeroes a share of the features while training. */
-export function dropout<X extends Tensor2D | Tensor4D>(rate: number): Layer<X> {
+/**
+ * Zeroes a fraction of the features while training.
+ * @param index Gives each dropout layer of a network its own masks.
+ */
+export function dropout<X extends Tensor>(rate: number, index: number = 0): Layer<X> {
   if (rate === 0) return (x) => x;
   return (x, context) => {
     if (!context.training) return x;
     if (context.dropoutSeed === undefined) throw new BackboneTensorMissingError('dropout seed', 'dropoutSeed');
-    return dropoutOp(x, { rate, seed: context.dropoutSeed });
+    // The first half of the key is the recipe's seed. The stride keeps the layers of nearby seeds apart.
+    const seed = index === 0 ? context.dropoutSeed : sub(context.dropoutSeed, tensor1d([index * 65_537, 0], 'int32'));
+    return dropoutOp(x, { rate, seed });
   };
 }
 
@@ -142,7 +149,7 @@ export function parameterOf(context: ForwardContext, name: string): Tensor {
   return tensor;
 }
 
-function bufferOf(context: ForwardContext, name: string): Tensor {
+export function bufferOf(context: ForwardContext, name: string): Tensor {
   const tensor = context.buffers[name];
   if (tensor === undefined) throw new BackboneTensorMissingError('buffer', name);
   return tensor;

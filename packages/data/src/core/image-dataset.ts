@@ -69,6 +69,15 @@ type StoredAt =
       readonly record?: Buffer;
     }
   | {
+      /** An image that the `read` function of a plugin's data set returns. */
+      readonly kind: 'plugin';
+      /** The data set's source. */
+      readonly path: string;
+      readonly dataset: string;
+      readonly options: Readonly<Record<string, unknown>>;
+      readonly id: string;
+    }
+  | {
       /** Pixels without any encoding, [height, width, channels] row-major. */
       readonly kind: 'pixels';
       readonly path: string;

@@ -1,4 +1,6 @@
 import { writeSync } from 'node:fs';
+import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
+import { applyTransforms } from '../custom/plugin-transforms.ts';
 import { keptImages } from '../image/kept-images.ts';
 import { imageReader, type ImageReader } from '../image/read-image.ts';
 import { setSharpLoader } from '../image/sharp.ts';
@@ -51,12 +53,18 @@ function main(): void {
   reply({ kind: 'ready' });
 }
 
+let pluginsLoaded: Promise<void> | undefined;
+
+async function loadPlugins({ plugins }: DecoderSettings): Promise<void> {
+  mustMatchPlugins(await usePlugins(plugins?.files), { plugins: plugins?.files, pluginsHash: plugins?.hash });
+}
+
 async function decodeAll(
   jobs: readonly DecodeJob[],
   settings: DecoderSettings,
   reader: ImageReader,
 ): Promise<{ pixels: Uint8Array; broken: BrokenJob[] }> {
-  const { shape, augment, seed, threads } = settings;
+  const { shape, augment, transforms = [], seed, threads } = settings;
   const imageBytes = imageBytesOf(settings);
   const pixels = new Uint8Array(jobs.length * imageBytes);
   const broken: BrokenJob[] = [];
@@ -66,12 +74,19 @@ async function decodeAll(
       const jobIndex = next++;
       const { location, place } = jobs[jobIndex] as DecodeJob;
       try {
+        const isTransformed = place !== null && transforms.length > 0;
+        if (isTransformed || location.kind === 'plugin') await (pluginsLoaded ??= loadPlugins(settings));
         const values = await reader.read(location, shape);
         if (place !== null) augmentImage(values, shape, augment, [seed, ...place]);
+        if (isTransformed) await applyTransforms(values, shape, transforms, [seed, ...place]);
         pixels.set(values, jobIndex * imageBytes);
       } catch (error) {
         // Broken images are the loader's to count and replace; here they are an ordinary answer.
-        broken.push({ jobIndex, reason: firstLine(error) });
+        broken.push({
+          jobIndex,
+          reason: firstLine(error),
+          ...(isPluginError(error) ? { isPluginFault: true } : {}),
+        });
       }
     }
   };

@@ -1,5 +1,6 @@
 import type { ImageShape } from '../contract.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
+import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import type { ResizeOptions } from '../image/decode.ts';
 import type { AugmentOptions } from '../transforms/augment.ts';
 
@@ -8,6 +9,10 @@ export interface DecoderSettings {
   readonly shape: ImageShape;
   readonly resize: ResizeOptions;
   readonly augment: AugmentOptions;
+  /** These run after the augmentation. */
+  readonly transforms?: readonly TransformEntry[];
+  /** The plugins of the process that started the decoder. It loads them when an image first needs one. */
+  readonly plugins?: { readonly files: readonly string[]; readonly hash: string };
   readonly seed: number;
   /** Images in work at once: the size of the process's own libuv pool. */
   readonly threads: number;
@@ -54,4 +59,6 @@ export const TASKS_IN_FLIGHT = 2;
 export interface BrokenJob {
   readonly jobIndex: number;
   readonly reason: string;
+  /** A plugin is at fault and not the image, so the whole batch fails. */
+  readonly isPluginFault?: boolean;
 }

@@ -1,3 +1,4 @@
+import { PluginFailedError } from '@circlet/plugins';
 import { type Item } from '../contract.ts';
 import { DecoderCrashedError, DecoderStartError, LoaderClosedError } from '../errors.ts';
 import { type DecoderEvents, type DecoderProcess, startDecoder } from './decoder-process.ts';
@@ -114,6 +115,8 @@ class Pool implements DecoderPool {
   }
 
   #handOut(): void {
+    // A late answer must not unreference a process whose end is being awaited.
+    if (this.#failure !== null) return;
     for (const seat of this.#seats) {
       while (seat.isReady && this.#queue.length > 0 && mayTake(seat, this.#queue[0] as Task)) {
         const task = this.#queue.shift() as Task;
@@ -144,6 +147,8 @@ class Pool implements DecoderPool {
   }
 
   #finish({ batch, jobs }: Task, pixels: Uint8Array, broken: readonly BrokenJob[]): void {
+    const fault = broken.find(({ isPluginFault }) => isPluginFault);
+    if (fault !== undefined) return batch.reject(new PluginFailedError(fault.reason));
     jobs.forEach((job, jobIndex) => {
       const from = jobIndex * this.#imageBytes;
       batch.pixels.set(pixels.subarray(from, from + this.#imageBytes), job.slot * this.#imageBytes);

@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises';
+import { findDefinition, type OptionValues } from '@circlet/plugins';
 import { decodeText } from '@circlet/common';
 import { isS3Url } from '@circlet/storage';
 import { buildIndex, type IndexOptions } from '../core/build-index.ts';
@@ -8,6 +9,8 @@ import type { Decoding, ImageDataset } from '../core/image-dataset.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
 import { openWindow } from '../core/window.ts';
 import { openZip } from '../core/zip.ts';
+import { defineDataset } from '../custom/define.ts';
+import { openPluginDataset } from '../custom/plugin-dataset.ts';
 import { DataKindError, FormatUnsupportedError } from '../errors.ts';
 import { type EmojiOptions, openEmoji } from './emoji/open-emoji.ts';
 import { openIjb } from './faces/open-ijb.ts';
@@ -33,8 +36,10 @@ import { openTfRecord } from './tfrecord/open-tfrecord.ts';
 import { openWebDataset } from './webdataset/open-webdataset.ts';
 
 export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOptions, TableOptions {
-  /** Default: `auto`, by the ending of a file and by what a folder holds. */
-  readonly kind?: DatasetKind | 'auto';
+  /** A DatasetKind, or the name of an active plugin's data set. Default: `auto`, by the ending of a file and by what a folder holds. */
+  readonly kind?: string;
+  /** The options of a plugin's data set. */
+  readonly pluginOptions?: OptionValues | undefined;
 }
 
 type Open = (source: string, options: OpenDatasetOptions) => ImageDataset | Promise<ImageDataset>;
@@ -65,6 +70,10 @@ const OPEN: Readonly<Record<DatasetKind, Open>> = {
   tfrecord: openTfRecord,
 };
 
+const BUILT_IN = Object.entries(OPEN).map(([name, open]) =>
+  defineDataset<OpenDatasetOptions>({ name, open: ({ source, options }) => open(source, options) }),
+);
+
 /**
  * Opens what a user named: a file or folder of any kind in docs/formats.md, or the quick-start set by the word `emoji`. A folder that
  * happens to be called emoji is reached as `./emoji`.
@@ -72,15 +81,17 @@ const OPEN: Readonly<Record<DatasetKind, Open>> = {
  * @throws DataMissingError, DataKindError, FormatError and whatever else the kind throws
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
-  if (isS3Url(source)) return await openRemotePrepared(source);
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
+  if (isS3Url(source) && (kind === 'auto' || kind in OPEN)) return await openRemotePrepared(source);
   if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && (await isFile(source))) {
     return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));
   }
   const found = kind === 'auto' ? await kindOf(source, options) : kind;
-  const dataset = await OPEN[found](source, options);
+  const definition = findDefinition('dataset', found, BUILT_IN);
+  if (definition.file !== undefined) return await openPluginDataset(definition, source, options.pluginOptions);
+  const dataset = (await definition.open({ source, options })) as ImageDataset;
   // A prepared set records its own decoding.
-  return found === 'prepared' ? dataset : withDecoding(dataset, decodingOf(found, readerVersion));
+  return found === 'prepared' ? dataset : withDecoding(dataset, decodingOf(found as DatasetKind, readerVersion));
 }
 
 /** The layouts of published benchmarks, whose scores are comparable only if the images are decoded as their references do. */

@@ -3,6 +3,7 @@ import { promisify } from 'node:util';
 import { crc32, inflateRaw } from 'node:zlib';
 import type { ImageShape } from '../contract.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
+import { readPluginImage } from '../custom/plugin-dataset.ts';
 import { preparedImage, type StoredImage } from '../formats/prepared/record.ts';
 import { imageOf } from '../formats/recordio/image-record.ts';
 import { readRecord } from '../formats/recordio/read-record.ts';
@@ -64,6 +65,8 @@ export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageRea
             (await location.fetch?.()) ??
             readExactly(container(location.path), location.offset, location.bytes),
         );
+      case 'plugin':
+        return await readPluginImage(location);
       case 'pixels': {
         const { height, width, channels, offset, path } = location;
         const values = readExactly(container(path), offset, height * width * channels);

@@ -1,6 +1,8 @@
+import { activePlugins } from '@circlet/plugins';
 import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contract.ts';
 import { type ClassIndex, indexByClass } from '../core/class-index.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
+import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, TooManyBrokenImagesError } from '../errors.ts';
 import type { ResizeOptions } from '../image/decode.ts';
@@ -18,6 +20,8 @@ export interface LoaderOptions {
   readonly resize?: ResizeOptions;
   /** For training requests. Default: nothing. */
   readonly augment?: AugmentOptions;
+  /** Transforms of the active plugins, which run after `augment`. Default: none. */
+  readonly transforms?: readonly TransformEntry[] | undefined;
   /** Decoding processes. Default: 1, which is plenty for small images. */
   readonly processes?: number;
   /** Images each process decodes at once. Default: 4. */
@@ -61,7 +65,9 @@ export function imageLoader(
   mustBeUsable(options);
   const { decoderEntry: entry } = dependencies;
   const keepsImages = mayBeKept(dataset, shape);
-  const common = { shape, seed, resize, augment, processes, threads, keepsImages, decodeTimeoutMs };
+  const { files, hash } = activePlugins();
+  const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
+  const common = { shape, seed, resize, augment, ...custom, processes, threads, keepsImages, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? common : { ...common, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
   const broken = new Set<number>();

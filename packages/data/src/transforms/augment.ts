@@ -1,5 +1,6 @@
 import { luma } from '@circlet/pixels';
 import type { ImageShape } from '../contract.ts';
+import { defineTransform, type TransformDefinition } from '../custom/define.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, type RandomStream, randomUse } from '../random.ts';
 import { warp } from './warp.ts';
@@ -85,24 +86,51 @@ export function augmentImage(
   options: AugmentOptions,
   position: PositionKey,
 ): void {
-  const { padCrop, flip = 0, grey = 0, erase } = options;
+  const { warp: turned, padCrop, flip = 0, grey = 0, erase } = options;
   const [seed, ...place] = position;
-  const random = (use: number): RandomStream => keyedRandom(seed, use, ...place);
-  if (options.warp !== undefined && (options.warp.degrees > 0 || options.warp.scale > 0)) {
-    turn(values, shape, options.warp, random(randomUse.warp));
-  }
-  if (padCrop !== undefined && padCrop.pixels > 0) {
-    const draw = random(randomUse.cropPad);
-    const reach = 2 * padCrop.pixels + 1;
-    shift(values, shape, draw.below(reach) - padCrop.pixels, draw.below(reach) - padCrop.pixels, padCrop.fill ?? 0);
-  }
-  if (flip > 0 && random(randomUse.flip).unit() < flip) mirror(values, shape);
-  if (grey > 0 && shape.channels === 3 && random(randomUse.grey).unit() < grey) toGrey(values);
-  if (erase !== undefined && erase.share > 0) {
-    const draw = random(randomUse.erase);
-    if (draw.unit() < erase.share) eraseRectangle(values, shape, erase, draw);
-  }
+  const image = { ...shape, data: values };
+  const apply = <Options>(transform: TransformDefinition<Options>, use: number, own: Options): void =>
+    void transform.apply(image, { options: own, random: keyedRandom(seed, use, ...place) });
+  if (turned !== undefined && (turned.degrees > 0 || turned.scale > 0)) apply(WARP, randomUse.warp, turned);
+  if (padCrop !== undefined && padCrop.pixels > 0) apply(PAD_CROP, randomUse.cropPad, padCrop);
+  if (flip > 0) apply(FLIP, randomUse.flip, { probability: flip });
+  if (grey > 0 && shape.channels === 3) apply(GREY, randomUse.grey, { probability: grey });
+  if (erase !== undefined && erase.share > 0) apply(ERASE, randomUse.erase, erase);
 }
+
+const WARP = defineTransform<NonNullable<AugmentOptions['warp']>>({
+  name: 'warp',
+  apply: ({ data, ...shape }, { options, random }) => turn(data, shape, options, random),
+});
+
+const PAD_CROP = defineTransform<NonNullable<AugmentOptions['padCrop']>>({
+  name: 'pad-crop',
+  apply(image, { options: { pixels, fill = 0 }, random }) {
+    const reach = 2 * pixels + 1;
+    shift(image.data, image, random.below(reach) - pixels, random.below(reach) - pixels, fill);
+  },
+});
+
+const FLIP = defineTransform<{ probability: number }>({
+  name: 'flip',
+  apply(image, { options, random }) {
+    if (random.unit() < options.probability) mirror(image.data, image);
+  },
+});
+
+const GREY = defineTransform<{ probability: number }>({
+  name: 'grey',
+  apply({ data }, { options, random }) {
+    if (random.unit() < options.probability) toGrey(data);
+  },
+});
+
+const ERASE = defineTransform<NonNullable<AugmentOptions['erase']>>({
+  name: 'erase',
+  apply(image, { options, random }) {
+    if (random.unit() < options.share) eraseRectangle(image.data, image, options, random);
+  },
+});
 
 function turn(
   values: Uint8Array,

@@ -94,6 +94,7 @@ export async function openTrainingData(
     seed: recipe.seed,
     resize,
     augment: augmentOptions(augmentation, source),
+    transforms: recipe.data.transforms,
     // More than this rank's are never announced.
     prefetch: (AHEAD + 1) * numShards + extraShards,
     maxBroken,

@@ -4,6 +4,7 @@ import type { LabelFlags } from '@circlet/data';
 import { readable } from '@circlet/protocol';
 import { locateTensorflow } from '../device/start-tensorflow.ts';
 import { whole } from '../integer-flag.ts';
+import { pluginOptionsOf } from '../data/recipe-options.ts';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
 import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
 import { type EmbeddedBlock, embedDataset } from './embed-images.ts';
@@ -52,7 +53,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const { recipe } = model;
   const { directory } = locateTensorflow();
   const readerVersion = await readerVersionOfOutput(flags.output);
-  await using dataset = await openImages(flags.images, kind, flags, readerVersion);
+  await using dataset = await openImages(flags.images, kind, flags, readerVersion, pluginOptionsOf(recipe.data, kind));
   const { name, fingerprint } = dataset;
   dataset.caveats.forEach((caveat) => print(caveat));
   const { layout: dataLayout, namePattern, cameraPattern, columns, imageRoot } = flags;

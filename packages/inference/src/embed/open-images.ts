@@ -4,10 +4,12 @@ import {
   type LabelFlags,
   labelOptionsOf,
   openDataset,
+  type OpenDatasetOptions,
   READER_VERSION,
   type ReaderVersion,
 } from '@circlet/data';
-import { DATA_KINDS, type DataKind } from '@circlet/recipe';
+import { activePlugins } from '@circlet/plugins';
+import { DATA_KINDS } from '@circlet/recipe';
 import { isS3Url } from '@circlet/storage';
 import { WorkerUsageError } from '../errors.ts';
 
@@ -19,14 +21,16 @@ export interface LinkFlags {
 /** Images without questions about their classes: one file, or a folder of them, will do. @throws DataError of @circlet/data */
 export function openImages(
   path: string,
-  kind: DataKind,
+  kind: string,
   flags: LinkFlags & LabelFlags,
   readerVersion: ReaderVersion = READER_VERSION,
+  pluginOptions?: OpenDatasetOptions['pluginOptions'],
 ): Promise<ImageDataset> {
   return openDataset(path, {
     ...labelOptionsOf(flags),
     kind,
     readerVersion,
+    pluginOptions,
     outsideLinks: flags.outsideLinks === true,
     allowLooseImages: true,
     allowEmptyClasses: true,
@@ -34,10 +38,11 @@ export function openImages(
 }
 
 /** @throws WorkerUsageError */
-export function dataKind(text: string | undefined): DataKind {
-  const kind = DATA_KINDS.find((name) => name === (text ?? 'auto'));
-  if (kind !== undefined) return kind;
-  throw new WorkerUsageError(`--kind: expected ${DATA_KINDS.join(', ')}, got '${text}'`);
+export function dataKind(text: string = 'auto'): string {
+  const own = activePlugins().definitions.filter(({ defines }) => defines === 'dataset');
+  const kinds = [...DATA_KINDS, ...own.map(({ name }) => name)];
+  if (kinds.includes(text)) return text;
+  throw new WorkerUsageError(`--kind: expected ${kinds.join(', ')} or the data set of a --plugin, got '${text}'`);
 }
 
 /** The path that leads there from any folder; the quick-start set has none. */

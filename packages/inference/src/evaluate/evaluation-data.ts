@@ -9,8 +9,9 @@ import {
   partOfName,
   subset,
 } from '@circlet/data';
-import type { Recipe } from '@circlet/recipe';
-import { datasetOptionsOf } from '../data/recipe-options.ts';
+import { activePlugins } from '@circlet/plugins';
+import { mustBeDefined, type Recipe } from '@circlet/recipe';
+import { datasetOptionsOf, pluginOptionsOf } from '../data/recipe-options.ts';
 import { splitDataset } from '../data/training-data.ts';
 import { dataKind } from '../embed/open-images.ts';
 import { WorkerUsageError } from '../errors.ts';
@@ -36,12 +37,15 @@ export interface SelectedImages {
 }
 
 /** Opens a model's own training data as its recipe says, and any other data as the flags say. @throws DataError, WorkerUsageError */
-export function openEvaluationData(source: string, { data }: Recipe, selection: DataSelection): Promise<ImageDataset> {
+export function openEvaluationData(source: string, recipe: Recipe, selection: DataSelection): Promise<ImageDataset> {
+  const { data } = recipe;
   const { kind, outsideLinks, pairs, labels } = selection;
+  if (kind === undefined && isSamePlace(source, data.source))
+    mustBeDefined(recipe, activePlugins(), 'dataset', data.kind);
   return openDataset(source, {
     ...(isSamePlace(source, data.source) && datasetOptionsOf(data)),
     ...labelOptionsOf(labels),
-    ...(kind !== undefined && { kind: dataKind(kind) }),
+    ...(kind !== undefined && { kind: dataKind(kind), pluginOptions: pluginOptionsOf(data, kind) }),
     ...(outsideLinks && { outsideLinks }),
     // A list of pairs brings its own answers.
     ...(pairs !== undefined && { allowLooseImages: true, allowEmptyClasses: true }),
@@ -90,5 +94,5 @@ export function selectImages(
 }
 
 function isSamePlace(a: string, b: string | null): boolean {
-  return a === b || (b !== null && a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b));
+  return a === (b ?? '') || (b !== null && a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b));
 }

@@ -7,6 +7,7 @@ import { embedDataset, type EmbedDatasetOptions } from '../embed/embed-images.ts
 import { maybeLayoutOf } from '../embed/layout.ts';
 import { dataKind, type LinkFlags, openImages } from '../embed/open-images.ts';
 import { count } from '../embed/progress-line.ts';
+import { pluginOptionsOf } from '../data/recipe-options.ts';
 import { WorkerUsageError } from '../errors.ts';
 import { mustBeWritable } from '../evaluate/output-file.ts';
 import { whole } from '../integer-flag.ts';
@@ -80,7 +81,7 @@ async function searchIndex(index: StoredIndex, wanted: Search): Promise<void> {
   const model = findModel(flags.model ?? index.about.model.path);
   const tensors = await readEmbeddingTensors(model.path);
   mustHaveMade(index, model, tensors);
-  await using images = flags.gallery === undefined ? null : await imagesOf(index, flags);
+  await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
   await using trainer = await startModel(model, tensors, wanted);
   await answer(index, images, { recipe: model.recipe, trainer }, wanted);
 }
@@ -145,10 +146,14 @@ function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: 
 }
 
 /** The images of an index, for pictures. @throws WorkerUsageError where they are not those that were embedded */
-async function imagesOf({ about, path }: StoredIndex, flags: SearchFlags): Promise<ImageDataset> {
+async function imagesOf(
+  { about, path }: StoredIndex,
+  flags: SearchFlags,
+  { recipe }: FoundModel,
+): Promise<ImageDataset> {
   const { data } = about;
   const where = flags.images ?? data.path;
-  const images = await openImages(where, dataKind(data.kind), { ...data.labels, ...flags }, data.readerVersion ?? 1);
+  const images = await openImages(where, dataKind(data.kind), { ...data.labels, ...flags }, data.readerVersion ?? 1, pluginOptionsOf(recipe.data, data.kind));
   if (images.fingerprint === data.fingerprint) return images;
   throw new WorkerUsageError(
     `--images: expected the images that ${path} was made of, got others at ${where}; name the folder that has them, or embed them again`,

@@ -21,7 +21,10 @@ import {
   tripletLoss,
   unifiedLoss,
 } from '@circlet/loss';
-import type { LossRecipe, MiningRecipe } from '@circlet/recipe';
+import { findDefinition } from '@circlet/plugins';
+import { type BuiltInLossRecipe, isPluginLoss, type LossRecipe, type MiningRecipe } from '@circlet/recipe';
+import { defineLoss, type LossDefinition } from './define-loss.ts';
+import { pluginLoss } from './plugin-loss.ts';
 
 /** Which output of the network a loss takes. */
 export type LossInput = 'embeddings' | 'features';
@@ -64,54 +67,60 @@ function partsOf({ parts }: LossRecipe): EmbeddingParts | null {
 }
 
 function buildLoss(recipe: LossRecipe): PairLevelLoss | ShardableLoss {
-  switch (recipe.kind) {
-    case 'pair-circle':
-      return circleLoss({
-        ...circleParameters(recipe),
-        reduction: recipe.reduction,
-        detach: recipe.detachWeights,
-        ...mining(recipe),
-      });
-    case 'class-circle':
-      return classCircleLoss({ ...circleParameters(recipe), detach: recipe.detachWeights });
-    case 'softmax':
-      return softmaxLoss({ labelSmoothing: recipe.labelSmoothing });
-    case 'normface':
-      return normFaceLoss({ gamma: recipe.scale });
-    case 'am-softmax':
-      return amSoftmaxLoss({ gamma: recipe.scale, margin: recipe.margin });
-    case 'arcface':
-      return arcFaceLoss({ gamma: recipe.scale, margin: recipe.margin });
-    case 'triplet':
-      return tripletLoss({
-        margin: recipe.margin,
-        normalize: recipe.normalize,
-        mining: recipe.mining === 'batch-hard' ? 'hard' : 'semi-hard',
-      });
-    case 'contrastive':
-      return contrastiveLoss({ margin: recipe.margin });
-    case 'unified':
-      return unifiedLoss({ gamma: recipe.gamma, margin: recipe.margin, ...mining(recipe) });
-    case 'n-pair':
-      return nPairLoss({ normWeight: recipe.normWeight });
-    case 'lifted-structure':
-      return liftedStructureLoss({ margin: recipe.margin, normalize: recipe.normalize });
-    case 'multi-similarity':
-      return multiSimilarityLoss(recipe);
-    case 'abe':
-      return abeLoss(recipe);
-    case 'hdc':
-      return hdcLoss(recipe);
-    case 'bier':
-      return bierLoss(recipe);
-    case 'proxy-nca':
-      return proxyNcaLoss({ scale: recipe.scale });
-    case 'proxy-anchor':
-      return proxyAnchorLoss({ alpha: recipe.alpha, margin: recipe.margin });
-    case 'subcenter-arcface':
-      return subCenterArcFaceLoss({ gamma: recipe.scale, margin: recipe.margin, centers: recipe.centers });
-  }
+  const find = (): LossDefinition => findDefinition('loss', recipe.kind, BUILT_IN);
+  return isPluginLoss(recipe)
+    ? pluginLoss(recipe, find)
+    : (find().build({ options: recipe }) as PairLevelLoss | ShardableLoss);
 }
+
+/** The options of a built-in loss are its entry in the recipe, which the recipe's own schema has checked. */
+type Entry<Kind> = BuiltInLossRecipe & { readonly kind: Kind };
+
+function pairLevel<Kind extends BuiltInLossRecipe['kind']>(
+  name: Kind,
+  build: (entry: Entry<Kind>) => PairLevelLoss,
+): LossDefinition {
+  return defineLoss<Entry<Kind>>({ name, build: ({ options }) => build(options) });
+}
+
+function classLevel<Kind extends BuiltInLossRecipe['kind']>(
+  name: Kind,
+  build: (entry: Entry<Kind>) => ShardableLoss,
+): LossDefinition {
+  return defineLoss<Entry<Kind>>({ name, level: 'class', build: ({ options }) => build(options) });
+}
+
+const BUILT_IN: readonly LossDefinition[] = [
+  pairLevel('pair-circle', (entry) =>
+    circleLoss({
+      ...circleParameters(entry),
+      reduction: entry.reduction,
+      detach: entry.detachWeights,
+      ...mining(entry),
+    }),
+  ),
+  pairLevel('triplet', ({ margin, normalize, mining }) =>
+    tripletLoss({ margin, normalize, mining: mining === 'batch-hard' ? 'hard' : 'semi-hard' }),
+  ),
+  pairLevel('contrastive', ({ margin }) => contrastiveLoss({ margin })),
+  pairLevel('unified', (entry) => unifiedLoss({ gamma: entry.gamma, margin: entry.margin, ...mining(entry) })),
+  pairLevel('n-pair', ({ normWeight }) => nPairLoss({ normWeight })),
+  pairLevel('lifted-structure', ({ margin, normalize }) => liftedStructureLoss({ margin, normalize })),
+  pairLevel('multi-similarity', multiSimilarityLoss),
+  pairLevel('abe', abeLoss),
+  pairLevel('hdc', hdcLoss),
+  pairLevel('bier', bierLoss),
+  classLevel('class-circle', (entry) => classCircleLoss({ ...circleParameters(entry), detach: entry.detachWeights })),
+  classLevel('softmax', ({ labelSmoothing }) => softmaxLoss({ labelSmoothing })),
+  classLevel('normface', ({ scale }) => normFaceLoss({ gamma: scale })),
+  classLevel('am-softmax', ({ scale, margin }) => amSoftmaxLoss({ gamma: scale, margin })),
+  classLevel('arcface', ({ scale, margin }) => arcFaceLoss({ gamma: scale, margin })),
+  classLevel('proxy-nca', ({ scale }) => proxyNcaLoss({ scale })),
+  classLevel('proxy-anchor', ({ alpha, margin }) => proxyAnchorLoss({ alpha, margin })),
+  classLevel('subcenter-arcface', ({ scale, margin, centers }) =>
+    subCenterArcFaceLoss({ gamma: scale, margin, centers }),
+  ),
+];
 
 function mining({ mining: pairs }: Extract<LossRecipe, { readonly mining: MiningRecipe | null }>) {
   return pairs === null ? {} : { mining: pairs };

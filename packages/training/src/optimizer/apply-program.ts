@@ -234,12 +234,27 @@ function updateByAdam(
   access.write(name, tf.sub(shrunk, tf.mul(tf.mul(learningRate, correction(0)), tf.div(first, denominator))));
 }
 
-function updateRunningStatistics({ buffers }: Model, { inputs, variables, assign }: ProgramScope): void {
+function updateRunningStatistics({ buffers, network }: Model, { inputs, variables, assign }: ProgramScope): void {
   if (buffers.length === 0) return;
   const totals = inputs[TOTALS] as tf.Tensor1D;
   const batch = tf.slice(totals, 1 + NUM_STATISTICS, numValues(buffers));
   const running = pack(buffers.map(({ name }) => variables[name] as tf.Tensor));
-  const updated = tf.add(tf.mul(running, 1 - RUNNING_MOMENTUM), tf.mul(batch, RUNNING_MOMENTUM));
+  const momenta = network.buffers.map(({ momentum = RUNNING_MOMENTUM }) => momentum);
+  const [first = RUNNING_MOMENTUM] = momenta;
+  const factors = (of: (momentum: number) => number): tf.Tensor | number =>
+    momenta.every((momentum) => momentum === first)
+      ? of(first)
+      : pack(buffers.map(({ shape }, index) => tf.fill([...shape], of(momenta[index] as number))));
+  const updated = tf.add(
+    tf.mul(
+      running,
+      factors((momentum) => 1 - momentum),
+    ),
+    tf.mul(
+      batch,
+      factors((momentum) => momentum),
+    ),
+  );
   unpack(updated as tf.Tensor1D, buffers).forEach((value, index) => assign(buffers[index]?.name ?? '', value));
 }
 

@@ -1,34 +1,64 @@
-import { abe, bier, bnInception, hdc, iresnet, mgn, type Network, pcb, resnet50 } from '@circlet/backbone';
+import {
+  abe,
+  type BackboneDefinition,
+  bier,
+  bnInception,
+  defineBackbone,
+  hdc,
+  iresnet,
+  mgn,
+  type Network,
+  networkFrom,
+  pcb,
+  resnet50,
+} from '@circlet/backbone';
+import { findDefinition, optionsFor } from '@circlet/plugins';
 import type { ModelRecipe } from '@circlet/recipe';
 
-/** The network that a recipe describes. @throws BackboneOptionsError */
-export function buildNetwork(model: ModelRecipe): Network {
-  const { backbone, depth, width, embeddingDimension, dropout, firstStageStride, recompute } = model;
-  const inputShape = model.inputShape as [number, number, number];
-  const shared = { inputShape, widthMultiplier: width, recompute };
-  const pooling = model.pooling === null ? {} : { pooling: model.pooling };
-  switch (backbone) {
-    case 'iresnet':
-      return iresnet({ ...shared, depth, embeddingDimension, dropout, firstStageStride });
-    case 'resnet50':
-      return resnet50({
-        ...shared,
-        ...pooling,
-        lastStride: model.lastStride,
-        stemPool: model.stemPool,
-        ...(embeddingDimension === 2048 * width ? {} : { embeddingDimension, bnNeck: false }),
-      });
-    case 'bn-inception':
-      return bnInception({ ...shared, ...pooling, embeddingDimension });
-    case 'abe':
-      return abe({ ...shared, embeddingDimension });
-    case 'hdc':
-      return hdc({ ...shared, embeddingDimension });
-    case 'bier':
-      return bier({ ...shared, embeddingDimension, diversityWeight: model.diversityWeight });
-    case 'mgn':
-      return mgn({ ...shared, embeddingDimension });
-    case 'pcb':
-      return pcb({ ...shared, embeddingDimension, dropout });
-  }
+/** The options of a built-in backbone are the keys of `model`, which the recipe's own schema has checked. */
+function builtIn(name: string, build: (model: ModelRecipe) => Network): BackboneDefinition<ModelRecipe> {
+  return defineBackbone<ModelRecipe>({ name, build: ({ options }) => build(options) });
+}
+
+const sizes = ({ inputShape, width, recompute }: ModelRecipe) => ({ inputShape, widthMultiplier: width, recompute });
+const shared = (model: ModelRecipe) => ({ ...sizes(model), embeddingDimension: model.embeddingDimension });
+const pooling = (model: ModelRecipe) => (model.pooling === null ? {} : { pooling: model.pooling });
+
+const BUILT_IN: readonly BackboneDefinition[] = [
+  builtIn('iresnet', (model) =>
+    iresnet({ ...shared(model), depth: model.depth, dropout: model.dropout, firstStageStride: model.firstStageStride }),
+  ),
+  builtIn('resnet50', (model) => {
+    const { lastStride, stemPool, embeddingDimension, width } = model;
+    const neck = embeddingDimension === 2048 * width ? {} : { embeddingDimension, bnNeck: false };
+    return resnet50({ ...sizes(model), ...pooling(model), lastStride, stemPool, ...neck });
+  }),
+  builtIn('bn-inception', (model) => bnInception({ ...shared(model), ...pooling(model) })),
+  builtIn('abe', (model) => abe(shared(model))),
+  builtIn('hdc', (model) => hdc(shared(model))),
+  builtIn('bier', (model) => bier({ ...shared(model), diversityWeight: model.diversityWeight })),
+  builtIn('mgn', (model) => mgn(shared(model))),
+  builtIn('pcb', (model) => pcb({ ...shared(model), dropout: model.dropout })),
+];
+
+/** Every resize plans anew, and a plugin's `build` may allocate a whole tfjs model, so its last network is kept. */
+const lastBuilt = new WeakMap<BackboneDefinition, { readonly key: string; readonly network: Network }>();
+
+/**
+ * Returns the network that a recipe describes, built in or of an active plugin.
+ *
+ * @param seed The recipe's seed. It decides the weights of a tfjs model that a plugin creates.
+ * @throws BackboneOptionsError, PluginError
+ */
+export function buildNetwork(model: ModelRecipe, seed: number = 1): Network {
+  const definition = findDefinition('backbone', model.backbone, BUILT_IN);
+  const { inputShape, embeddingDimension } = model;
+  if (definition.file === undefined)
+    return networkFrom(definition, { inputShape, embeddingDimension, options: model }, seed);
+  const context = { inputShape, embeddingDimension, options: optionsFor(definition, model.options) };
+  const key = JSON.stringify([context, seed]);
+  const last = lastBuilt.get(definition);
+  const network = last?.key === key ? last.network : networkFrom(definition, context, seed);
+  lastBuilt.set(definition, { key, network });
+  return network;
 }

@@ -73,7 +73,7 @@ export interface TrainingPlan {
 
 /** @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) when the recipe asks for what cannot be built with so many workers */
 export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, place: Place | null): TrainingPlan {
-  const { recipe, numClasses, numShards, network = buildNetwork(recipe.model) } = options;
+  const { recipe, numClasses, numShards, network = buildNetwork(recipe.model, recipe.seed) } = options;
   const { rank, size } = place ?? { rank: 0, size: 1 };
   const { global } = recipe.batch;
   const ranks = planShards(numShards, size);
@@ -157,9 +157,12 @@ export function planHash({ recipe, numShards, model, head }: TrainingPlan, lastO
   // Of a sharded head each rank has its own number of rows; that of all is in `numClasses`.
   const parameters = model.parameters.map(({ name, shape }) => [name, name === HEAD ? shape.slice(1) : shape]);
   const numClasses = head?.numClasses ?? 0;
-  return createHash('sha256')
-    .update(JSON.stringify({ recipe, numShards, numClasses, parameters, ports }))
-    .digest('hex');
+  const hash = createHash('sha256').update(JSON.stringify({ recipe, numShards, numClasses, parameters, ports }));
+  // Initial weights that a plugin brings do not follow from the recipe, and replicas must start equal.
+  for (const { initializer } of model.network.parameters)
+    if (initializer.kind === 'values') hash.update(initializer.values);
+  for (const { initial } of model.network.buffers) if (typeof initial !== 'number') hash.update(initial);
+  return hash.digest('hex');
 }
 
 /** The inputs of losses that are computed over the embeddings of the global batch. */

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+import { UnsupportedOpError } from '../errors.ts';
 import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder, operands } from './graph.ts';
 
 type Op<K extends GraphOp['kind']> = Extract<GraphOp, { kind: K }>;
@@ -29,7 +31,20 @@ export function foldBatchNorms(output: Computed): Computed {
     const folded = foldedOp(op, alone) ?? withOperands(op, (operand) => made.get(operand) as GraphValue);
     made.set(value, { kind: 'computed', shape, op: folded });
   }
-  return made.get(output) as Computed;
+  return mustHaveDistinctNames(made.get(output) as Computed);
+}
+
+/** Writers store one constant for each name, which is wrong if a shared layer was folded with different norms. */
+function mustHaveDistinctNames(output: Computed): Computed {
+  const seen = new Map<string, Float32Array>();
+  for (const value of inOrder(output)) {
+    if (value.kind !== 'constant') continue;
+    if (!isDeepStrictEqual(seen.get(value.name) ?? value.values, value.values)) {
+      throw new UnsupportedOpError(`BatchNorm beside the shared weight ${value.name}`, 'Export without --fold.');
+    }
+    seen.set(value.name, value.values);
+  }
+  return output;
 }
 
 function foldedOp(op: GraphOp, alone: (value: GraphValue) => GraphOp | null): GraphOp | null {
@@ -82,7 +97,7 @@ function scaled(
     filter: { ...weight, values: weight.values.map((w, i) => w * (scale[i % numOut] as number)) },
     bias: {
       kind: 'constant',
-      name: bias?.name ?? weight.name.replace(/weight$/, 'bias'),
+      name: bias?.name ?? biasName(weight),
       shape: [numOut],
       values: Float32Array.from(shift, (s, o) => (bias?.values[o] ?? 0) * (scale[o] as number) + s),
     },
@@ -102,7 +117,7 @@ function taken(
     constant[i % numOut] = (constant[i % numOut] as number) + (shift[channel] as number) * w;
     return w * (scale[channel] as number);
   });
-  const name = bias?.name ?? weight.name.replace(/weight$/, 'bias');
+  const name = bias?.name ?? biasName(weight);
   return {
     weight: { ...weight, values },
     bias: { kind: 'constant', name, shape: [numOut], values: Float32Array.from(constant) },
@@ -112,4 +127,8 @@ function taken(
 function withOperands(op: GraphOp, replaced: (value: GraphValue) => GraphValue): GraphOp {
   if (op.kind === 'concat') return { ...op, xs: op.xs.map(replaced) };
   return 'x' in op ? { ...op, x: replaced(op.x) } : { ...op, a: replaced(op.a), b: replaced(op.b) };
+}
+
+function biasName({ name }: Constant): string {
+  return name.endsWith('.weight') ? name.replace(/weight$/, 'bias') : `${name}.bias`;
 }

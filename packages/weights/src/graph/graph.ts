@@ -11,6 +11,8 @@ export type GraphOp =
       readonly bias: Constant | null;
       readonly stride: number;
       readonly padding: Padding;
+      /** Each input channel has its own filters, so the filter is [H, W, 1, O]. */
+      readonly isDepthwise?: boolean;
     }
   /** y = (x − mean) / √(variance + ε) · scale + offset over the last axis. */
   | {
@@ -24,6 +26,7 @@ export type GraphOp =
     }
   | { readonly kind: 'prelu'; readonly x: GraphValue; readonly slope: Constant }
   | { readonly kind: 'relu' | 'sigmoid'; readonly x: GraphValue }
+  | { readonly kind: 'unary'; readonly name: (typeof UNARY_OPS)[number]; readonly x: GraphValue }
   /** Padding never wins. */
   | {
       readonly kind: 'maxPool';
@@ -31,6 +34,8 @@ export type GraphOp =
       readonly size: Sides;
       readonly stride: Sides;
       readonly padding: number;
+      /** This replaces `padding` where the sides differ. */
+      readonly sides?: Padding;
     }
   | { readonly kind: 'averagePool'; readonly x: GraphValue; readonly size: Sides; readonly stride: Sides }
   /** With zeros, for what has no padding of its own. */
@@ -44,11 +49,16 @@ export type GraphOp =
   /** Over features: [B, F] → [B, 1]. */
   | { readonly kind: 'sum'; readonly x: GraphValue }
   | { readonly kind: 'flatten'; readonly x: GraphValue }
+  /** [B, C] → [B, 1, 1, C]. */
+  | { readonly kind: 'unflatten'; readonly x: GraphValue }
   | { readonly kind: 'linear'; readonly x: GraphValue; readonly weight: Constant; readonly bias: Constant | null }
   | { readonly kind: Elementwise; readonly a: GraphValue; readonly b: GraphValue };
 
-/** Of two values of one shape, or of one and a single number, for all images or for each. */
-export type Elementwise = 'add' | 'multiply' | 'divide' | 'maximum' | 'power';
+/** These have the same name and meaning in tfjs, TensorFlow and ONNX. */
+export const UNARY_OPS = ['Abs', 'Elu', 'Erf', 'Exp', 'Log', 'Neg', 'Softplus', 'Sqrt', 'Tanh'] as const;
+
+/** The operands have the same rank, or one is a single number or a constant with one number for each channel. */
+export type Elementwise = 'add' | 'subtract' | 'multiply' | 'divide' | 'maximum' | 'minimum' | 'power';
 
 /** Height and width, in cells. */
 export type Sides = readonly [height: number, width: number];
@@ -91,11 +101,15 @@ export function operands(op: GraphOp): GraphValue[] {
     case 'rows':
     case 'mean':
     case 'sum':
+    case 'unary':
+    case 'unflatten':
     case 'flatten':
       return [op.x];
     case 'concat':
       return [...op.xs];
     case 'add':
+    case 'subtract':
+    case 'minimum':
     case 'multiply':
     case 'divide':
     case 'maximum':

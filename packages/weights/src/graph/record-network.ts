@@ -1,25 +1,53 @@
 import type { Network } from '@circlet/backbone';
 import type { TensorMap } from '@circlet/checkpoint';
-import type { Tensor, Tensor4D } from '@tensorflow/tfjs-core';
+import * as tf from '@tensorflow/tfjs-core';
+import { UnsupportedOpError } from '../errors.ts';
 import type { Computed } from './graph.ts';
 import { recording } from './recorder-backend.ts';
 
-/** What a network computes in evaluation, from images to embeddings, recorded from its own forward pass. */
+/** What a network computes in evaluation, from images to embeddings, recorded from its own forward pass. @throws UnsupportedOpError */
 export async function recordNetwork(network: Network, tensors: TensorMap): Promise<Computed> {
+  using _methods = chainedOps();
   return await recording(({ input, constant, valueOf }) => {
-    const given = (specs: readonly { readonly name: string }[]): Record<string, Tensor> =>
+    const given = (specs: readonly { readonly name: string }[]): Record<string, tf.Tensor> =>
       Object.fromEntries(
         specs.map(({ name }) => {
           const { shape, values } = tensors.get(name) as { shape: readonly number[]; values: Float32Array };
           return [name, constant({ name, shape, values })];
         }),
       );
-    const { embeddings_BD } = network.forward(input([1, ...network.inputShape]) as Tensor4D, {
+    const { embeddings_BD } = network.forward(input([1, ...network.inputShape]) as tf.Tensor4D, {
       parameters: given(network.parameters),
       buffers: given(network.buffers),
       training: false,
       batchNorm: 'per-shard',
     });
     return valueOf(embeddings_BD) as Computed;
+  }).catch((error: unknown) => {
+    throw unsupportedOp(error) ?? error;
   });
+}
+
+/** Lends tensors methods such as `x.relu()`. A worker has them from the union package of tfjs, which an export does not load. */
+function chainedOps(): Disposable {
+  const prototype = tf.Tensor.prototype as unknown as Record<string, unknown>;
+  const concat = (x: tf.Tensor, others: tf.Tensor | tf.Tensor[], axis?: number): tf.Tensor =>
+    tf.concat([x, others].flat(), axis);
+  const ops = Object.entries<unknown>({ ...tf, concat }).filter(
+    ([name, op]) => typeof op === 'function' && !(name in prototype),
+  );
+  for (const [name, op] of ops) {
+    prototype[name] = function (this: tf.Tensor, ...args: unknown[]): unknown {
+      return (op as (...all: unknown[]) => unknown)(this, ...args);
+    };
+  }
+  return { [Symbol.dispose]: () => ops.forEach(([name]) => delete prototype[name]) };
+}
+
+/** Finds the refusal of the recorder or of tfjs, which a plugin's error has as its cause. */
+function unsupportedOp(error: unknown): UnsupportedOpError | undefined {
+  if (!(error instanceof Error)) return undefined;
+  if (error instanceof UnsupportedOpError) return error;
+  const kernel = /Kernel '(\w+)' not registered/.exec(error.message)?.[1];
+  return kernel === undefined ? unsupportedOp(error.cause) : new UnsupportedOpError(kernel);
 }

@@ -1,10 +1,31 @@
-import type * as tf from '@tensorflow/tfjs-core';
-import type { Constant, Elementwise, GraphOp, GraphValue, Padding, Sides } from './graph.ts';
+import * as tf from '@tensorflow/tfjs-core';
+import { UnsupportedOpError } from '../errors.ts';
+import {
+  type Constant,
+  type Elementwise,
+  type GraphOp,
+  type GraphValue,
+  type Padding,
+  type Sides,
+  UNARY_OPS,
+} from './graph.ts';
 
 /** A kernel's arguments: tensors by name, attributes. */
 interface Call {
   readonly inputs: tf.NamedTensorInfoMap | tf.TensorInfo[];
   readonly attrs?: tf.NamedAttrMap | undefined;
+}
+
+/** A call as a kernel's recording sees it. */
+interface Recording extends Call {
+  /** Returns what an input stands for. Its shape may differ from the tensor's by sides of 1. */
+  value(input: string): GraphValue;
+  /** Returns an input that must be a map [B, H, W, C]. */
+  map(input: string): GraphValue;
+  /** Returns an input that must not depend on the images. */
+  constant(input: string): Constant;
+  /** Refuses the op unless the condition holds. `form` describes the use that is refused. */
+  only(condition: boolean, form: string): void;
 }
 
 /** Cells before and behind, for each of four axes. */
@@ -14,151 +35,341 @@ type Around4D = readonly [Around, Around, Around, Around];
 /**
  * The tfjs kernels that networks in evaluation call, each as an op of the graph. Padding goes into the convolution behind it, a sum
  * with one number for each channel into the convolution or linear layer before it; what only adds or removes sides of 1 is no op at all.
+ * A plugin may call a kernel in a form that the graph has no op for, so each one checks its arguments.
  */
 export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.KernelFunc> {
   /** By the tensor that stands for the padded map. */
   const pads = new Map<object, Padding>();
   const kernels = new Map<string, tf.KernelFunc>();
+  let numNumbers = 0;
 
-  const kernel = (name: string, record: (call: Call & { value(input: string): GraphValue }) => tf.TensorInfo): void => {
+  const kernel = (name: string, record: (call: Recording) => tf.TensorInfo): void => {
     kernels.set(name, (call) => {
+      const only: Recording['only'] = (condition, form) => {
+        if (!condition) throw new UnsupportedOpError(`${name.replace(/^Circlet/, '')} ${form}`);
+      };
       const value = (input: string): GraphValue => {
         const tensor = inputOf(call, input);
-        const padding = name === 'CircletConv2d' ? undefined : pads.get(tensor.dataId);
+        const padding = pads.get(tensor.dataId);
         const x = recorder.valueFor(tensor);
-        return padding === undefined ? x : { kind: 'computed', shape: tensor.shape, op: { kind: 'pad', x, padding } };
+        return padding === undefined ? x : node({ kind: 'pad', x, padding }, tensor.shape);
       };
-      return record({ ...call, value });
+      const map = (input: string): GraphValue => {
+        const [x, { shape }] = [value(input), inputOf(call, input)];
+        if (x.kind !== 'constant' && x.shape.join() === shape.join() && shape.length === 4) return x;
+        const isOfFeatures =
+          x.kind === 'computed' && x.shape.length === 2 && shape.join() === [1, 1, 1, x.shape[1]].join();
+        only(isOfFeatures, `on [${shape.join(', ')}], which is not a map of the image`);
+        return node({ kind: 'unflatten', x }, shape);
+      };
+      const constant = (input: string): Constant => {
+        const x = value(input);
+        only(x.kind === 'constant', `with a computed ${input}`);
+        return x as Constant;
+      };
+      return record({ ...call, value, map, constant, only });
     });
   };
-  const computed = (op: GraphOp, shape: readonly number[]): tf.TensorInfo =>
-    recorder.tensorOf({ kind: 'computed', shape, op }, shape);
+  const computed = (op: GraphOp, shape: readonly number[], seenAs: readonly number[] = shape): tf.TensorInfo =>
+    recorder.tensorOf(node(op, shape), seenAs);
+  const number = (value: number): Constant => ({
+    kind: 'constant',
+    name: `number_${numNumbers++}`,
+    shape: [],
+    values: Float32Array.of(value),
+  });
 
-  kernel('PadV2', ({ value, attrs }) => {
-    const x = value('x');
-    const [, [top, bottom], [left, right]] = attrs?.['paddings'] as unknown as Around4D;
+  kernel('PadV2', ({ map, attrs, only }) => {
+    const x = map('x');
+    const [batch, [top, bottom], [left, right], channels] = attrs?.['paddings'] as unknown as Around4D;
+    only(
+      [...batch, ...channels, attrs?.['constantValue']].every((value) => value === 0),
+      'other than zeros around height and width',
+    );
     const [b = 0, h = 0, w = 0, c = 0] = x.shape;
     const padded = recorder.tensorOf(x, [b, h + top + bottom, w + left + right, c]);
     pads.set(padded.dataId, [top, bottom, left, right]);
     return padded;
   });
-  kernel('CircletConv2d', ({ value, inputs, attrs }) => {
+  const convolution = (
+    { map, inputs, only }: Recording,
+    filter: Constant,
+    stride: number,
+    pad: unknown,
+    isDepthwise = false,
+  ): tf.TensorInfo => {
+    only(pad === 'same' || pad === 'valid' || typeof pad === 'number', 'with a list of paddings');
     const given = inputOf({ inputs }, 'x');
-    const x = recorder.valueFor(given);
-    const filter = value('filter') as Constant;
-    const stride = attrs?.['stride'] as number;
+    const before = pads.get(given.dataId);
+    const x = before === undefined ? map('x') : recorder.valueFor(given);
     const [height = 0, width = 0, , numOut = 0] = filter.shape;
-    const isSame = attrs?.['padding'] === 'same';
-    const [top, bottom, left, right] = isSame
-      ? samePadding(given.shape, [height, width], stride)
-      : (pads.get(given.dataId) ?? [0, 0, 0, 0]);
-    const [b = 0, h = 0, w = 0] = x.shape;
-    const rows = Math.floor((h + top + bottom - height) / stride) + 1;
-    const columns = Math.floor((w + left + right - width) / stride) + 1;
-    const padding: Padding = [top, bottom, left, right];
-    return computed({ kind: 'convolution', x, filter, bias: null, stride, padding }, [b, rows, columns, numOut]);
+    const own =
+      pad === 'same'
+        ? samePadding(given.shape, [height, width], [stride, stride])
+        : allSides(pad === 'valid' ? 0 : (pad as number));
+    const padding = own.map((cells, side) => cells + (before?.[side] ?? 0)) as unknown as Padding;
+    const shape = windowedShape(x.shape, [height, width], [stride, stride], padding).with(3, numOut);
+    return computed(
+      { kind: 'convolution', x, filter, bias: null, stride, padding, ...(isDepthwise ? { isDepthwise } : {}) },
+      shape,
+    );
+  };
+  const strideOf = ({ attrs, only }: Recording): number => {
+    const [stride, other] = sidesOf(attrs?.['strides']);
+    only(stride === other, 'with two different strides');
+    only(
+      sidesOf(attrs?.['dilations'] ?? 1).every((rate) => rate === 1),
+      'with dilation',
+    );
+    only(
+      attrs?.['dataFormat'] === 'NHWC' && (attrs['dimRoundingMode'] ?? 'floor') === 'floor',
+      'in NCHW, or with rounding up',
+    );
+    return stride;
+  };
+  kernel('CircletConv2d', (call) =>
+    convolution(call, call.constant('filter'), call.attrs?.['stride'] as number, call.attrs?.['padding']),
+  );
+  kernel('Conv2D', (call) => convolution(call, call.constant('filter'), strideOf(call), call.attrs?.['pad']));
+  kernel('DepthwiseConv2dNative', (call) => {
+    const filter = call.constant('filter');
+    const [height = 0, width = 0, numIn = 0, multiplier = 0] = filter.shape;
+    return convolution(
+      call,
+      { ...filter, shape: [height, width, 1, numIn * multiplier] },
+      strideOf(call),
+      call.attrs?.['pad'],
+      true,
+    );
   });
-  kernel('CircletBatchNormInference', ({ value, inputs, attrs }) => {
+  kernel('CircletBatchNormInference', ({ value, constant, inputs, attrs }) => {
     const x = value('x');
-    const [scale, offset, mean, variance] = (['scale', 'offset', 'mean', 'variance'] as const).map(
-      (name) => value(name) as Constant,
-    ) as [Constant, Constant, Constant, Constant];
+    const [scale, offset, mean, variance] = [
+      constant('scale'),
+      constant('offset'),
+      constant('mean'),
+      constant('variance'),
+    ];
     const epsilon = attrs?.['epsilon'] as number;
-    const op: GraphOp = { kind: 'batchNorm', x, scale, offset, mean, variance, epsilon };
-    return recorder.tensorOf({ kind: 'computed', shape: x.shape, op }, inputOf({ inputs }, 'x').shape);
+    return computed(
+      { kind: 'batchNorm', x, scale, offset, mean, variance, epsilon },
+      x.shape,
+      inputOf({ inputs }, 'x').shape,
+    );
   });
-  kernel('CircletPrelu', ({ value }) => {
-    const x = value('x');
-    return computed({ kind: 'prelu', x, slope: value('alpha') as Constant }, x.shape);
-  });
-  kernel('CircletRelu', ({ value }) => {
-    const x = value('x');
-    return computed({ kind: 'relu', x }, x.shape);
-  });
-  kernel('Sigmoid', ({ value }) => {
-    const x = value('x');
-    return computed({ kind: 'sigmoid', x }, x.shape);
-  });
-  kernel('CircletBiasAdd', ({ value }) => {
-    const x = value('x');
-    const bias = value('bias') as Constant;
+  const pointwise = (name: string, opOf: (x: GraphValue, call: Recording) => GraphOp): void =>
+    kernel(name, (call) => {
+      const x = call.value('x');
+      call.only(x.kind !== 'constant' || x.values.length === 1, 'of a weight');
+      return computed(opOf(x, call), x.shape, inputOf(call, 'x').shape);
+    });
+  for (const name of ['CircletPrelu', 'Prelu']) {
+    pointwise(name, (x, { constant, only }) => {
+      const slope = constant('alpha');
+      only(isPerChannel(slope), 'with a slope for each position');
+      return { kind: 'prelu', x, slope: { ...slope, shape: [slope.values.length] } };
+    });
+  }
+  for (const name of ['CircletRelu', 'Relu']) pointwise(name, (x) => ({ kind: 'relu', x }));
+  for (const name of UNARY_OPS) pointwise(name, (x) => ({ kind: 'unary', name, x }));
+  pointwise('Sigmoid', (x) => ({ kind: 'sigmoid', x }));
+  pointwise('Relu6', (x) => ({ kind: 'minimum', a: node({ kind: 'relu', x }, x.shape), b: number(6) }));
+  pointwise('LeakyRelu', (x, { attrs }) => ({
+    kind: 'prelu',
+    x,
+    slope: { ...number(attrs?.['alpha'] as number), shape: [1] },
+  }));
+  pointwise('Square', (x) => ({ kind: 'multiply', a: x, b: x }));
+  pointwise('Rsqrt', (x) => ({ kind: 'power', a: x, b: number(-0.5) }));
+  pointwise('ClipByValue', (x, { attrs }) => ({
+    kind: 'minimum',
+    a: node({ kind: 'maximum', a: x, b: number(attrs?.['clipValueMin'] as number) }, x.shape),
+    b: number(attrs?.['clipValueMax'] as number),
+  }));
+  kernel('CircletBiasAdd', ({ value, constant, inputs }) => {
+    const [x, bias, { shape }] = [value('x'), constant('bias'), inputOf({ inputs }, 'x')];
     return x.kind === 'computed' && x.op.kind === 'convolution' && x.op.bias === null
-      ? computed({ ...x.op, bias }, x.shape)
-      : computed({ kind: 'add', a: x, b: bias }, x.shape);
+      ? computed({ ...x.op, bias }, x.shape, shape)
+      : computed({ kind: 'add', a: x, b: bias }, x.shape, shape);
   });
-  kernel('MaxPool', ({ value, attrs }) => {
-    const x = value('x');
-    const [size, stride] = [sidesOf(attrs?.['filterSize']), sidesOf(attrs?.['strides'])];
-    const padding = attrs?.['pad'] === 'valid' ? 0 : sidesOf(attrs?.['pad'])[0];
-    return computed({ kind: 'maxPool', x, size, stride, padding }, pooledShape(x.shape, size, stride, padding));
+  const windowOf = ({ map, attrs, only }: Recording): { x: GraphValue; size: Sides; stride: Sides; sides: Padding } => {
+    const x = map('x');
+    const [size, stride, pad] = [sidesOf(attrs?.['filterSize']), sidesOf(attrs?.['strides']), attrs?.['pad']];
+    only(
+      !Array.isArray(pad) && (attrs?.['dimRoundingMode'] ?? 'floor') === 'floor',
+      'with a list of paddings, or with rounding up',
+    );
+    return {
+      x,
+      size,
+      stride,
+      sides: pad === 'same' ? samePadding(x.shape, size, stride) : allSides(pad === 'valid' ? 0 : (pad as number)),
+    };
+  };
+  kernel('MaxPool', (call) => {
+    const { x, size, stride, sides } = windowOf(call);
+    const [padding] = sides;
+    const uneven = sides.every((cells) => cells === padding) ? {} : { sides };
+    return computed(
+      { kind: 'maxPool', x, size, stride, padding, ...uneven },
+      windowedShape(x.shape, size, stride, sides),
+    );
   });
-  kernel('AvgPool', ({ value, attrs }) => {
-    const x = value('x');
-    const [size, stride] = [sidesOf(attrs?.['filterSize']), sidesOf(attrs?.['strides'])];
-    if (attrs?.['pad'] !== 'valid') throw new Error('an average pooling with padding of its own');
-    return computed({ kind: 'averagePool', x, size, stride }, pooledShape(x.shape, size, stride, 0));
+  kernel('AvgPool', (call) => {
+    const { x, size, stride, sides } = windowOf(call);
+    call.only(
+      sides.every((cells) => cells === 0),
+      'with padding',
+    );
+    return computed({ kind: 'averagePool', x, size, stride }, windowedShape(x.shape, size, stride, sides));
   });
-  // To float32, of which all is already.
-  kernel('Cast', ({ value, inputs }) => recorder.tensorOf(value('x'), inputOf({ inputs }, 'x').shape));
-  kernel('Slice', ({ value, attrs }) => {
-    const x = value('x');
-    const [, first = 0] = attrs?.['begin'] as unknown as number[];
-    const [, given = 0] = attrs?.['size'] as unknown as number[];
-    const [b = 0, h = 0, w = 0, c = 0] = x.shape;
-    const count = given === -1 ? h - first : given;
-    return computed({ kind: 'rows', x, first, count }, [b, count, w, c]);
+  for (const name of ['Identity', 'Cast']) {
+    kernel(name, ({ value, inputs, attrs, only }) => {
+      only((attrs?.['dtype'] ?? 'float32') === 'float32', 'to a type other than float32');
+      return recorder.tensorOf(value('x'), inputOf({ inputs }, 'x').shape);
+    });
+  }
+  kernel('Slice', ({ map, inputs, attrs, only }) => {
+    const x = map('x');
+    const [begin, size] = tf.slice_util.parseSliceParams(
+      inputOf({ inputs }, 'x'),
+      attrs?.['begin'] as number[],
+      attrs?.['size'] as number[],
+    ) as [number[], number[]];
+    only(
+      size.every((side, axis) => axis === 1 || side === x.shape[axis]),
+      'along another axis than the height',
+    );
+    return computed({ kind: 'rows', x, first: begin[1] ?? 0, count: size[1] ?? 0 }, size);
   });
-  kernel('Concat', ({ value, inputs }) => {
-    const xs = (inputs as tf.TensorInfo[]).map((_, index) => value(String(index)));
-    const [first] = xs as [GraphValue];
+  kernel('Concat', ({ value, map, inputs, attrs, only }) => {
+    const tensors = inputs as tf.TensorInfo[];
+    const rank = tensors[0]?.shape.length ?? 0;
+    only(axesOf(attrs?.['axis'], rank) === String(rank - 1), 'along another axis than the last');
+    const xs = tensors.map((_, index) => (rank === 4 ? map : value)(String(index)));
+    only(
+      xs.every((x) => x.kind !== 'constant' && x.shape.length === rank),
+      'of something other than maps or features',
+    );
     const width = xs.reduce((sum, { shape }) => sum + (shape.at(-1) ?? 0), 0);
-    return computed({ kind: 'concat', xs }, [...first.shape.slice(0, -1), width]);
+    return computed({ kind: 'concat', xs }, [...(xs[0]?.shape.slice(0, -1) ?? []), width]);
   });
-  kernel('Mean', ({ value }) => {
-    const x = value('x');
-    return computed({ kind: 'mean', x }, [x.shape[0] ?? 1, x.shape[3] ?? 1]);
+  const globalPool = (name: string, opOf: (x: GraphValue) => GraphOp): void =>
+    kernel(name, ({ map, attrs, only }) => {
+      const x = map('x');
+      only(
+        axesOf(attrs?.['axis'] ?? attrs?.['reductionIndices'], 4) === '1,2',
+        'over other axes than height and width',
+      );
+      const [b = 1, , , c = 1] = x.shape;
+      return computed(opOf(x), [b, c], attrs?.['keepDims'] === true ? [b, 1, 1, c] : [b, c]);
+    });
+  globalPool('Mean', (x) => ({ kind: 'mean', x }));
+  globalPool('Max', (x) => {
+    const [b = 1, h = 1, w = 1, c = 1] = x.shape;
+    return { kind: 'flatten', x: node({ kind: 'maxPool', x, size: [h, w], stride: [h, w], padding: 0 }, [b, 1, 1, c]) };
   });
-  kernel('Sum', ({ value }) => {
-    const x = value('x');
-    return computed({ kind: 'sum', x }, [x.shape[0] ?? 1, 1]);
+  kernel('Sum', ({ value, inputs, attrs, only }) => {
+    const [x, { shape }] = [value('x'), inputOf({ inputs }, 'x')];
+    const isOfFeatures = x.kind === 'computed' && x.shape.length === 2 && shape.join() === x.shape.join();
+    only(isOfFeatures && axesOf(attrs?.['axis'], 2) === '1', 'over another axis than the features');
+    return computed({ kind: 'sum', x }, [1, 1], attrs?.['keepDims'] === true ? [1, 1] : [1]);
   });
-  kernel('Reshape', ({ value, inputs, attrs }) => {
-    const x = value('x');
-    const wanted = attrs?.['shape'] as unknown as number[];
-    const shape = wanted.map((side) => (side === -1 ? missingSide(inputOf({ inputs }, 'x').shape, wanted) : side));
-    const isFlattened = x.kind === 'computed' && x.shape.length === 4 && shape.length === 2;
-    if (!isFlattened && withoutOnes(x.shape) === withoutOnes(shape)) return recorder.tensorOf(x, shape);
-    return computed({ kind: 'flatten', x }, shape);
+  const reshaped = ({ value, only }: Recording, input: string, shape: readonly number[]): tf.TensorInfo => {
+    const x = value(input);
+    if (x.kind !== 'constant' && x.shape.length === 4 && shape.length === 2 && shape[0] === 1)
+      return computed({ kind: 'flatten', x }, shape);
+    only(withoutOnes(x.shape) === withoutOnes(shape), `from [${x.shape.join(', ')}] to [${shape.join(', ')}]`);
+    return recorder.tensorOf(x, shape);
+  };
+  kernel('Reshape', (call) => {
+    const wanted = call.attrs?.['shape'] as unknown as number[];
+    return reshaped(
+      call,
+      'x',
+      wanted.map((side) => (side === -1 ? missingSide(inputOf(call, 'x').shape, wanted) : side)),
+    );
   });
-  kernel('BatchMatMul', ({ value }) => {
-    const weight = value('b') as Constant;
-    const given = value('a');
-    const numIn = weight.shape[0] as number;
+  kernel('ExpandDims', (call) => {
+    const [{ shape }, dim] = [inputOf(call, 'input'), call.attrs?.['dim'] as number];
+    return reshaped(call, 'input', shape.toSpliced(dim < 0 ? shape.length + 1 + dim : dim, 0, 1));
+  });
+  kernel('BatchMatMul', ({ value, constant, inputs, attrs, only }) => {
+    const [given, weight] = [value('a'), constant('b')];
+    const [numIn = 0, numOut = 0] = weight.shape;
+    only(attrs?.['transposeA'] !== true && attrs?.['transposeB'] !== true, 'with a transposed operand');
+    const isOfFeatures =
+      given.kind !== 'constant' && weight.shape.length === 2 && tf.util.sizeFromShape([...given.shape]) === numIn;
+    only(isOfFeatures, 'other than features [batch, F] times a weight [F, D]');
     // A map of one cell is flattened by taking its sides of 1 away, which is no op here.
-    const x: GraphValue =
-      given.shape.length === 2 ? given : { kind: 'computed', shape: [1, numIn], op: { kind: 'flatten', x: given } };
-    return computed({ kind: 'linear', x, weight, bias: null }, [x.shape[0] ?? 1, weight.shape[1] ?? 0]);
+    const x = given.shape.length === 2 ? given : node({ kind: 'flatten', x: given }, [1, numIn]);
+    return computed(
+      { kind: 'linear', x, weight, bias: null },
+      [1, numOut],
+      inputOf({ inputs }, 'a').shape.with(-1, numOut),
+    );
   });
   const elementwise = (name: string, kind: Elementwise): void =>
-    kernel(name, ({ value }) => {
-      const [a, b] = [value('a'), value('b')];
-      if (
-        kind === 'add' &&
-        b.kind === 'constant' &&
-        a.kind === 'computed' &&
-        a.op.kind === 'linear' &&
-        a.op.bias === null
-      ) {
-        return computed({ ...a.op, bias: b }, a.shape);
+    kernel(name, ({ value, map, inputs, only }) => {
+      const shape = tf.backend_util.assertAndGetBroadcastShape(
+        inputOf({ inputs }, 'a').shape,
+        inputOf({ inputs }, 'b').shape,
+      );
+      const operand = (input: string): GraphValue => {
+        const [x, own] = [value(input), inputOf({ inputs }, input).shape];
+        if (x.shape.length <= 1 && tf.util.sizeFromShape([...x.shape]) === 1) return x;
+        if (x.kind === 'constant') {
+          only(
+            isPerChannel({ ...x, shape: own }) && shape[0] === 1,
+            'with a constant that is not one number for each channel',
+          );
+          return { ...x, shape: [x.values.length] };
+        }
+        if (shape.length === 4) return map(input);
+        only(
+          shape.length === 2 && own.join() === x.shape.join(),
+          `on [${own.join(', ')}], which is neither a map nor features`,
+        );
+        return x;
+      };
+      const [a, b] = [operand('a'), operand('b')];
+      const isOfImage = a.shape.length > 1 || b.shape.length > 1;
+      only(isOfImage || tf.util.sizeFromShape(shape) === 1, 'of weights alone');
+      const takesBias =
+        a.kind === 'computed' && (a.op.kind === 'linear' || a.op.kind === 'convolution') && a.op.bias === null;
+      if (kind === 'add' && takesBias && b.kind === 'constant' && b.values.length === a.shape.at(-1)) {
+        return computed({ ...a.op, bias: b } as GraphOp, a.shape, shape);
       }
-      return computed({ kind, a, b }, a.shape.length >= b.shape.length ? a.shape : b.shape);
+      return computed({ kind, a, b }, isOfImage ? shape : [1], shape);
     });
   elementwise('Add', 'add');
+  elementwise('Sub', 'subtract');
   elementwise('Multiply', 'multiply');
   elementwise('RealDiv', 'divide');
   elementwise('Maximum', 'maximum');
+  elementwise('Minimum', 'minimum');
   elementwise('Pow', 'power');
   return kernels;
+}
+
+function node(op: GraphOp, shape: readonly number[]): GraphValue {
+  return { kind: 'computed', shape, op };
+}
+
+function isPerChannel({ shape, values }: Constant): boolean {
+  return values.length === (shape.at(-1) ?? 1);
+}
+
+/** Returns the axes of an attribute in a form that can be compared: `1,2`. */
+function axesOf(given: unknown, rank: number): string {
+  return ([given ?? []].flat() as number[])
+    .map((axis) => (axis + rank) % rank)
+    .sort()
+    .join();
+}
+
+function allSides(cells: number): Padding {
+  return [cells, cells, cells, cells];
 }
 
 function inputOf({ inputs }: Pick<Call, 'inputs'>, name: string): tf.TensorInfo {
@@ -166,16 +377,12 @@ function inputOf({ inputs }: Pick<Call, 'inputs'>, name: string): tf.TensorInfo 
 }
 
 /** TensorFlow's SAME: what is odd goes below and to the right. */
-function samePadding(
-  [, h = 0, w = 0]: readonly number[],
-  [height, width]: readonly [number, number],
-  stride: number,
-): Padding {
-  const sides = (side: number, size: number): [number, number] => {
-    const total = Math.max(0, (Math.ceil(side / stride) - 1) * stride + size - side);
+function samePadding([, h = 0, w = 0]: readonly number[], size: Sides, stride: Sides): Padding {
+  const sides = (side: number, axis: 0 | 1): [number, number] => {
+    const total = Math.max(0, (Math.ceil(side / stride[axis]) - 1) * stride[axis] + size[axis] - side);
     return [Math.floor(total / 2), Math.ceil(total / 2)];
   };
-  return [...sides(h, height), ...sides(w, width)];
+  return [...sides(h, 0), ...sides(w, 1)];
 }
 
 /** One number for both sides, or one for each. */
@@ -183,14 +390,14 @@ function sidesOf(given: unknown): Sides {
   return Array.isArray(given) ? (given as unknown as Sides) : [given as number, given as number];
 }
 
-function pooledShape(
+function windowedShape(
   [b = 0, h = 0, w = 0, c = 0]: readonly number[],
   size: Sides,
   stride: Sides,
-  padding: number,
+  [top, bottom, left, right]: Padding,
 ): number[] {
-  const cells = (side: number, axis: 0 | 1): number => Math.floor((side + 2 * padding - size[axis]) / stride[axis]) + 1;
-  return [b, cells(h, 0), cells(w, 1), c];
+  const cells = (side: number, axis: 0 | 1): number => Math.floor((side - size[axis]) / stride[axis]) + 1;
+  return [b, cells(h + top + bottom, 0), cells(w + left + right, 1), c];
 }
 
 function missingSide(shape: readonly number[], wanted: readonly number[]): number {

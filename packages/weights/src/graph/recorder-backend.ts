@@ -55,8 +55,9 @@ class RecorderBackend extends tf.KernelBackend implements Recorder {
     return { dataId, shape: [...shape], dtype: 'float32' };
   }
 
-  valueFor({ dataId }: tf.TensorInfo): GraphValue {
-    return this.values.get(dataId) as GraphValue;
+  valueFor({ dataId, shape }: tf.TensorInfo): GraphValue {
+    // A tensor of another backend is a constant that the network made before it ran.
+    return this.values.get(dataId) ?? (this.values.get(this.write(tf.engine().readSync(dataId), shape)) as GraphValue);
   }
 
   /** Numbers that an op was given as they are. */

@@ -7,6 +7,7 @@ import {
   type GraphOp,
   type GraphValue,
   inOrder,
+  operands,
 } from '../graph/graph.ts';
 import { toTorch } from '../layout.ts';
 import { writing } from '../write-weights.ts';
@@ -54,7 +55,17 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
     written.add(value.name);
     return value.name;
   };
-  for (const value of inOrder(output)) {
+  const order = inOrder(output);
+  // Only a linear layer can take features in ONNX's order, by reordering its weights. For anything else the map is transposed first.
+  const needOurOrder = new Set([
+    output,
+    ...order.flatMap((value) => (value.kind === 'computed' && value.op.kind !== 'linear' ? operands(value.op) : [])),
+  ]);
+  const isTransposed = (value: GraphValue): boolean => {
+    const channels = channelsBehind(value);
+    return channels > 0 && channels !== value.shape[1] && needOurOrder.has(value);
+  };
+  for (const value of order) {
     if (value.kind === 'constant') continue; // with what takes it, which knows its layout
     if (value.kind === 'input') {
       const [, h = 0, w = 0, c = 0] = value.shape;
@@ -70,7 +81,21 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
       initializer.push(wholeTensor(`${name}_${what}`, values));
       return `${name}_${what}`;
     };
-    node.push({ ...onnxNode(value.op, of, constant, whole), output: [name], name });
+    const { op } = value;
+    if (op.kind === 'flatten' && isTransposed(value)) {
+      const transposed = `${name}_transposed`;
+      node.push({
+        opType: 'Transpose',
+        input: [of(op.x)],
+        attribute: [integers('perm', [0, 2, 3, 1])],
+        output: [transposed],
+        name: transposed,
+      });
+      node.push({ ...onnxNode(op, () => transposed, constant, whole, 0), output: [name], name });
+      continue;
+    }
+    const channels = op.kind === 'linear' && !isTransposed(op.x) ? channelsBehind(op.x) : 0;
+    node.push({ ...onnxNode(op, of, constant, whole, channels), output: [name], name });
   }
   return {
     node,
@@ -86,13 +111,22 @@ type WholeNumbers = (what: string, values: readonly number[]) => string;
 
 type Named = (value: Constant, as?: Pick<Constant, 'shape' | 'values'>) => string;
 
-const ELEMENTWISE = { add: 'Add', multiply: 'Mul', divide: 'Div', maximum: 'Max', power: 'Pow' } as const;
+const ELEMENTWISE = {
+  add: 'Add',
+  subtract: 'Sub',
+  minimum: 'Min',
+  multiply: 'Mul',
+  divide: 'Div',
+  maximum: 'Max',
+  power: 'Pow',
+} as const;
 
 function onnxNode(
   op: GraphOp,
   of: (value: GraphValue) => string,
   constant: Named,
   whole: WholeNumbers,
+  flattenedChannels: number,
 ): onnx.NodeProto.$Properties {
   switch (op.kind) {
     case 'convolution': {
@@ -106,6 +140,7 @@ function onnxNode(
           integers('kernel_shape', [height, width]),
           integers('strides', [op.stride, op.stride]),
           integers('pads', [top, left, bottom, right]),
+          ...(op.isDepthwise === true ? [integer('group', op.x.shape[3] ?? 1)] : []),
         ],
       };
     }
@@ -124,16 +159,20 @@ function onnxNode(
       return { opType: 'Relu', input: [of(op.x)] };
     case 'sigmoid':
       return { opType: 'Sigmoid', input: [of(op.x)] };
-    case 'maxPool':
+    case 'unary':
+      return { opType: op.name, input: [of(op.x)] };
+    case 'maxPool': {
+      const [top, bottom, left, right] = op.sides ?? [op.padding, op.padding, op.padding, op.padding];
       return {
         opType: 'MaxPool',
         input: [of(op.x)],
         attribute: [
           integers('kernel_shape', op.size),
           integers('strides', op.stride),
-          integers('pads', [op.padding, op.padding, op.padding, op.padding]),
+          integers('pads', [top, left, bottom, right]),
         ],
       };
+    }
     case 'averagePool':
       return {
         opType: 'AveragePool',
@@ -157,17 +196,31 @@ function onnxNode(
       return { opType: 'ReduceSum', input: [of(op.x), whole('axes', [1])] };
     case 'flatten':
       return { opType: 'Flatten', input: [of(op.x)], attribute: [integer('axis', 1)] };
+    case 'unflatten':
+      return { opType: 'Unsqueeze', input: [of(op.x), whole('axes', [2, 3])] };
     case 'linear': {
-      const weight = constant(op.weight, toTorch(op.weight, channelsBehind(op.x)));
+      const weight = constant(op.weight, toTorch(op.weight, flattenedChannels));
       const bias = op.bias === null ? [] : [constant(op.bias)];
       return { opType: 'Gemm', input: [of(op.x), weight, ...bias], attribute: [integer('transB', 1)] };
     }
     case 'add':
+    case 'subtract':
     case 'multiply':
     case 'divide':
     case 'maximum':
-    case 'power':
-      return { opType: ELEMENTWISE[op.kind], input: [of(op.a), of(op.b)] };
+    case 'minimum':
+    case 'power': {
+      // Channels are the second axis of a map there.
+      const isOfMaps = op.a.shape.length === 4 || op.b.shape.length === 4;
+      const operand = (value: GraphValue): string =>
+        isOfMaps && value.kind === 'constant' && value.values.length > 1
+          ? constant(
+              { ...value, name: `${value.name}.map` },
+              { shape: [value.values.length, 1, 1], values: value.values },
+            )
+          : of(value);
+      return { opType: ELEMENTWISE[op.kind], input: [operand(op.a), operand(op.b)] };
+    }
   }
 }
 

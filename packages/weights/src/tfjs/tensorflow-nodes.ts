@@ -85,8 +85,15 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const { x, padding } = paddedInput(name, op);
         const strides = numbers(1, op.stride, op.stride, 1);
         const attr = { strides, dilations: numbers(1, 1, 1, 1), ...padding, data_format: NHWC };
-        const input = [x, of(op.filter)];
-        return withBias(name, add(op.bias === null ? name : inner('convolution'), 'Conv2D', input, attr), op.bias);
+        const [[height = 0, width = 0, , numOut = 0], numIn = 1] = [op.filter.shape, op.x.shape[3]];
+        const [type, filter] =
+          op.isDepthwise === true
+            ? [
+                'DepthwiseConv2dNative',
+                constant(inner('filter'), [height, width, numIn, numOut / numIn], op.filter.values),
+              ]
+            : ['Conv2D', of(op.filter)];
+        return withBias(name, add(op.bias === null ? name : inner('convolution'), type, [x, filter], attr), op.bias);
       }
       case 'batchNorm': {
         const { scale, offset, mean, variance, epsilon } = op;
@@ -111,12 +118,16 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         return add(name, 'Relu', [of(op.x)]);
       case 'sigmoid':
         return add(name, 'Sigmoid', [of(op.x)]);
+      case 'unary':
+        return add(name, op.name, [of(op.x)]);
       case 'maxPool': {
         const { size, stride, padding } = op;
-        const sides = Int32Array.of(0, 0, padding, padding, padding, padding, 0, 0);
+        const sides = Int32Array.of(0, 0, ...(op.sides ?? [padding, padding, padding, padding]), 0, 0);
         const around = constant(inner('sides'), [4, 2], sides);
         const lowest = constant(inner('lowest'), [], Float32Array.of(LOWEST));
-        const padded = padding === 0 ? of(op.x) : add(inner('padded'), 'PadV2', [of(op.x), around, lowest]);
+        const padded = sides.every((cells) => cells === 0)
+          ? of(op.x)
+          : add(inner('padded'), 'PadV2', [of(op.x), around, lowest]);
         return add(name, 'MaxPool', [padded], {
           ksize: numbers(1, ...size, 1),
           strides: numbers(1, ...stride, 1),
@@ -154,6 +165,11 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const numFeatures = op.x.shape.slice(1).reduce((product, side) => product * side, 1);
         return add(name, 'Reshape', [of(op.x), constant(inner('shape'), [2], Int32Array.of(-1, numFeatures))]);
       }
+      case 'unflatten':
+        return add(name, 'Reshape', [
+          of(op.x),
+          constant(inner('shape'), [4], Int32Array.of(-1, 1, 1, op.x.shape[1] ?? 1)),
+        ]);
       case 'linear': {
         const attr = { transpose_a: { b: false }, transpose_b: { b: false } };
         const input = [of(op.x), of(op.weight)];
@@ -161,6 +177,10 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
       }
       case 'add':
         return add(name, 'AddV2', [of(op.a), of(op.b)]);
+      case 'subtract':
+        return add(name, 'Sub', [of(op.a), of(op.b)]);
+      case 'minimum':
+        return add(name, 'Minimum', [of(op.a), of(op.b)]);
       case 'multiply':
         return add(name, 'Mul', [of(op.a), of(op.b)]);
       case 'divide':

@@ -1,0 +1,122 @@
+import { fp32 } from '@circlet/ops';
+import { describeValue } from '@circlet/plugins';
+import * as tf from '@tensorflow/tfjs-core';
+import { BackboneOptionsError } from '../errors.ts';
+import { childPath, moduleScope } from '../layers/module.ts';
+import type { ForwardContext, Network } from '../network.ts';
+import { networkTable } from '../network-table.ts';
+import { type ConvertedLayer, convertLayer } from './convert-layer.ts';
+import type { SymbolicValue, TfjsLayer, TfjsModel } from './layers-model-types.ts';
+
+/** A `tf.LayersModel` or `tf.Sequential`. */
+export interface LayersModelLike {
+  readonly inputs: readonly unknown[];
+  readonly outputs: readonly unknown[];
+  readonly layers: readonly unknown[];
+}
+
+/**
+ * Turns a tfjs layers model into a backbone for the compiled, data-parallel training step. Training starts from the model's current
+ * weights and moving statistics, leaves frozen layers as they are, and adds the weight regularizers to the loss. The model itself is
+ * not changed.
+ *
+ * @param model It has one input [batch, height, width, channels] and one output [batch, embeddingDimension].
+ * @returns What the `build` function of `defineBackbone` returns.
+ * @throws BackboneOptionsError (`CIRCLET_BACKBONE_OPTIONS`) that names what is not supported
+ * @example
+ * const model = await tf.loadLayersModel(…);
+ * export default defineBackbone({ name: 'my-model', build: () => fromLayersModel(model) });
+ */
+export function fromLayersModel(model: LayersModelLike): Network {
+  const root = checkedModel(model);
+  const [input, output] = [root.inputs[0], root.outputs[0]] as [SymbolicValue, SymbolicValue];
+  const table = networkTable();
+  const scope = moduleScope(table);
+  const trainable = new Set(root.trainableWeights);
+  const converted = new Map<TfjsLayer, ConvertedLayer>();
+  const declare = ({ layers }: TfjsModel, path: string): void =>
+    layers.forEach((layer, index) => {
+      const own = childPath(path, stableName(layer, index));
+      if (isModel(layer)) declare(layer, own);
+      else if (!converted.has(layer)) converted.set(layer, convertLayer(layer, own, scope, trainable));
+    });
+  declare(root, '');
+
+  const run = ({ inputs, outputs }: TfjsModel, given: readonly tf.Tensor[], context: ForwardContext): tf.Tensor[] => {
+    const known = new Map(inputs.map((symbolic, index) => [symbolic, given[index] as tf.Tensor]));
+    // The outputs of one call share their list of inputs.
+    const calls = new Map<SymbolicValue['inputs'], { layer: TfjsLayer; results: readonly tf.Tensor[] }>();
+    const valueOf = (symbolic: SymbolicValue): tf.Tensor => {
+      const value = known.get(symbolic);
+      if (value !== undefined) return value;
+      const { sourceLayer: layer, callArgs, outputTensorIndex = 0 } = symbolic;
+      let call = calls.get(symbolic.inputs);
+      if (call?.layer !== layer) {
+        const operands = symbolic.inputs.map(valueOf);
+        const results = isModel(layer)
+          ? run(layer, operands, context)
+          : (converted.get(layer) as ConvertedLayer).run(operands, context, callArgs);
+        calls.set(symbolic.inputs, (call = { layer, results }));
+      }
+      const result = call.results[outputTensorIndex] as tf.Tensor;
+      known.set(symbolic, result);
+      return result;
+    };
+    return outputs.map(valueOf);
+  };
+
+  const [, height, width, channels] = input.shape;
+  return {
+    name: 'layers-model',
+    // A side that the model leaves open is 0.
+    inputShape: [height ?? 0, width ?? 0, channels ?? 0],
+    embeddingDimension: output.shape[1] as number,
+    parameters: table.parameters,
+    buffers: table.buffers,
+    folded: table.folded(),
+    forward(images_BHWC, context) {
+      const [embeddings_BD] = run(root, [images_BHWC], context) as [tf.Tensor2D];
+      const result = { embeddings_BD, features_BD: embeddings_BD };
+      if (!context.training) return result;
+      return fp32(() => {
+        const penalties = [...converted.values()].flatMap((layer) => layer.penalties(context));
+        return penalties.length === 0 ? result : { ...result, penalty: tf.addN(penalties) };
+      });
+    },
+  };
+}
+
+function isModel(layer: unknown): layer is TfjsModel {
+  return Array.isArray((layer as Partial<TfjsModel> | null | undefined)?.layers);
+}
+
+function checkedModel(model: unknown): TfjsModel {
+  const refuse = (problem: string): never => {
+    throw new BackboneOptionsError('fromLayersModel', [problem]);
+  };
+  if (!isModel(model)) return refuse(`expected a tf.LayersModel, got ${describeValue(model)}`);
+  const shapes = (values: readonly SymbolicValue[] = []): string =>
+    values.map(({ shape }) => `[${['batch', ...shape.slice(1).map(String)].join(', ')}]`).join(' and ') || 'none';
+  const { inputs, outputs } = model as Partial<TfjsModel>;
+  if (inputs?.length !== 1 || inputs[0]?.shape.length !== 4) {
+    refuse(`expected one input [batch, height, width, channels], got ${shapes(inputs)}`);
+  }
+  if (outputs?.length !== 1 || outputs[0]?.shape.length !== 2 || outputs[0].shape[1] === null) {
+    refuse(
+      `expected one output [batch, embeddingDimension], got ${shapes(outputs)}; end the model with pooling or flatten, and a dense layer`,
+    );
+  }
+  return model;
+}
+
+/**
+ * tfjs numbers unnamed layers by a counter of the process, so their names depend on what else was built. Checkpoints need names that
+ * do not, so such a layer is named by its class and position.
+ */
+function stableName(layer: TfjsLayer, index: number): string {
+  const kind = layer.getClassName();
+  const isGenerated = isModel(layer)
+    ? /^(?:sequential_|model|functional)\d+$/.test(layer.name)
+    : new RegExp(`_${kind}\\d+$`).test(layer.name);
+  return isGenerated ? `${kind.toLowerCase()}_${index}` : layer.name.replaceAll('/', '.');
+}

@@ -1,0 +1,239 @@
+import * as ops from '@circlet/ops';
+import { describeValue } from '@circlet/plugins';
+import * as tf from '@tensorflow/tfjs-core';
+import { BackboneOptionsError } from '../errors.ts';
+import type { Initializer } from '../network.ts';
+import { numElements } from '../network-table.ts';
+import * as layers from './layers.ts';
+import { childPath, type Module, type ModuleLike } from './module.ts';
+import { globalPool as pool, type Pooling, poolingProblems } from './pooling.ts';
+
+// These are the public layer builders. Names, defaults and initial weights follow torch.nn, but maps are [batch, height, width, channels].
+
+export type { Module, ModuleLike };
+
+export interface Conv2dOptions {
+  readonly inChannels: number;
+  readonly outChannels: number;
+  readonly kernelSize: number;
+  /** Default: 1. */
+  readonly stride?: number;
+  /** The zeros on each side, in cells. Default: half the kernel size, rounded down, which keeps the size at stride 1. */
+  readonly padding?: number;
+  /** Default: true. Set it to false before a batch norm. */
+  readonly bias?: boolean;
+}
+
+/**
+ * A two-dimensional convolution with a square kernel.
+ * @example
+ * nn.conv2d({ inChannels: 3, outChannels: 32, kernelSize: 3, stride: 2, bias: false })
+ */
+export function conv2d(options: Conv2dOptions): Module {
+  mustHaveKeys('conv2d', options, ['inChannels', 'outChannels', 'kernelSize', 'stride', 'padding', 'bias']);
+  const {
+    inChannels,
+    outChannels,
+    kernelSize,
+    stride = 1,
+    padding = Math.floor(kernelSize / 2),
+    bias = true,
+  } = options;
+  mustBeSizes('conv2d', { inChannels, outChannels, kernelSize, stride });
+  const initializer: Initializer = { kind: 'uniform', bound: 1 / Math.sqrt(inChannels * kernelSize ** 2) };
+  return leaf(({ table }, path) => {
+    const weight = table.parameter(
+      `${path}.weight`,
+      [kernelSize, kernelSize, inChannels, outChannels],
+      'weight',
+      initializer,
+    );
+    const offset = bias ? table.parameter(`${path}.bias`, [outChannels], 'bias', initializer) : null;
+    return (x, context) => {
+      mustFit(path, x, [4], inChannels);
+      const y = ops.conv2d(x as tf.Tensor4D, layers.parameterOf(context, weight) as tf.Tensor4D, { stride, padding });
+      return offset === null ? y : ops.biasAdd(y, layers.parameterOf(context, offset) as tf.Tensor1D);
+    };
+  });
+}
+
+/** A fully connected layer with a bias: [batch, inFeatures] to [batch, outFeatures]. */
+export function linear(inFeatures: number, outFeatures: number): Module {
+  mustBeSizes('linear', { inFeatures, outFeatures });
+  return leaf(({ table }, path) => checked(path, [2], inFeatures, layers.linear(table, path, inFeatures, outFeatures)));
+}
+
+/** Batch normalisation of maps or of features, with running statistics. It follows the recipe's `model.batchNorm`. */
+export function batchNorm(channels: number): Module {
+  mustBeSizes('batchNorm', { channels });
+  return leaf(({ table }, path) => checked(path, [2, 4], channels, layers.batchNorm(table, path, channels)));
+}
+
+/** A leaky ReLU of maps, with one learned slope for each channel. */
+export function prelu(channels: number): Module {
+  mustBeSizes('prelu', { channels });
+  return leaf(({ table }, path) => checked(path, [4], channels, layers.prelu(table, path, channels)));
+}
+
+export function relu(): Module {
+  return { declare: () => (x) => ops.relu(x) };
+}
+
+/** Zeroes values with probability `p` in training. The masks follow from the recipe's seed, so a resumed run repeats them. */
+export function dropout(p: number): Module {
+  if (!(p >= 0 && p < 1)) throw new BackboneOptionsError('nn.dropout', [`p must be at least 0 and below 1, got ${p}`]);
+  return { declare: (scope) => layers.dropout(p, scope.nextRandomIndex()) };
+}
+
+/** Max pooling. The stride is the kernel size by default, and the padding is 0. */
+export function maxPool2d(options: {
+  readonly kernelSize: number;
+  readonly stride?: number;
+  readonly padding?: number;
+}): Module {
+  mustHaveKeys('maxPool2d', options, ['kernelSize', 'stride', 'padding']);
+  const { kernelSize: size, stride = size, padding = 0 } = options;
+  mustBeSizes('maxPool2d', { kernelSize: size, stride });
+  return leaf((_, path) => checked<tf.Tensor4D>(path, [4], null, (x) => ops.maxPool(x, { size, stride, padding })));
+}
+
+/** Pools each channel over the whole map, to [batch, channels]. `gem` is the generalised mean with power 3. */
+export function globalPool(kind: Exclude<Pooling, 'gem-learned'> = 'average'): Module {
+  const problems = poolingProblems(kind);
+  if (problems.length > 0) throw new BackboneOptionsError('nn.globalPool', problems);
+  return leaf(({ table }, path) => checked(path, [4], null, pool(table, kind)));
+}
+
+/** Flattens each sample, in the order height, width, channels. */
+export function flatten(): Module {
+  return { declare: () => (x) => tf.reshape(x, [x.shape[0] ?? 1, -1]) };
+}
+
+/** Runs layers one after the other. Their parameters are named by position: `0.weight`, `1.bias`. */
+export function sequential(...modules: readonly ModuleLike[]): Module {
+  return {
+    declare: (scope, path) =>
+      layers.sequence(...modules.flat().map((each, index) => scope.add(each, childPath(path, index)))),
+  };
+}
+
+/** Computes `body(x) + shortcut(x)`. The default shortcut is the identity. */
+export function residual(body: ModuleLike, shortcut: ModuleLike = (x) => x): Module {
+  return module({ body, shortcut }, (x, own) => {
+    const [y, skipped] = [own.body(x), own.shortcut(x)];
+    if (tf.util.arraysEqual(y.shape, skipped.shape)) return tf.add(y, skipped);
+    throw new BackboneOptionsError('nn.residual', [
+      `its body gives [${y.shape.join(', ')}] and its shortcut [${skipped.shape.join(', ')}]; pass a shortcut that gives the same shape`,
+    ]);
+  });
+}
+
+/** A trainable tensor of a {@link module}. */
+export interface Parameter {
+  readonly shape: readonly number[];
+  readonly initializer: Initializer;
+}
+
+/**
+ * A trainable tensor. For weight decay, one of rank 2 or more counts as a `weight`, and any other as a `bias`.
+ * @param initial A constant, or `{ std }` for seeded normal values, or all values in row-major order.
+ */
+export function parameter(
+  shape: readonly number[],
+  initial: number | { readonly std: number } | ArrayLike<number> = 0,
+): Parameter {
+  mustBeSizes('parameter', Object.fromEntries(shape.map((size, axis) => [`shape[${axis}]`, size])));
+  if (typeof initial === 'number') return { shape, initializer: { kind: 'constant', value: initial } };
+  if ('std' in initial) return { shape, initializer: { kind: 'normal', standardDeviation: initial.std } };
+  if (initial.length === numElements(shape))
+    return { shape, initializer: { kind: 'values', values: Float32Array.from(initial) } };
+  throw new BackboneOptionsError('nn.parameter', [
+    `expected a number, { std } or ${numElements(shape)} values, got ${describeValue(initial)}`,
+  ]);
+}
+
+type Children = Readonly<Record<string, ModuleLike | Parameter>>;
+
+/** In a forward pass, a layer is a function and a parameter is its tensor. */
+type Bound<C extends Children> = {
+  readonly [Key in keyof C]: C[Key] extends Parameter ? tf.Tensor : (x: tf.Tensor) => tf.Tensor;
+};
+
+/**
+ * A layer with named children and a forward pass of your own, like a subclass of `nn.Module`.
+ * @example
+ * nn.module({ fc: nn.linear(64, 64), gain: nn.parameter([64], 1) }, (x, { fc, gain }) => tf.add(x, tf.mul(fc(x), gain)))
+ */
+export function module<C extends Children>(
+  children: C,
+  forward: (x: tf.Tensor, children: Bound<C>, mode: { readonly training: boolean }) => tf.Tensor,
+): Module {
+  if (typeof forward !== 'function') {
+    throw new BackboneOptionsError('nn.module', [
+      `expected a forward function after the children, got ${describeValue(forward)}`,
+    ]);
+  }
+  return {
+    declare(scope, path) {
+      const declared = Object.entries(children).map(([key, child]): [string, string | layers.Layer<tf.Tensor>] => {
+        const name = childPath(path, key);
+        if (!isParameter(child)) return [key, scope.add(child, name)];
+        return [
+          key,
+          scope.table.parameter(name, child.shape, child.shape.length > 1 ? 'weight' : 'bias', child.initializer),
+        ];
+      });
+      return (x, context) => {
+        const bound = declared.map(([key, child]) => [
+          key,
+          typeof child === 'string' ? layers.parameterOf(context, child) : (input: tf.Tensor) => child(input, context),
+        ]);
+        return forward(x, Object.fromEntries(bound) as Bound<C>, { training: context.training });
+      };
+    },
+  };
+}
+
+function isParameter(child: ModuleLike | Parameter): child is Parameter {
+  return (child as Partial<Parameter> | undefined)?.initializer !== undefined;
+}
+
+/** A layer that is the whole network has no path, and its parameters need one. */
+function leaf(declare: Module['declare']): Module {
+  return { declare: (scope, path) => declare(scope, path === '' ? '0' : path) };
+}
+
+function checked<X extends tf.Tensor>(
+  path: string,
+  ranks: readonly number[],
+  channels: number | null,
+  layer: (x: X, context: Parameters<layers.Layer>[1]) => tf.Tensor,
+): layers.Layer<tf.Tensor> {
+  return (x, context) => {
+    mustFit(path, x, ranks, channels);
+    return layer(x as X, context);
+  };
+}
+
+function mustFit(path: string, x: unknown, ranks: readonly number[], channels: number | null): void {
+  if (x instanceof tf.Tensor && ranks.includes(x.rank) && (channels === null || x.shape.at(-1) === channels)) return;
+  const shapes = ranks.map((rank) => `[batch, ${rank === 4 ? 'height, width, ' : ''}${channels ?? 'channels'}]`);
+  throw new BackboneOptionsError(`layer ${path}`, [
+    `expected an input ${shapes.join(' or ')}, got ${describeValue(x)}`,
+  ]);
+}
+
+function mustBeSizes(layer: string, sizes: Readonly<Record<string, number>>): void {
+  const problems = Object.entries(sizes)
+    .filter(([, size]) => !Number.isInteger(size) || size < 1)
+    .map(([key, size]) => `${key} must be a positive integer, got ${describeValue(size)}`);
+  if (problems.length > 0) throw new BackboneOptionsError(`nn.${layer}`, problems);
+}
+
+function mustHaveKeys(layer: string, options: unknown, keys: readonly string[]): void {
+  if (typeof options === 'object' && options !== null && Object.keys(options).every((key) => keys.includes(key)))
+    return;
+  throw new BackboneOptionsError(`nn.${layer}`, [
+    `expected one object with keys among ${keys.join(', ')}, got ${describeValue(options)}`,
+  ]);
+}

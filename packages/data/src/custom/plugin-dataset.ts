@@ -1,0 +1,158 @@
+import { statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import {
+  callPlugin,
+  describeValue,
+  findDefinition,
+  optionsFor,
+  type OptionValues,
+  pluginFailure,
+} from '@circlet/plugins';
+import type { Item } from '../contract.ts';
+import { fingerprintOf, imageDataset, type ImageDataset, type ImageLocation } from '../core/image-dataset.ts';
+import type { StoredImage } from '../formats/prepared/record.ts';
+import type { DatasetDefinition, DatasetItem, RawImage } from './define.ts';
+
+const SPLITS: readonly unknown[] = ['train', 'validation', 'test', 'query', 'gallery'];
+const KEYS = ['label', 'path', 'id', 'split', 'camera'];
+
+/** Lists and checks the items of a plugin's data set. @throws PluginError (`CIRCLET_PLUGIN_FAILED`) */
+export async function openPluginDataset(
+  definition: DatasetDefinition,
+  source: string,
+  given?: OptionValues,
+): Promise<ImageDataset> {
+  const { name } = definition;
+  const options = optionsFor(definition, given);
+  const listed = await listItems(definition, source, options);
+  const folder = fileSize(source) === null ? source : dirname(source);
+  const classes = namesOf(listed.map(({ label }) => label));
+  const cameras = namesOf(listed.flatMap(({ camera }) => camera ?? []));
+  const items = listed.map(({ path, id = path, label, split, camera }): Item => ({
+    id: String(id),
+    classIndex: classes.get(String(label)) as number,
+    ...(camera === undefined ? {} : { sourceIndex: cameras.get(String(camera)) as number }),
+    ...(split === undefined ? {} : { part: split }),
+  }));
+  const sizeOf = (index: number): number => {
+    const { path } = listed[index] as DatasetItem;
+    const size = path === undefined ? 0 : fileSize(resolve(folder, path));
+    if (size !== null) return size;
+    throw pluginFailure(
+      definition,
+      `lists ${resolve(folder, path ?? '')} as item ${index}, but there is no such file.`,
+    );
+  };
+  const classNames = [...classes.keys()];
+  return imageDataset({
+    name,
+    classes: classNames,
+    items,
+    sources: [...cameras.keys()],
+    notes: [`${name}: ${classes.size} classes, ${items.length} images`],
+    fingerprint: fingerprintOf(classNames, items, sizeOf),
+    locate(index) {
+      const { path, id } = listed[index] as DatasetItem;
+      if (path !== undefined) return { kind: 'file', path: resolve(folder, path) };
+      return { kind: 'plugin', path: source, dataset: name, options, id: String(id) };
+    },
+  });
+}
+
+/**
+ * Has an active plugin read an image. What `read` throws passes as it is, so that the image counts as corrupt.
+ * @throws PluginError when it returns something that is no image
+ */
+export async function readPluginImage({
+  dataset,
+  id,
+  path,
+  options,
+}: Extract<ImageLocation, { kind: 'plugin' }>): Promise<StoredImage> {
+  const definition = findDefinition<DatasetDefinition>('dataset', dataset, []);
+  const image: unknown = await definition.read?.(id, { source: path, options });
+  if (image instanceof Uint8Array)
+    return { kind: 'encoded', bytes: Buffer.from(image.buffer, image.byteOffset, image.length) };
+  const { data, height = 0, width = 0, channels } = (image ?? {}) as Partial<RawImage>;
+  const hasSize =
+    [height, width].every((side) => Number.isInteger(side) && side > 0) && (channels === 1 || channels === 3);
+  if (hasSize && isBytes(data) && data.length === height * width * channels) {
+    // The copy keeps augmentation from changing what the plugin may hand out again.
+    return { kind: 'pixels', pixels: { height, width, channels, values: new Uint8Array(data) } };
+  }
+  throw pluginFailure(
+    definition,
+    `returned ${describeValue(image)} from read. Return the bytes of an image file, or { data, height, width, channels } with 1 or 3 channels and a Uint8Array of height × width × channels values.`,
+  );
+}
+
+export function isBytes(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array || value instanceof Uint8ClampedArray;
+}
+
+async function listItems(definition: DatasetDefinition, source: string, options: OptionValues): Promise<DatasetItem[]> {
+  const items: DatasetItem[] = [];
+  const ids = new Set<string>();
+  await callPlugin(definition, async () => {
+    const listing: unknown = await definition.open({ source, options });
+    if (
+      typeof listing !== 'object' ||
+      listing === null ||
+      !(Symbol.iterator in listing || Symbol.asyncIterator in listing)
+    ) {
+      throw pluginFailure(
+        definition,
+        `returned ${describeValue(listing)} from open. Return or yield items { path, label }.`,
+      );
+    }
+    for await (const item of listing as AsyncIterable<DatasetItem>) {
+      const problem = problemOf(item, items[0] ?? item, definition.read !== undefined, ids);
+      if (problem !== null)
+        throw pluginFailure(definition, `lists an invalid item at index ${items.length}: ${problem}.`);
+      ids.add(String(item.id ?? item.path));
+      items.push({ ...item });
+    }
+  });
+  if (items.length === 0)
+    throw pluginFailure(definition, `lists no items in "${source}". Check --data and data.options.`);
+  return items;
+}
+
+function problemOf(item: DatasetItem, first: DatasetItem, canRead: boolean, ids: ReadonlySet<string>): string | null {
+  if (typeof item !== 'object' || item === null) return `expected { path, label }, got ${describeValue(item)}`;
+  const unknown = Object.keys(item).find((key) => !KEYS.includes(key));
+  if (unknown !== undefined) return `unknown key ${unknown}; expected ${KEYS.join(', ')}`;
+  const { label, path, id = path, split, camera } = item;
+  const isName = (value: unknown): boolean => (typeof value === 'string' && value !== '') || Number.isFinite(value);
+  if (!isName(label)) return `expected a string or a number as label, got ${describeValue(label)}`;
+  if (path === undefined ? !canRead : typeof path !== 'string') {
+    return `expected a path, or an id and a read function in the definition, got ${describeValue(path)} as path`;
+  }
+  if (!isName(id)) return `expected a string or a number as id, got ${describeValue(id)}`;
+  if (ids.has(String(id))) return `${String(id)} is listed twice`;
+  if (split !== undefined && !SPLITS.includes(split))
+    return `expected ${SPLITS.join(', ')} as split, got ${describeValue(split)}`;
+  if (camera !== undefined && !isName(camera))
+    return `expected a string or a number as camera, got ${describeValue(camera)}`;
+  const partial = (['split', 'camera'] as const).find(
+    (key) => (item[key] === undefined) !== (first[key] === undefined),
+  );
+  return partial === undefined ? null : `either all items have a ${partial}, or none`;
+}
+
+/** Numbers the distinct names in sorted order. Numbers sort by value, before all strings. */
+function namesOf(values: readonly (string | number)[]): Map<string, number> {
+  const distinct = [...new Set(values)];
+  const numbers = distinct.filter((value) => typeof value === 'number').sort((a, b) => a - b);
+  const names = new Set([...numbers.map(String), ...distinct.filter((value) => typeof value === 'string').sort()]);
+  return new Map([...names].map((name, index) => [name, index]));
+}
+
+function fileSize(path: string): number | null {
+  try {
+    const stats = statSync(path);
+    return stats.isFile() ? stats.size : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,37 @@
+import { callPlugin, describeValue, findDefinition, type OptionValues, pluginFailure } from '@circlet/plugins';
+import type { ImageShape } from '../contract.ts';
+import { keyedRandom, randomUse } from '../random.ts';
+import type { PositionKey } from '../transforms/augment.ts';
+import type { RawImage, TransformDefinition } from './define.ts';
+import { isBytes } from './plugin-dataset.ts';
+
+/** An entry of a recipe's `data.transforms`. */
+export interface TransformEntry {
+  readonly kind: string;
+  readonly options: OptionValues;
+}
+
+/** Applies transforms of the active plugins to one image, in place. Each has its own random stream. @throws PluginError */
+export async function applyTransforms(
+  data: Uint8Array,
+  shape: ImageShape,
+  entries: readonly TransformEntry[],
+  [seed, ...place]: PositionKey,
+): Promise<void> {
+  for (const [index, { kind, options }] of entries.entries()) {
+    const definition = findDefinition<TransformDefinition>('transform', kind, []);
+    const random = keyedRandom(seed, randomUse.plugin, ...place, index);
+    const result: unknown = await callPlugin(definition, () =>
+      definition.apply({ ...shape, data }, { options, random }),
+    );
+    if (result === undefined) continue;
+    const image = { ...shape, ...(isBytes(result) ? { data: result } : (result as Partial<RawImage> | null)) };
+    if (!isBytes(image.data) || image.data.length !== data.length || image.width !== shape.width) {
+      throw pluginFailure(
+        definition,
+        `returned ${describeValue(result)}. Change image.data in place, or return a Uint8Array of the same ${shape.height} × ${shape.width} × ${shape.channels} values.`,
+      );
+    }
+    data.set(image.data);
+  }
+}

@@ -1,0 +1,80 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type Definition, pluginFailure } from './definition.ts';
+import { describeValue } from './errors.ts';
+
+/** The part of the Standard Schema interface that is needed here. Zod, Valibot and ArkType implement it. */
+interface StandardSchema<Value> {
+  readonly '~standard': {
+    readonly types?: { readonly output: Value } | undefined;
+    readonly validate: (value: unknown) => unknown;
+  };
+}
+
+interface Validation {
+  readonly value?: unknown;
+  readonly issues?: readonly { readonly message: string }[];
+}
+
+/** For each option, either a schema such as `z.int().min(1).default(4)`, or a plain default whose type a recipe has to keep. */
+export type OptionsSchema<Options> = { readonly [Key in keyof Options]: StandardSchema<Options[Key]> | Options[Key] };
+
+export type OptionValues = Readonly<Record<string, unknown>>;
+
+/**
+ * Validates a recipe's options and fills in the defaults.
+ *
+ * @returns The values, and a line `key: …` for each problem.
+ */
+export function checkOptions(
+  definition: Definition,
+  given: OptionValues = {},
+): { readonly values: OptionValues; readonly problems: readonly string[] } {
+  const schemas = Object.entries(definition.options ?? {});
+  const known = schemas.map(([key]) => key);
+  const problems = Object.keys(given)
+    .filter((key) => !known.includes(key))
+    .map((key) => `${key}: unknown option; ${definition.name} has ${known.join(', ') || 'none'}`);
+  const values: Record<string, unknown> = {};
+  for (const [key, schema] of schemas) {
+    const written = Object.hasOwn(given, key) ? given[key] : undefined;
+    const { value, issues = [] } = validate(schema, written);
+    const got = written === undefined ? 'it is missing' : `got ${describeValue(written)}`;
+    problems.push(...issues.map(({ message }) => `${key}: ${message} (${got})`));
+    if (issues.length > 0 || value === undefined) continue;
+    // Options travel to the workers in the recipe.
+    if (isPlainData(value)) values[key] = value;
+    else problems.push(`${key}: expected a value that JSON can hold, got ${describeValue(value)}`);
+  }
+  return { values, problems };
+}
+
+/** Returns the options to call a plugin's definition with. @throws PluginError when they do not fit its schema */
+export function optionsFor(definition: Definition, given: OptionValues | undefined): OptionValues {
+  const { values, problems } = checkOptions(definition, given);
+  if (problems.length > 0)
+    throw pluginFailure(definition, `does not take the recipe's options: ${problems.join('; ')}`);
+  return values;
+}
+
+function validate(schema: unknown, written: unknown): Validation {
+  const standard = (schema as Partial<StandardSchema<unknown>> | null)?.['~standard'];
+  if (standard !== undefined) {
+    const result = standard.validate(written);
+    return result instanceof Promise ? { issues: [{ message: 'its schema is asynchronous' }] } : (result as Validation);
+  }
+  if (written === undefined) return { value: schema };
+  const fits = schema == null || typeName(written) === typeName(schema);
+  return fits ? { value: written } : { issues: [{ message: `expected ${typeName(schema)}` }] };
+}
+
+function typeName(value: unknown): string {
+  return value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value;
+}
+
+function isPlainData(value: unknown): boolean {
+  try {
+    return value === 0 || isDeepStrictEqual(JSON.parse(JSON.stringify(value)), value);
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,75 @@
+import { createRequire, register, type ResolveHook } from 'node:module';
+import { PLUGIN_MARK } from './definition.ts';
+
+const CORE = '@tensorflow/tfjs-core';
+/** This backend holds the tensors that a plugin makes outside a training step, such as the weights of a layers model. */
+const CPU_BACKEND = '@tensorflow/tfjs-backend-cpu';
+
+const ours = createRequire(import.meta.url);
+let isHookRegistered = false;
+
+/**
+ * Prepares this process for importing a plugin. Wherever the file lies, it gets this installation's `circlet` and tfjs-core, because a
+ * process can have only one tfjs engine. Other modules of the process resolve their imports as before.
+ */
+export function shareModulesWith(file: string): void {
+  const tf = ours(CORE) as { version_core: string; findBackend(name: string): { firstUse: boolean } };
+  const theirs = createRequire(file);
+  // A user's own tfjs-layers requires these two. A copy of the same version is then not loaded a second time.
+  for (const name of [CORE, CPU_BACKEND]) {
+    try {
+      if ((theirs(`${name}/package.json`) as { version: string }).version !== tf.version_core) continue;
+    } catch {
+      continue;
+    }
+    const [own, other] = [ours.resolve(name), theirs.resolve(name)];
+    ours.cache[own] ??= ours.cache[other];
+    ours(name);
+    ours.cache[other] ??= ours.cache[own];
+  }
+  if (isHookRegistered) return;
+  isHookRegistered = true;
+  ours(CPU_BACKEND);
+  // On its first use, that backend would advise installing tfjs-node.
+  tf.findBackend('cpu').firstUse = false;
+  // The hook runs on a thread of its own. It goes there as text, so that bundles need no file for it.
+  const settings = JSON.stringify([PLUGIN_MARK, import.meta.url, tf.version_core]);
+  const hook = `export const resolve = (${resolveHook.toString()})(...${settings});`;
+  register(`data:text/javascript,${encodeURIComponent(hook)}`);
+}
+
+/** This function must not refer to anything outside itself. */
+function resolveHook(mark: string, home: string, version: string): ResolveHook {
+  return async (specifier, context, next) => {
+    const { parentURL = home } = context;
+    const hash = new URL(parentURL).searchParams.get(mark);
+    if (hash === null) return next(specifier, context);
+    const from = async (parent: string, name = specifier) => next(name, { ...context, parentURL: parent });
+    if (specifier === 'circlet' || specifier === '@tensorflow/tfjs-core') return from(home);
+    if (/^@tensorflow\/tfjs-node(?:-gpu)?(?:\/|$)/.test(specifier)) {
+      throw new Error(
+        `it imports ${specifier}, which would load a second TensorFlow library. Import @tensorflow/tfjs instead; Circlet provides the native backend.`,
+      );
+    }
+    if (specifier === '@tensorflow/tfjs' || specifier === '@tensorflow/tfjs-layers') {
+      const fs = process.getBuiltinModule('node:fs');
+      let found = 'none is installed';
+      for (const parent of [parentURL, home]) {
+        const manifest = await from(parent, `${specifier}/package.json`).catch(() => null);
+        if (manifest === null) continue;
+        const installed = (JSON.parse(fs.readFileSync(new URL(manifest.url), 'utf8')) as { version: string }).version;
+        if (installed === version) return from(parent);
+        found = `version ${installed} is installed`;
+        break;
+      }
+      throw new Error(
+        `it needs ${specifier} in version ${version}, to share Circlet's tfjs-core, but ${found}. Run: npm install ${specifier}@${version}`,
+      );
+    }
+    const resolved = await from(parentURL);
+    if (!/^(?:\.{0,2}\/|file:)/.test(specifier)) return resolved;
+    const url = new URL(resolved.url);
+    url.searchParams.set(mark, hash);
+    return { ...resolved, url: url.href };
+  };
+}

@@ -1,0 +1,36 @@
+import type { OptionValues } from '@circlet/plugins';
+import * as z from 'zod';
+import { LOSS_KINDS, lossSchema, lossShareSchema } from './loss-schema.ts';
+import type { LossRecipe } from './recipe.ts';
+
+export const optionsSchema: z.ZodType<OptionValues> = z.record(z.string(), z.unknown());
+
+const entry = z.looseObject({
+  kind: z.string().min(1).describe('The name that its plugin gives it.'),
+  options: optionsSchema.default({}).describe('Its options, which may also stand beside kind.'),
+});
+
+/** One entry of `data.transforms`. Keys beside `kind` are options, as they are for a built-in loss. */
+export const transformSchema: z.ZodType<{ kind: string; options: OptionValues }> = entry.transform(
+  ({ kind, options, ...beside }) => ({ kind, options: { ...options, ...beside } }),
+);
+
+const ownLoss = entry
+  .extend({ level: z.enum(['pair', 'class']).optional() })
+  .and(lossShareSchema)
+  .transform(({ kind, level, options, weight, input, parts, ...beside }) => ({
+    kind,
+    ...(level === undefined ? {} : { level }),
+    options: { ...options, ...beside },
+    weight,
+    input,
+    parts,
+  }));
+
+/** One loss of a recipe that has plugins: a built-in one if its kind says so, and else a plugin's. */
+export const pluginLossSchema: z.ZodType<LossRecipe> = z.unknown().transform((written, context) => {
+  const isBuiltIn = LOSS_KINDS.some((kind) => kind === (written as { kind?: unknown } | null)?.kind);
+  const result = (isBuiltIn ? lossSchema : ownLoss).safeParse(written, { reportInput: true });
+  context.issues.push(...((result.error?.issues ?? []) as z.core.$ZodRawIssue[]));
+  return result.data as LossRecipe;
+});

@@ -1,0 +1,85 @@
+import {
+  checkOptions,
+  type Definition,
+  type DefinitionType,
+  mustNotShadow,
+  type OptionValues,
+  pluginDefinition,
+  type Plugins,
+} from '@circlet/plugins';
+import { isPluginLoss } from './cross-checks.ts';
+import { RecipeInvalidError } from './errors.ts';
+import { LOSS_KINDS } from './loss-schema.ts';
+import { BACKBONES, DATA_KINDS, type LossRecipe, type PluginLossRecipe, type WrittenRecipe } from './recipe.ts';
+
+const BUILT_IN: Readonly<Record<DefinitionType, readonly string[]>> = {
+  backbone: BACKBONES,
+  loss: LOSS_KINDS,
+  dataset: DATA_KINDS,
+  transform: [],
+};
+
+export function isBuiltIn(type: DefinitionType, name: string): boolean {
+  return BUILT_IN[type].includes(name);
+}
+
+/**
+ * Checks the names and options in a recipe against the loaded plugins. The result has the options' defaults, and lists these plugins
+ * and their hash in place of any that it listed before.
+ *
+ * @throws PluginError when a name is unknown or taken twice; RecipeInvalidError with all problems of options
+ */
+export function resolvePlugins<R extends WrittenRecipe>(recipe: R, plugins: Plugins): R {
+  for (const [type, names] of Object.entries(BUILT_IN)) mustNotShadow(plugins, type as DefinitionType, names);
+  const problems: string[] = [];
+  const find = (type: DefinitionType, name: string): Definition => definitionFor(recipe, plugins, type, name);
+  const optionsOf = (definition: Definition, path: string, given: OptionValues | undefined): OptionValues => {
+    const checked = checkOptions(definition, given);
+    problems.push(...checked.problems.map((problem) => `${path}.${problem}`));
+    return checked.values;
+  };
+  const section = <S extends { readonly options?: OptionValues | undefined }>(
+    type: DefinitionType,
+    name: string,
+    path: string,
+    written: S,
+  ): S =>
+    isBuiltIn(type, name) ? written : { ...written, options: optionsOf(find(type, name), path, written.options) };
+  const resolveLoss = (loss: LossRecipe, index: number): LossRecipe => {
+    if (!isPluginLoss(loss)) return loss;
+    const definition: Definition & Pick<PluginLossRecipe, 'level'> = find('loss', loss.kind);
+    return {
+      ...loss,
+      level: definition.level ?? 'pair',
+      options: optionsOf(definition, `losses[${index}]`, loss.options),
+    };
+  };
+  const { name, description, plugins: _files, pluginsHash: _hash, model, losses, data, ...rest } = recipe;
+  const transforms = data.transforms?.map((entry, index) =>
+    section('transform', entry.kind, `data.transforms[${index}]`, entry),
+  );
+  const resolved = {
+    name,
+    description,
+    ...(plugins.files.length === 0 ? {} : { plugins: plugins.files, pluginsHash: plugins.hash }),
+    model: section('backbone', model.backbone, 'model.options', model),
+    losses: losses.map(resolveLoss),
+    data: {
+      ...section('dataset', data.kind, 'data.options', data),
+      ...(transforms === undefined ? {} : { transforms }),
+    },
+    ...rest,
+  };
+  if (problems.length > 0) throw new RecipeInvalidError(problems);
+  return resolved as unknown as R;
+}
+
+/** Checks that a backbone or data set of a stored recipe is at hand. @throws PluginError that says which plugins to pass */
+export function mustBeDefined(recipe: WrittenRecipe, plugins: Plugins, type: DefinitionType, name: string): void {
+  if (!isBuiltIn(type, name)) definitionFor(recipe, plugins, type, name);
+}
+
+function definitionFor(recipe: WrittenRecipe, plugins: Plugins, type: DefinitionType, name: string): Definition {
+  const notLoaded = (recipe.plugins ?? []).filter((file) => !plugins.files.includes(file));
+  return pluginDefinition(plugins, type, name, BUILT_IN[type], notLoaded);
+}

@@ -1,0 +1,66 @@
+import type { PairLevelLoss, ShardableLoss } from '@circlet/loss';
+import { define, type Definition, type OptionsSchema } from '@circlet/plugins';
+import type { Tensor, Tensor1D, Tensor2D } from '@tensorflow/tfjs-core';
+
+/** What every loss of a plugin is given. B is the number of samples, and D the embedding dimension. */
+interface LossInputs {
+  /** The class index of each sample: int32 [B]. */
+  readonly labels: Tensor1D;
+}
+
+/** The inputs of a pair-level loss. They cover the global batch, whatever the number of workers. */
+export interface PairLossInputs extends LossInputs {
+  /** The embeddings [B, D], not normalised. */
+  readonly embeddings: Tensor2D;
+  /** The cosine similarity of each pair of samples, [B, B]. */
+  readonly cosines: Tensor2D;
+  /** A mask [B, B] that is 1 where two different samples have the same label, and else 0. */
+  readonly positives: Tensor2D;
+  /** A mask [B, B] that is 1 where the labels differ, and else 0. */
+  readonly negatives: Tensor2D;
+}
+
+/** The inputs of a class-level loss. They cover one micro-batch, so a sample's loss must not depend on the other samples. */
+export interface ClassLossInputs extends LossInputs {
+  /** The cosine similarity of each sample with the trained weights of each class, [B, C]. */
+  readonly cosines: Tensor2D;
+  /** The labels as one-hot rows, float32 [B, C]. */
+  readonly targets: Tensor2D;
+}
+
+interface LossSpecOf<Options, Inputs, Ready> {
+  /** A recipe selects the loss with `losses: [{ kind: NAME }]`. */
+  readonly name: string;
+  /** A default or a schema for each key that a recipe may set beside `kind`. */
+  readonly options?: OptionsSchema<Options>;
+  /** Returns the loss function, or a loss of `@circlet/loss`. The function returns a scalar, or one loss for each sample. */
+  build(context: { readonly options: Options }): ((inputs: Inputs) => Tensor) | Ready;
+}
+
+export type PairLossSpec<Options> = LossSpecOf<Options, PairLossInputs, PairLevelLoss> & { readonly level?: 'pair' };
+
+export type ClassLossSpec<Options> = LossSpecOf<Options, ClassLossInputs, ShardableLoss> & { readonly level: 'class' };
+
+export interface LossDefinition extends Definition {
+  readonly level?: 'pair' | 'class';
+  build(context: { readonly options: unknown }): unknown;
+}
+
+/**
+ * Defines a loss. A pair-level loss, the default, compares the samples of the global batch. With `level: 'class'`, it compares each
+ * sample with class weights that Circlet trains. Export the result from a file, and pass that file with `--plugin`.
+ *
+ * @throws PluginError (`CIRCLET_PLUGIN_DEFINITION`)
+ * @example
+ * export default defineLoss({
+ *   name: 'pull-push',
+ *   options: { margin: 0.5 },
+ *   build: ({ options }) => ({ cosines, positives, negatives }) =>
+ *     tf.add(tf.mul(positives, tf.sub(1, cosines)), tf.mul(negatives, tf.relu(tf.sub(cosines, options.margin)))).mean(),
+ * });
+ */
+export function defineLoss<Options = object>(spec: PairLossSpec<Options>): LossDefinition;
+export function defineLoss<Options = object>(spec: ClassLossSpec<Options>): LossDefinition;
+export function defineLoss<Options>(spec: PairLossSpec<Options> | ClassLossSpec<Options>): LossDefinition {
+  return define('loss', spec);
+}
