@@ -1,11 +1,24 @@
 import { readdirSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { verifyCheckpoint } from '@circlet/checkpoint';
 import { describe, expect, it } from 'vitest';
 import { auditOf } from '../e2e/support/audit.ts';
+import { until } from '../e2e/support/deadline.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
-import { kill, type RunningProgram } from '../e2e/support/program.ts';
+import { circlet, kill, type RunningProgram } from '../e2e/support/program.ts';
 import { ENDLESS } from '../e2e/support/recipe.ts';
-import { checkpointsOf, lastJson, run, savedFrom, serve, stop, succeeded, trainsWith } from '../e2e/support/runs.ts';
+import {
+  checkpointsOf,
+  JSON_LOG,
+  lastJson,
+  run,
+  savedFrom,
+  serve,
+  stop,
+  succeeded,
+  trainsWith,
+} from '../e2e/support/runs.ts';
 import { hasMountNamespaces, startNode } from './support/nodes.ts';
 
 const LOSSES = '[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
@@ -49,6 +62,33 @@ describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${sk
     const scored = await run(place, ['evaluate', '--model=runs/second', '--json']);
     expect(lastJson<{ recallAt1: number }>(scored).recallAt1).toBeGreaterThan(0);
     for (const { disk } of [rankZero, survivor, replacement, alone]) expect(readdirSync(disk)).toEqual([]);
+  });
+
+  it('finish the upload of a large checkpoint to a coordinator that takes over in the middle of it', async () => {
+    using place = temporaryPlace();
+    const flags = [
+      `--recipe=${place.recipe({ steps: 1 })}`,
+      '--set=model.width=2',
+      '--workers=1',
+      '--run-dir=runs/first',
+    ];
+    await using first = serve(place, [
+      ...flags,
+      '--security=encrypted',
+      `--token-file=${join(place.path, 'join.token')}`,
+    ]);
+    await using _node = startNode(place, await joinFlags(first));
+    await first.logged({ event: 'training started' });
+    const checkpoints = join(place.path, 'runs/first/checkpoints');
+    const files = (): Promise<string[]> => readdir(checkpoints, { recursive: true }).catch(() => []);
+    await until('the upload to begin', files, (names) => names.some((name) => name.endsWith('model.safetensors')), 5);
+    kill(first.pid);
+    await using second = circlet(['take-over', 'runs/first', JSON_LOG], { cwd: place.path });
+    await succeeded(second);
+    expect(place.events('runs/first').filter(({ event }) => /^checkpoint|lost/.test(event))).toMatchObject([
+      { event: 'checkpoint saved', step: 1 },
+    ]);
+    await verifyCheckpoint(join(checkpoints, 'step-000001'), 1);
   });
 
   it('re-shard the head when no replacement comes, and the ledger proves the whole run', async () => {
