@@ -15,6 +15,7 @@ const EXPLAINED = [
   'vitals.jsonl',
   'recipe.yaml',
   'run.json',
+  'state.json',
   'report.json',
   'history.json',
   'live-page.json',

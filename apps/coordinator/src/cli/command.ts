@@ -1,3 +1,4 @@
+import { UsageError } from '@circlet/common';
 import { Command as Parser, Option } from 'commander';
 import { normalizeArguments } from './flag-spellings.ts';
 
@@ -68,7 +69,16 @@ export function parserOf(name: string, command: Command): Parser {
     if (flag.isRepeatable === true) {
       option.argParser((value: string, before: readonly string[] = []) => [...before, value]);
     }
+    if (flag.name === 'out' || flag.name === 'output') option.argParser((path: string) => localOutput(flag.name, path));
     parser.addOption(option.default(flag.default));
   }
   return parser;
+}
+
+/** Without this check an s3:// URL would become a local folder named `s3:`. @throws UsageError */
+function localOutput(flag: string, path: string): string {
+  if (!path.startsWith('s3://')) return path;
+  throw new UsageError(
+    `--${flag}: expected a local path, got ${path}; write it locally, then upload it with aws s3 cp or sync`,
+  );
 }

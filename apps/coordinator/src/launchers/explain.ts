@@ -36,7 +36,7 @@ const USED: Readonly<Record<string, string>> = {
   CUDA_VISIBLE_DEVICES: 'which GPUs workers get, one each',
   CUDA_DEVICE_ORDER: 'how CUDA numbers GPUs; workers always use PCI_BUS_ID, the order of nvidia-smi',
   CIRCLET_TENSORFLOW_DIR: "where TensorFlow's libraries are",
-  XDG_CACHE_HOME: 'where TensorFlow and rasterised images are kept',
+  XDG_CACHE_HOME: 'where TensorFlow, rasterised images and downloads from S3 are kept',
   TF_CPP_MIN_LOG_LEVEL: 'what TensorFlow prints',
   TF_ENABLE_ONEDNN_OPTS: "whether TensorFlow uses oneDNN's kernels",
   NVIDIA_TF32_OVERRIDE: 'whether GPUs round products to TF32',
