@@ -60,7 +60,7 @@ describe('plugins', () => {
     await run(place, ['embed', ...model, '--images=images', '--output=images.jsonl']);
     expect(readFileSync(join(place.path, 'images.jsonl'), 'utf8').trimEnd().split('\n')).toHaveLength(48);
     const found = await run(place, ['search', ...model, '--index=images.jsonl', '--query=images', '--k=1', '--json']);
-    expect(lastJson<{ queries: unknown[] }>(found).queries).toHaveLength(48);
+    expect(lastJson<{ results: unknown[] }>(found).results).toHaveLength(48);
     await run(place, ['export', ...model, '--format=onnx', '--out=model.onnx', '--fold']);
     expect(statSync(join(place.path, 'model.onnx')).size).toBeGreaterThan(10_000);
   });
@@ -75,7 +75,7 @@ describe('plugins', () => {
       '--min-dwell=0',
       '--run-dir=elastic',
     ]);
-    await trainsWith(program, 2);
+    await program.logged({ event: 'step' });
     kill(workersOf(program)[1]?.pid ?? NaN);
     await trainsWith(program, 2);
     const metrics = await (await fetch(`${await originOf(program)}/metrics`)).text();
@@ -95,7 +95,7 @@ describe('plugins', () => {
     ]);
     const joining = ['join', await coordinatorFlagOf(server), '--threads=1'];
     await using member = circlet([...joining, ...flagsOf('copy', ...ALL.toReversed())], { cwd: place.path });
-    await trainsWith(server, 1);
+    await server.logged({ event: 'step' });
     for (const [flags, named] of [
       [[], 'mine/own-model.mjs'],
       [flagsOf('edited', ...ALL), 'edited/own-loss.mjs'],
