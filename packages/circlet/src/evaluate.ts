@@ -14,7 +14,7 @@ export interface EvaluateOptions extends ModelOptions {
   readonly ks?: readonly number[];
 }
 
-/** The object that `circlet evaluate --json` prints. docs/evaluation.md defines each protocol's metrics, which are fractions. */
+/** The object that `circlet evaluate --json` prints. Its metrics depend on the protocol, and are fractions. */
 export interface EvaluateResult {
   readonly protocol: string;
   readonly images: number;
