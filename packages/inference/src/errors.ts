@@ -63,7 +63,6 @@ export class TrainingDataError extends CircletError {
     super(
       `the recipe cannot train on this data:${lines.map((line) => `${lines.length === 1 ? ' ' : '\n  '}${line}`).join('')}`,
     );
-    this.name = 'TrainingDataError';
     this.code = problems[0]?.code ?? 'CIRCLET_DATA_NO_POSITIVES';
   }
 }
