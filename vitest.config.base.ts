@@ -80,11 +80,8 @@ const required: Plugin = {
     const here = createRequire(import.meta.url);
     const names = Object.keys(here(name) as object).filter((key) => key !== 'default');
     // By its file: in the processes of tests the condition `import` holds for `require` too.
-    // The union package requires `long`, and would get its ES module for the same reason.
     return `import { createRequire } from 'node:module';
-      const load = createRequire(${JSON.stringify(import.meta.url)});
-      load.cache[load.resolve('long')] ??= { loaded: true, exports: load(${JSON.stringify(here.resolve('long'))}) };
-      const exported = load(${JSON.stringify(here.resolve(name))});
+      const exported = createRequire(${JSON.stringify(import.meta.url)})(${JSON.stringify(here.resolve(name))});
       export default exported;
       export const { ${names.join(', ')} } = exported;`;
   },

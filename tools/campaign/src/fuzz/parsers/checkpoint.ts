@@ -32,8 +32,8 @@ export const checkpointParser: FuzzedParser = {
   name: 'checkpoint',
   reads: 'checkpoint folder with its state',
   sources: [
-    ...['checkpoint-folder', 'checkpoint-state', 'read-checkpoint', 'state-fields'].map(
-      (file) => `/packages/training/dist/checkpoint/${file}.js`,
+    ...['checkpoint-folder', 'checkpoint-state', 'read-checkpoint'].map(
+      (file) => `/packages/checkpoint/dist/${file}.js`,
     ),
     '/apps/worker/dist/loop/progress.js',
   ],

@@ -32,7 +32,9 @@ interface Sample {
 export const embeddingsParser: FuzzedParser = {
   name: 'embeddings',
   reads: 'embeddings that are searched, with description and names',
-  sources: ['search/embedding-index', 'embed/about', 'embed/json-lines'].map((file) => `/apps/worker/dist/${file}.js`),
+  sources: ['search/embedding-index', 'embed/about', 'embed/json-lines'].map(
+    (file) => `/packages/inference/dist/${file}.js`,
+  ),
   inputs: 2_000,
   // Lines are read a megabyte at a time.
   limits: { ...SMALL, arrayBytes: 2 ** 20 },

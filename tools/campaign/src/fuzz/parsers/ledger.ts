@@ -20,7 +20,7 @@ export const ledgerParser: FuzzedParser = {
   name: 'ledger',
   reads: 'ledger, and its audit',
   sources: ['format', 'record', 'replay', 'audit', 'surviving', 'coverage', 'finding', 'plan'].map(
-    (file) => `/apps/coordinator/dist/ledger/${file}.js`,
+    (file) => `/packages/ledger/dist/${file}.js`,
   ),
   inputs: 40_000,
   limits: SMALL,

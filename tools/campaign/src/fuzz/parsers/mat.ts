@@ -7,7 +7,7 @@ import { fuzzedFormat } from './data-file.ts';
 export const matParser: FuzzedParser = fuzzedFormat({
   name: 'mat',
   reads: 'MATLAB 5 file of annotations (Cars196)',
-  sources: ['mat/read-mat.js', 'mat/elements.js', 'retrieval/open-cars.js'],
+  sources: ['formats/mat/read-mat.js', 'formats/mat/elements.js', 'formats/retrieval/open-cars.js'],
   kind: 'cars196',
   path: '.',
   files: ['cars_annos.mat'],

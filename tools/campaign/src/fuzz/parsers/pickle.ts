@@ -9,7 +9,12 @@ const PGM = Buffer.from('P5 2 2 255\nabcd');
 export const pickleParser: FuzzedParser = fuzzedFormat({
   name: 'pickle',
   reads: 'verification set (.bin): a pickle of images and pairs',
-  sources: ['pickle/read-pickle.js', 'pickle/numpy-names.js', 'pickle/byte-source.js', 'verification/open-bin.js'],
+  sources: [
+    'formats/pickle/read-pickle.js',
+    'formats/pickle/numpy-names.js',
+    'formats/pickle/byte-source.js',
+    'formats/open-bin.js',
+  ],
   kind: 'verification-bin',
   path: 'x.bin',
   firstBytes: /at byte 0:/,

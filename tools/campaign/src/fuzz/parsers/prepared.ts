@@ -20,7 +20,12 @@ const IMAGES = [0, 1, 2].map((place) =>
 export const preparedParser: FuzzedParser = fuzzedFormat({
   name: 'prepared',
   reads: 'prepared set: description, index, classes, pairs and records',
-  sources: ['prepared/manifest.js', 'prepared/open-prepared.js', 'prepared/record.js', 'prepared/index-entry.js'],
+  sources: [
+    'formats/prepared/manifest.js',
+    'formats/prepared/open-prepared.js',
+    'formats/prepared/record.js',
+    'formats/prepared/index-entry.js',
+  ],
   kind: 'prepared',
   path: 'set',
   files: NAMES.map((name) => `set/${name}`),

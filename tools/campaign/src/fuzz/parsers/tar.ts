@@ -19,7 +19,7 @@ const NAMES = [
 export const tarParser: FuzzedParser = fuzzedFormat({
   name: 'tar',
   reads: 'WebDataset shard (.tar)',
-  sources: ['webdataset/tar.js', 'webdataset/open-webdataset.js', 'dataset/labels.js'],
+  sources: ['formats/webdataset/tar.js', 'formats/webdataset/open-webdataset.js', 'core/labels.js'],
   kind: 'webdataset',
   path: 'x.tar',
   firstBytes: /at byte 0:/,

@@ -11,7 +11,7 @@ const EXAMPLE = Buffer.from(
 export const tfrecordParser: FuzzedParser = fuzzedFormat({
   name: 'tfrecord',
   reads: 'TFRecord of tf.train.Example',
-  sources: ['tfrecord/example.js', 'tfrecord/open-tfrecord.js', 'tfrecord/crc32c.js'],
+  sources: ['formats/tfrecord/example.js', 'formats/tfrecord/open-tfrecord.js', 'formats/tfrecord/crc32c.js'],
   kind: 'tfrecord',
   path: 'x.tfrecord',
   firstBytes: /at byte 0: (it ends within the front|the checksum of a length)|compressed TFRecord/,

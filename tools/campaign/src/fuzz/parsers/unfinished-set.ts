@@ -19,7 +19,7 @@ export const unfinishedSetParser: FuzzedParser = {
   name: 'unfinished-set',
   reads: 'half of a prepared set, gone on with',
   sources: ['preparation', 'progress-so-far', 'walk-shard', 'shard-writer'].map(
-    (file) => `/packages/data/dist/prepared/${file}.js`,
+    (file) => `/packages/data/dist/formats/prepared/${file}.js`,
   ),
   inputs: 2_000,
   limits: SET_LIMITS,
