@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { naming } from '../../vitest.matchers.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { untilAllGone } from '../e2e/support/program.ts';
 import { beginsWith, endlessRun, expectProven, expectSavedOnStop } from './support/attempts.ts';
@@ -18,7 +19,7 @@ it('trains one run in two tasks, saves when all processes are signalled, and res
   expect(place.files().filter((name) => name.includes('secret'))).toEqual([]);
 
   await using changed = slurmTask(place, 0, 1, [...args, '--set=optimizer.learningRate=0.5']);
-  expect(await changed.ended).toMatchObject({ code: 2, stderr: expect.stringContaining('optimizer.learningRate') });
+  expect(await changed.ended).toMatchObject({ code: 2, stderr: naming('optimizer.learningRate') });
 
   await using resumed = slurmTask(place, 0, 1, [...args, `--steps=${steps}`, '--workers=1']);
   expect(await exitCodes([resumed]), resumed.output).toEqual([0]);

@@ -1,0 +1,86 @@
+# One run on two nodes. To resize it, change completions, parallelism and --nodes together.
+# It expects the claims circlet-data (recipe.yaml and images/) and circlet-runs, and the Secret of secret.yaml.
+apiVersion: v1
+kind: Service
+metadata:
+  name: circlet
+spec:
+  # A headless Service gives each pod the DNS name circlet-INDEX.circlet.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    batch.kubernetes.io/job-name: circlet
+  ports:
+    - name: metrics
+      port: 9464
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: circlet
+spec:
+  completionMode: Indexed
+  completions: 2
+  parallelism: 2
+  backoffLimit: 12
+  podFailurePolicy:
+    rules:
+      - action: Ignore
+        onPodConditions:
+          - type: DisruptionTarget
+      # When one pod is evicted, all save a checkpoint and exit with 75. Their replacements resume from it.
+      - action: Ignore
+        onExitCodes: { containerName: circlet, operator: In, values: [75] }
+      # The command, the recipe or the data is wrong, which no restart fixes.
+      - action: FailJob
+        onExitCodes: { containerName: circlet, operator: In, values: [2] }
+  template:
+    spec:
+      subdomain: circlet
+      restartPolicy: Never
+      # This must cover one step and one checkpoint.
+      terminationGracePeriodSeconds: 120
+      containers:
+        - name: circlet
+          # Build it from tools/deploy/Dockerfile, and push it to your registry.
+          image: circlet:0.1.0
+          command: [circlet, launch]
+          args:
+            - --nodes=2
+            - --rendezvous=circlet-0.circlet
+            - --recipe=/mnt/data/recipe.yaml
+            - --data=/mnt/data/images
+            - --run-dir=/mnt/runs/circlet
+            - --log-format=json
+            - --metrics-host=0.0.0.0
+            - --metrics-port=9464
+            - --metrics-token-file=/run/secrets/circlet/metrics-token
+          env:
+            - name: CIRCLET_SECRET
+              valueFrom:
+                secretKeyRef: { name: circlet, key: job-secret }
+          ports:
+            - name: metrics
+              containerPort: 9464
+          resources:
+            limits:
+              nvidia.com/gpu: 8
+          volumeMounts:
+            - { name: data, mountPath: /mnt/data, readOnly: true }
+            - { name: runs, mountPath: /mnt/runs }
+            - { name: secret, mountPath: /run/secrets/circlet, readOnly: true }
+            - { name: shm, mountPath: /dev/shm }
+      volumes:
+        - name: data
+          persistentVolumeClaim: { claimName: circlet-data }
+        # With --run-dir=s3://…, this can be an emptyDir.
+        - name: runs
+          persistentVolumeClaim: { claimName: circlet-runs }
+        - name: secret
+          secret:
+            secretName: circlet
+            defaultMode: 0400
+            items: [{ key: metrics-token, path: metrics-token }]
+        # The workers of a pod all-reduce through shared memory, of which a container has only 64 MB by default.
+        - name: shm
+          emptyDir: { medium: Memory }
