@@ -22,7 +22,7 @@ it('trains under mpirun on two nodes, saves when mpirun is terminated, and resum
     'none',
     '--mca',
     'odls_base_sigkill_timeout',
-    '30',
+    '15',
     ...forwarded,
   ];
   // mpirun reads no output while it ends a job, so a JSON line for each step would block the coordinator.

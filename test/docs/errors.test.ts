@@ -9,6 +9,8 @@ const codePattern = /CIRCLET_[A-Z0-9]+(?:_[A-Z0-9]+)+(?!\w)/g;
 
 /** Names of the same form that are no codes: variables of the environment. */
 const NO_CODES = [
+  'CIRCLET_OVER_SSH',
+  'CIRCLET_CALLED_AS',
   'CIRCLET_CHAOS_DISK',
   'CIRCLET_CHAOS_FOLDER',
   'CIRCLET_COPY_HOST_VIEWS',

@@ -458,6 +458,8 @@ export function reporterOf({ logFormat, quiet = false }: Pick<LaunchFlags, 'logF
     throw new UsageError(`--log-format: expected text or json, got '${logFormat}'`);
   }
   if (logFormat === 'json') return jsonReporter(Date.now);
-  const stream = process.stdout;
+  // mpirun gives its tasks a terminal but stops reading it while it ends a job, so a live progress line would block the last checkpoint.
+  const isUnderMpirun = process.env['OMPI_COMM_WORLD_RANK'] !== undefined;
+  const stream = isUnderMpirun ? { isTTY: false, write: (text: string) => process.stdout.write(text) } : process.stdout;
   return textReporter({ stream, style: styleFor(stream, process.env), quiet, nowMs: Date.now });
 }
