@@ -3,7 +3,7 @@ import { declaredMetrics, documentedMetrics } from './support/metrics.ts';
 
 describe('docs/metrics.md', () => {
   it.each([
-    ['Coordinator', 'coordinator', 28],
+    ['Coordinator', 'coordinator', 29],
     ['Totals', 'coordinator', 16],
     ['Workers', 'worker', 24],
   ] as const)('%s: has every metric with its labels, and no other', (section, app, count) => {
