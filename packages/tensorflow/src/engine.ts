@@ -167,6 +167,8 @@ export interface Program extends Disposable {
 export interface Engine extends AsyncDisposable {
   /** For logs and reports, for example `TensorFlow 2.21.0 on CPU, 2 threads`. */
   readonly description: string;
+  /** Whether programs run on a GPU, where launching an op can take longer than computing it. Default: false. */
+  readonly usesGpu?: boolean;
   createVariable(name: string, spec: TensorSpec, initial: HostArray): Variable;
   upload(spec: TensorSpec, value: HostArray): DeviceTensor;
   compile(definition: ProgramDefinition): Program;

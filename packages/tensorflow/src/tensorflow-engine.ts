@@ -14,6 +14,7 @@ export function tensorflowEngine(runtime: Runtime): Engine {
   let names = 0;
   return {
     description: describe(runtime),
+    usesGpu: gpusOf(runtime).length > 0,
     createVariable: (name, spec, initial) =>
       new NativeVariable(runtime, name, `${prefix}/variable${names++}`, spec, initial),
     upload: (spec, value) => placeTensor(runtime, spec, value),

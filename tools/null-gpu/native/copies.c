@@ -1,4 +1,5 @@
 // Copies and memsets. They are the only work that the null GPU really does.
+#include <stdlib.h>
 #include <string.h>
 
 #include "null-gpu.h"
@@ -10,13 +11,21 @@ static uint32_t first_word(const void *memory, size_t bytes) {
   return word;
 }
 
+// A real GPU copies and fills without the CPU. For timing the host, large buffers are therefore left untouched.
+static bool is_skipped(size_t bytes) {
+  enum { MIN_SKIPPED_BYTES = 64 << 10 };
+  if (bytes < MIN_SKIPPED_BYTES) return false;
+  const char *timing = getenv("NULL_GPU_TIMING");
+  return timing != NULL && *timing != '\0';
+}
+
 // The addresses decide the direction, as they do with CUDA's unified addressing.
 static Status copy(void *to, const void *from, size_t bytes) {
   if (bytes == 0) return SUCCESS;
   int to_gpu = gpu_of_address(to);
   int from_gpu = gpu_of_address(from);
   if (to_gpu < 0 && from_gpu < 0) return ERROR_INVALID_VALUE;
-  memmove(backing_of(to), backing_of(from), bytes);
+  if (!is_skipped(bytes)) memmove(backing_of(to), backing_of(from), bytes);
 
   const char *kind = from_gpu < 0 ? "hostToDevice" : to_gpu < 0 ? "deviceToHost" : "deviceToDevice";
   bool pageable = (from_gpu < 0 && !is_pinned(from)) || (to_gpu < 0 && !is_pinned(to));
@@ -48,13 +57,14 @@ static Status fill(void *address, uint32_t value, size_t element_size, size_t co
   if (count == 0) return SUCCESS;
   int gpu = gpu_of_address(address);
   if (gpu < 0 && !is_pinned(address)) return ERROR_INVALID_VALUE;
+  log_event("memset", gpu < 0 ? current_gpu() : gpu, "\"bytes\":%zu", element_size * count);
+  if (is_skipped(element_size * count)) return SUCCESS;
   if (element_size == 1 || value == 0) {
     memset(backing_of(address), (int)value, element_size * count);
   } else {
     uint32_t *words = backing_of(address);
     for (size_t i = 0; i < count; i++) words[i] = value;
   }
-  log_event("memset", gpu < 0 ? current_gpu() : gpu, "\"bytes\":%zu", element_size * count);
   return SUCCESS;
 }
 

@@ -20,6 +20,11 @@ export interface NullGpuOptions {
   readonly fastestGpu?: number;
   /** Hosts with different numbers have different UUIDs, so their workers do not compete for GPUs. Default: 0. */
   readonly host?: number;
+  /**
+   * For timing the host: copies and memsets of 64 KiB or more are only logged, and TensorFlow uses its caching allocator, as on a
+   * real GPU. Tensors then hold arbitrary bytes. Default: false.
+   */
+  readonly timing?: boolean;
   /** An existing folder in which each process writes its log. Default: nothing is logged. */
   readonly logFolder?: string;
 }
@@ -39,7 +44,7 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     CIRCLET_TENSORFLOW_DIR: '',
     // TensorFlow's default allocator reuses memory, so a kernel's output would hold the bytes of some earlier tensor.
     // This one asks the driver for each tensor, and the null GPU's new memory is zero.
-    TF_GPU_ALLOCATOR: 'cuda_malloc',
+    TF_GPU_ALLOCATOR: options.timing === true ? '' : 'cuda_malloc',
     // TensorFlow guards the buffers of cuDNN's autotuning with a pattern that only a kernel can check.
     TF_DISABLE_RZ_CHECK: '1',
     NULL_GPU_HOME: cacheHome,
@@ -49,6 +54,7 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     NULL_GPU_INIT_ERROR: String(options.initError ?? ''),
     NULL_GPU_FASTEST: String(options.fastestGpu ?? ''),
     NULL_GPU_HOST: String(options.host ?? ''),
+    NULL_GPU_TIMING: options.timing === true ? '1' : '',
     NULL_GPU_LOG: options.logFolder ?? '',
   };
 }

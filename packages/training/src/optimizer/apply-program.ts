@@ -61,7 +61,7 @@ export function compileApply(
       for (const factor of new Set(updated.map(factorOf))) {
         const alike = updated.filter((parameter) => factorOf(parameter) === factor);
         const learningRate = tf.mul(scope.inputs['learningRate'] as tf.Tensor, factor);
-        updateParameters(plan, alike, { ...scope, inputs: { ...scope.inputs, learningRate } });
+        updateParameters(engine, plan, alike, { ...scope, inputs: { ...scope.inputs, learningRate } });
       }
       updateRunningStatistics(model, scope);
       return {};
@@ -73,7 +73,7 @@ export function compileApply(
 interface ParameterAccess {
   read(variable: string): tf.Tensor;
   write(variable: string, value: tf.Tensor): void;
-  /** Whether that is all of it, or the rows of a sampled head in this step: the others stay as they are, momentum included. */
+  /** Whether this is one whole variable. It is false for packed parameters, and for a sampled head's rows in this step. */
   readonly isWhole: boolean;
 }
 
@@ -99,52 +99,56 @@ function accessTo(name: string, plan: TrainingPlan, scope: ProgramScope): Parame
   };
 }
 
-/** Small ones together, where the optimiser treats them alike. */
-function updateParameters(plan: TrainingPlan, parameters: readonly ModelParameter[], scope: ProgramScope): void {
-  const { optimizer } = plan.recipe;
-  const packed = optimizer.kind === 'sgd' ? parameters.filter((each) => each.name !== HEAD && isSmall(each)) : [];
-  if (optimizer.kind === 'sgd') {
-    const isDecayed = ({ group }: ModelParameter): boolean => optimizer.decayed.includes(group);
-    updatePacked(optimizer, packed.filter(isDecayed), optimizer.weightDecay, scope);
-    updatePacked(
-      optimizer,
-      packed.filter((each) => !isDecayed(each)),
-      0,
-      scope,
-    );
-  }
-  for (const parameter of parameters) {
-    if (!packed.includes(parameter)) updateParameter(plan, parameter, scope);
-  }
+/** Gives access to several parameters as one vector. It takes the prefix of their variables' names: '' or a slot's. */
+function packedAccess(parameters: readonly ModelParameter[], { variables, assign }: ProgramScope): ParameterAccess {
+  const vectors = new Map<string, tf.Tensor>();
+  return {
+    read(prefix) {
+      const vector = vectors.get(prefix) ?? pack(parameters.map(({ name }) => variables[prefix + name] as tf.Tensor));
+      vectors.set(prefix, vector);
+      return vector;
+    },
+    write(prefix, vector) {
+      const values = unpack(vector as tf.Tensor1D, parameters);
+      parameters.forEach(({ name }, index) => assign(prefix + name, values[index] as tf.Tensor));
+    },
+    isWhole: false,
+  };
 }
 
-/** What updateByMomentum does, to all of them at once. */
-function updatePacked(
-  sgd: Sgd,
+/** Updates the small parameters that share a weight decay as one vector, and the others one by one. */
+function updateParameters(
+  engine: Engine,
+  plan: TrainingPlan,
   parameters: readonly ModelParameter[],
-  decay: number,
-  { inputs, variables, assign }: ProgramScope,
+  scope: ProgramScope,
 ): void {
-  if (parameters.length === 0) return;
-  const { clipNorm } = sgd;
-  const packed = (nameOf: (name: string) => string, of: Readonly<Record<string, tf.Tensor>>): tf.Tensor1D =>
-    pack(parameters.map(({ name }) => of[nameOf(name)] as tf.Tensor));
-  const accumulator = (name: string): string => slotName('momentum', name);
-  const value = packed((name) => name, variables);
-  const gradient = decayed(clipped(packed(gradientName, inputs), clipNorm, inputs), () => value, decay);
-  const { sum, updated } = momentumStep(sgd, value, packed(accumulator, variables), gradient, inputs);
-  const [sums, values] = [unpack(sum as tf.Tensor1D, parameters), unpack(updated as tf.Tensor1D, parameters)];
-  parameters.forEach(({ name }, index) => {
-    assign(accumulator(name), sums[index] as tf.Tensor);
-    assign(name, values[index] as tf.Tensor);
-  });
+  const { optimizer } = plan.recipe;
+  // On a CPU, vectorised square roots may round differently from scalar ones, so packing could change Adam's bits.
+  const packs = optimizer.kind === 'sgd' || engine.usesGpu === true;
+  const packed = packs ? parameters.filter((each) => each.name !== HEAD && isSmall(each, engine)) : [];
+  for (const isDecayed of [true, false]) {
+    const alike = packed.filter(({ group }) => optimizer.decayed.includes(group) === isDecayed);
+    if (alike.length === 0) continue;
+    const gradient = pack(alike.map(({ name }) => scope.inputs[gradientName(name)] as tf.Tensor));
+    update(optimizer, '', gradient, isDecayed, scope, packedAccess(alike, scope));
+  }
+  for (const { name, group } of parameters.filter((each) => !packed.includes(each))) {
+    const gradient = scope.inputs[gradientName(name)] as tf.Tensor;
+    update(optimizer, name, gradient, optimizer.decayed.includes(group), scope, accessTo(name, plan, scope));
+  }
 }
 
-function updateParameter(plan: TrainingPlan, { name, group }: ModelParameter, scope: ProgramScope): void {
-  const { optimizer } = plan.recipe;
-  const access = accessTo(name, plan, scope);
-  const gradient = clipped(scope.inputs[gradientName(name)] as tf.Tensor, optimizer.clipNorm, scope.inputs);
-  const decay = optimizer.decayed.includes(group) ? optimizer.weightDecay : 0;
+function update(
+  optimizer: OptimizerRecipe,
+  name: string,
+  unclipped: tf.Tensor,
+  isDecayed: boolean,
+  scope: ProgramScope,
+  access: ParameterAccess,
+): void {
+  const gradient = clipped(unclipped, optimizer.clipNorm, scope.inputs);
+  const decay = isDecayed ? optimizer.weightDecay : 0;
   switch (optimizer.kind) {
     case 'sgd':
       updateByMomentum(optimizer, name, gradient, decay, scope, access);
@@ -169,8 +173,14 @@ function updateByMomentum(
     // One pass over memory.
     const { momentum, nesterov } = sgd;
     const learningRate = scope.inputs['learningRate'] as tf.Tensor;
-    const update = { variable: name, accumulator, gradient, learningRate, momentum: tf.scalar(momentum), nesterov };
-    scope.applyMomentum(update);
+    scope.applyMomentum({
+      variable: name,
+      accumulator,
+      gradient,
+      learningRate,
+      momentum: tf.scalar(momentum),
+      nesterov,
+    });
     return;
   }
   const { sum, updated } = momentumStep(sgd, access.read(name), access.read(accumulator), gradient, scope.inputs);

@@ -119,7 +119,7 @@ export function compileGradients(
     body: (scope) => {
       const { own, loss, lastOnly } = gradientsOfRun(plan, scope);
       const sums = place.first ? own : addedUp(own, plan, scope);
-      const outputs = place.last ? { ...reduced(sums, plan), ...lastOnly } : sums;
+      const outputs = place.last ? { ...reduced(engine, sums, plan), ...lastOnly } : sums;
       return { ...outputs, [FORWARD_SECONDS]: secondsUntil(loss) };
     },
   });
@@ -206,7 +206,7 @@ function addedUp(
 }
 
 /** Sums over ranks, bucket by bucket in backward order: the first leave while the backward pass goes on. */
-function reduced(sums: Record<string, tf.Tensor>, plan: TrainingPlan): Record<string, tf.Tensor> {
+function reduced(engine: Engine, sums: Record<string, tf.Tensor>, plan: TrainingPlan): Record<string, tf.Tensor> {
   const { firstBucketMegabytes, bucketMegabytes } = plan.recipe.collective;
   const all = gradientsOfRuns(plan);
   // Each rank has the whole gradient of its own part of a sharded head.
@@ -226,8 +226,8 @@ function reduced(sums: Record<string, tf.Tensor>, plan: TrainingPlan): Record<st
     const specs = all.filter(({ name }) => wanted(name));
     const gradientsOf = (some: readonly GradientSpec[]): tf.Tensor[] =>
       some.map(({ name }) => outputs[gradientName(name)] as tf.Tensor);
-    const small = gradientsOf(specs.filter(isSmall));
-    const large = gradientsOf(specs.filter((spec) => !isSmall(spec)));
+    const small = gradientsOf(specs.filter((spec) => isSmall(spec, engine)));
+    const large = gradientsOf(specs.filter((spec) => !isSmall(spec, engine)));
     return tf.addN([tf.scalar(0), ...(small.length === 0 ? large : [pack(small), ...large]).map(sumOfSquares)]);
   };
   outputs[SQUARED_NORMS] = fp32(() =>

@@ -1,3 +1,4 @@
+import type { Engine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { numValues } from '../plan/model.ts';
 
@@ -12,8 +13,14 @@ interface Shaped {
  */
 const MOST_VALUES = 4096;
 
-export function isSmall(spec: Shaped): boolean {
-  return numValues([spec]) <= MOST_VALUES;
+/**
+ * The same limit on a GPU. Packing moves some 40 more bytes for each value, and saves at least five launches of 5 µs for each
+ * tensor. At 1.5 TB/s, these are equal for about a million values.
+ */
+const MOST_VALUES_ON_GPU = 2 ** 20;
+
+export function isSmall(spec: Shaped, { usesGpu = false }: Pick<Engine, 'usesGpu'> = {}): boolean {
+  return numValues([spec]) <= (usesGpu ? MOST_VALUES_ON_GPU : MOST_VALUES);
 }
 
 /**

@@ -1,12 +1,27 @@
+import { installNullGpu } from '@circlet/null-gpu';
 import { gpusOf, locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { runBench } from '../command-line.ts';
 import { columns, row } from '../report.ts';
 import { GPU_TABLE, WHOLE_GPU_TABLE } from '../step/configuration.ts';
 import { timeTable } from '../step/table.ts';
 import { timeCopies } from './copies.ts';
+import { COUNTED_CONFIGURATIONS, COUNTS_HEADER, countsRow, countStep, type StepCounts } from './counts.ts';
 import { type GpuOptions, parseOptions, USAGE } from './options.ts';
 
+async function printCounts({ json }: GpuOptions): Promise<void> {
+  const installation = installNullGpu();
+  const counts: StepCounts[] = [];
+  console.log(COUNTS_HEADER);
+  for (const configuration of COUNTED_CONFIGURATIONS) {
+    const counted = await countStep(installation, configuration);
+    console.log(countsRow(counted));
+    counts.push(counted);
+  }
+  if (json) console.log(JSON.stringify({ counts }));
+}
+
 async function bench(options: GpuOptions): Promise<void> {
+  if (options.counts) return printCounts(options);
   const { directory } = locateRuntime();
   const runtime = startRuntime({ directory, intraOpThreads: options.threads, interOpThreads: 2 });
   if (gpusOf(runtime).length === 0) {

@@ -1,6 +1,8 @@
 import { readFlags } from '../command-line.ts';
 
 export interface GpuOptions {
+  /** Count a step's launches and copies on the null GPU instead of timing a real one. */
+  readonly counts: boolean;
   readonly full: boolean;
   /** Timed steps of each side, in turn. */
   readonly pairs: number;
@@ -16,6 +18,7 @@ Ratios are PyTorch's time over ours: above 1 is faster.
 
   npx nx run bench:gpu --peer-python=python3
 
+  --counts           count a step's launches, copies and synchronisations on the null GPU; this needs no GPU
   --full             five networks (default: IResNet100 and ResNet50), at batches of 8, 32 and 128, in fp32 and bf16
   --pairs=N          timed steps of each side (default 20)
   --threads=N        threads inside an op that runs on the host (default 2)
@@ -31,11 +34,12 @@ Ratios are PyTorch's time over ours: above 1 is faster.
 export function parseOptions(args: readonly string[]): GpuOptions | null {
   const flags = readFlags(args, {
     texts: ['pairs', 'threads', 'classes', 'peer-python'],
-    switches: ['full', 'json'],
+    switches: ['counts', 'full', 'json'],
     usage: USAGE,
   });
   if (flags === null) return null;
   const options: GpuOptions = {
+    counts: flags.isSet('counts'),
     full: flags.isSet('full'),
     pairs: flags.count('pairs', 20),
     threads: flags.count('threads', 2),

@@ -5,6 +5,7 @@ import { parseOptions } from '../../src/gpu/options.ts';
 describe('the command line of bench:gpu', () => {
   it('times the short table without a peer by default', () => {
     expect(parseOptions([])).toEqual({
+      counts: false,
       full: false,
       pairs: 20,
       threads: 2,
@@ -15,8 +16,9 @@ describe('the command line of bench:gpu', () => {
   });
 
   it('takes all that --help names', () => {
-    const args = ['--full', '--pairs=3', '--threads=4', '--classes=10', '--peer-python=python3', '--json'];
+    const args = ['--counts', '--full', '--pairs=3', '--threads=4', '--classes=10', '--peer-python=python3', '--json'];
     expect(parseOptions(args)).toEqual({
+      counts: true,
       full: true,
       pairs: 3,
       threads: 4,

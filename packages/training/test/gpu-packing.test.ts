@@ -1,0 +1,34 @@
+import { applyOverrides, parseRecipe } from '@circlet/recipe';
+import { expect, it } from 'vitest';
+import type { TrainerState } from '../src/index.ts';
+import { cluster, largestDifference } from './support/cluster.ts';
+import { batchOf } from './support/images.ts';
+
+/** The last convolutions have more than 4,096 values, so only a GPU packs them. */
+const RECIPE = parseRecipe(`
+name: packing
+model: { backbone: iresnet, depth: 10, width: 0.0625, inputShape: [16, 16, 3], embeddingDimension: 8 }
+losses: [{ kind: class-circle, gamma: 16, margin: 0.25 }]
+batch: { global: 8 }
+optimizer: { kind: sgd, learningRate: 0.01 }
+precision: fp32
+epochs: 1
+`);
+
+it.each([
+  { kind: 'sgd', learningRate: 0.01, momentum: 0.9, weightDecay: 0.1, clipNorm: 1 },
+  { kind: 'adam', learningRate: 1e-3, weightDecay: 0.1, epsilon: 1e-3, clipNorm: 1 },
+])("updates by $kind with a GPU's packing as without it", async (optimizer) => {
+  const train = async (usesGpu: boolean): Promise<TrainerState> => {
+    await using job = cluster({
+      recipe: applyOverrides(RECIPE, { optimizer }),
+      network: null,
+      numWorkers: 1,
+      numShards: 1,
+      watch: (engine) => ({ ...engine, usesGpu }),
+    });
+    for (const seed of [1, 2]) await job.step(batchOf({ size: 8, numClasses: 4, pixels: 16 * 16, seed }));
+    return (await job.snapshots())[0] as TrainerState;
+  };
+  expect(largestDifference(await train(false), await train(true))).toBeLessThan(1e-3);
+});

@@ -1,0 +1,60 @@
+// Runs the steps that counts.ts counts: node counted-rank.js CONFIGURATION_AS_JSON. It prints the steps' timings as JSON.
+import type { Group } from '@circlet/collective';
+import { mark } from '@circlet/null-gpu';
+import { applyOverrides, parseRecipe, presetText } from '@circlet/recipe';
+import { startRuntime, tensorflowEngine } from '@circlet/tensorflow';
+import { createTrainer, stepBallot } from '@circlet/training';
+import { WARM_UP_STEPS } from '../step/training-step.ts';
+import type { CountedConfiguration, HostTime } from './counts.ts';
+
+const TIMED_STEPS = 7;
+
+/** Returns rank 0 of a process group whose collectives take no time: sums stay as they are, and peers contribute zeros. */
+function groupWithoutPeers(size: number): Group {
+  const collectives: Partial<Group> = {
+    rank: 0,
+    size,
+    allReduce: () => Promise.resolve(),
+    allGather(local, counts) {
+      const OfSameType = local.constructor as new (length: number) => typeof local;
+      return Promise.resolve(new OfSameType(counts.reduce((sum, count) => sum + count)));
+    },
+  };
+  return collectives as Group;
+}
+
+const { preset, numClasses, worldSize, overrides } = JSON.parse(process.argv[2] ?? '') as CountedConfiguration;
+const recipe = applyOverrides(parseRecipe(presetText(preset)), { precision: 'bf16', ...overrides });
+await using engine = tensorflowEngine(startRuntime({ intraOpThreads: 2, interOpThreads: 2 }));
+await using trainer = createTrainer({
+  engine,
+  group: groupWithoutPeers(worldSize),
+  recipe,
+  numClasses,
+  numShards: worldSize,
+  totalSteps: 1_000,
+  stepsPerEpoch: 1_000,
+});
+const batchSize = recipe.batch.global / worldSize;
+const microBatch = {
+  images: new Uint8Array(recipe.model.inputShape.reduce((product, length) => product * length, batchSize)),
+  labels: new Int32Array(batchSize),
+  items: new Int32Array(batchSize),
+};
+
+const times: HostTime[] = [];
+for (let step = 0; step < WARM_UP_STEPS + TIMED_STEPS; step++) {
+  // Each slice of the replica consistency check is compiled at its first use, so every step here checks the same one.
+  const checked = { step: 0, replica: trainer.replica };
+  const [beginMs, beginCpu] = [performance.now(), process.cpuUsage()];
+  mark('check');
+  const ballot = await stepBallot(worldSize, checked, () => ({ stop: false, regroup: false, save: false }));
+  mark('gradients');
+  const pending = await trainer.gradients([microBatch], undefined, ballot);
+  mark('apply');
+  await trainer.apply(pending);
+  mark('end');
+  const { user, system } = process.cpuUsage(beginCpu);
+  times.push({ wallMs: performance.now() - beginMs, cpuMs: (user + system) / 1000 });
+}
+console.log(JSON.stringify(times.slice(WARM_UP_STEPS)));

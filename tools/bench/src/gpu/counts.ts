@@ -1,0 +1,88 @@
+import { fileURLToPath } from 'node:url';
+import { countEvents, type Installation, type LogEvent, runOnNullGpu, section } from '@circlet/null-gpu';
+import type { OverrideValue } from '@circlet/recipe';
+import { columns, median } from '../report.ts';
+
+/** One rank's training step in bf16, with a preset's own batch size, loss and optimiser. */
+export interface CountedConfiguration {
+  readonly name: string;
+  readonly preset: string;
+  readonly numClasses: number;
+  readonly worldSize: number;
+  readonly overrides?: Readonly<Record<string, OverrideValue>>;
+}
+
+export interface HostTime {
+  readonly wallMs: number;
+  /** The CPU time of all threads. Unlike the wall time, it hardly depends on what else the machine runs. */
+  readonly cpuMs: number;
+}
+
+/** What one step asks of the driver, and the median time that the host needs for it. */
+export interface StepCounts extends HostTime {
+  readonly name: string;
+  /** A call of cuDNN or cuBLAS counts as one launch. */
+  readonly launches: number;
+  readonly applyLaunches: number;
+  /** Memsets and copies within the device, which cost the host about as much as a launch. */
+  readonly deviceCopies: number;
+  readonly hostCopies: number;
+  readonly megabytesToHost: number;
+  readonly synchronisations: number;
+  /** The number of launches of each kernel, by its mangled name. */
+  readonly kernels: Readonly<Record<string, number>>;
+}
+
+/** The coordinator resolves `head.sharded: auto` to true for so many classes. */
+const SHARDED = { 'head.sharded': true };
+const FACE = { preset: 'face-r100', numClasses: 360_232, worldSize: 8, overrides: SHARDED };
+
+/** The numbers of classes are those of Glint360K and Market-1501. */
+export const COUNTED_CONFIGURATIONS: readonly CountedConfiguration[] = [
+  { name: 'face-r100', ...FACE },
+  { name: 'reid-r50', preset: 'reid-r50', numClasses: 751, worldSize: 8 },
+];
+
+/** Runs steps of rank 0 on the null GPU, without the all-reduce itself, and counts the last one. */
+export async function countStep(installation: Installation, configuration: CountedConfiguration): Promise<StepCounts> {
+  const program = fileURLToPath(new URL('./counted-rank.js', import.meta.url));
+  const { exitCode, stdout, stderr, logs } = await runOnNullGpu(
+    installation,
+    [process.execPath, program, JSON.stringify(configuration)],
+    { timing: true, env: { CUDA_VISIBLE_DEVICES: '0', UV_THREADPOOL_SIZE: '16' } },
+  );
+  if (exitCode !== 0) throw new Error(`The step of ${configuration.name} failed on the null GPU:\n${stderr}`);
+  const events = logs.flatMap((log) => log.events);
+  return stepCounts(configuration.name, events, JSON.parse(stdout) as HostTime[]);
+}
+
+function stepCounts(name: string, events: readonly LogEvent[], times: readonly HostTime[]): StepCounts {
+  const step = ['check', 'gradients', 'apply'].flatMap((label) => section(events, label));
+  const { launches, memsets, deviceToDevice, deviceToHost, hostToDevice, syncs } = countEvents(step);
+  const kernels: Record<string, number> = {};
+  for (const event of step) if (event.kind === 'launch') kernels[event.kernel] = (kernels[event.kernel] ?? 0) + 1;
+  return {
+    name,
+    launches,
+    applyLaunches: countEvents(section(events, 'apply')).launches,
+    deviceCopies: memsets.count + deviceToDevice.count,
+    hostCopies: deviceToHost.count + hostToDevice.count,
+    megabytesToHost: deviceToHost.bytes / 1e6,
+    synchronisations: syncs,
+    wallMs: median(times.map(({ wallMs }) => wallMs)),
+    cpuMs: median(times.map(({ cpuMs }) => cpuMs)),
+    kernels,
+  };
+}
+
+const NAME_WIDTH = 22;
+const HEADINGS = ['launches', 'in apply', 'on device', 'transfers', 'MB out', 'syncs', 'wall ms', 'CPU ms'];
+
+export const COUNTS_HEADER: string =
+  'rank 0 of 8, null GPU'.padEnd(NAME_WIDTH) + HEADINGS.map((heading) => heading.padStart(10)).join('');
+
+export function countsRow(counts: StepCounts): string {
+  const { launches, applyLaunches, deviceCopies, hostCopies, megabytesToHost, synchronisations } = counts;
+  const values = [launches, applyLaunches, deviceCopies, hostCopies, megabytesToHost, synchronisations];
+  return counts.name.padEnd(NAME_WIDTH) + columns([...values, counts.wallMs, counts.cpuMs], 0);
+}
