@@ -253,4 +253,27 @@ describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
     const scored = await run(place, ['evaluate', `--model=${url('runs/second')}`, '--json']);
     expect(lastJson<{ recallAt1: number }>(scored).recallAt1).toBeGreaterThan(0);
   });
+
+  it('resumes when a launcher starts the same command again on a machine with an empty disk', async () => {
+    const args = [`--recipe=${place.recipe({ steps: ENDLESS })}`, '--workers=1', `--run-dir=${url('runs/requeued')}`];
+    const slurm = {
+      SLURM_JOB_ID: '1',
+      SLURM_STEP_ID: '0',
+      SLURM_STEP_NUM_NODES: '1',
+      SLURM_STEP_NUM_TASKS: '1',
+      SLURM_PROCID: '0',
+    };
+    await using first = launch(place, args, slurm);
+    await first.logged(savedFrom(5));
+    first.child.kill('SIGTERM');
+    await first.ended;
+    const steps = reportOf(first)?.['steps'] as number;
+
+    using fresh = temporaryPlace();
+    await using second = launch(fresh, [...args, `--steps=${steps + 3}`], slurm);
+    await succeeded(second);
+    expect(await second.logged({ event: 'step' })).toMatchObject({ step: steps });
+    useOwnCache();
+    expect(await auditOf(place, url('runs/requeued'))).toMatchObject({ isProven: true });
+  });
 });
