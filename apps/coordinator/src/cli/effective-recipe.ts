@@ -22,7 +22,7 @@ import { wholeNumber } from './options.ts';
 
 /** The flags that change a recipe, as text. */
 export interface RecipeFlags extends LabelFlags {
-  readonly data?: string;
+  readonly data?: string | undefined;
   readonly pretrained?: string;
   readonly lr?: string;
   readonly batchSize?: string;
@@ -40,7 +40,7 @@ export interface RecipeFlags extends LabelFlags {
   readonly set?: readonly string[];
   readonly plugin?: readonly string[];
   /** The recipe is only looked at: it need not name data yet. */
-  readonly check?: boolean;
+  readonly check?: boolean | undefined;
 }
 
 /** A recipe by the name of a preset or the path of a file; `auto` as in {@link effectiveRecipe}. @throws RecipeInvalidError, RecipeNotFoundError */

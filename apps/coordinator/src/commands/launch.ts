@@ -290,7 +290,8 @@ async function coordinate(
   const written = await withPlugins(unresolved, flags);
   // A new run on several hosts learns what `auto` means from the workers that join.
   const isPrecisionOpen = (command === 'serve' || group !== null) && resume === null && written.precision === 'auto';
-  const recipe = effectiveRecipe(written, flags, isPrecisionOpen ? 'fp32' : auto);
+  // The other flags are in `written` already, and applying them again would undo what the plugins have resolved.
+  const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, isPrecisionOpen ? 'fp32' : auto);
   if (earlier !== null && isAlreadyDone(earlier, recipe, written)) {
     const report = { ...earlier.finished, complete: true, directory: flags.runUrl ?? earlier.folder, page: null };
     reporter.note(`the run in ${report.directory} is finished; to train it further, raise --epochs or --steps`);

@@ -160,14 +160,14 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   const pointwise = (name: string, opOf: (x: GraphValue, call: Recording) => GraphOp): void =>
     kernel(name, (call) => {
       const x = call.value('x');
-      call.only(x.kind !== 'constant' || x.values.length === 1, 'of a weight');
+      call.only(x.kind !== 'constant' || sizeOf(x) === 1, 'of a weight');
       return computed(opOf(x, call), x.shape, inputOf(call, 'x').shape);
     });
   for (const name of ['CircletPrelu', 'Prelu']) {
     pointwise(name, (x, { constant, only }) => {
       const slope = constant('alpha');
       only(isPerChannel(slope), 'with a slope for each position');
-      return { kind: 'prelu', x, slope: { ...slope, shape: [slope.values.length] } };
+      return { kind: 'prelu', x, slope: { ...slope, shape: [sizeOf(slope)] } };
     });
   }
   for (const name of ['CircletRelu', 'Relu']) pointwise(name, (x) => ({ kind: 'relu', x }));
@@ -323,7 +323,7 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
             isPerChannel({ ...x, shape: own }) && shape[0] === 1,
             'with a constant that is not one number for each channel',
           );
-          return { ...x, shape: [x.values.length] };
+          return { ...x, shape: [sizeOf(x)] };
         }
         if (shape.length === 4) return map(input);
         only(
@@ -337,7 +337,7 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
       only(isOfImage || tf.util.sizeFromShape(shape) === 1, 'of weights alone');
       const takesBias =
         a.kind === 'computed' && (a.op.kind === 'linear' || a.op.kind === 'convolution') && a.op.bias === null;
-      if (kind === 'add' && takesBias && b.kind === 'constant' && b.values.length === a.shape.at(-1)) {
+      if (kind === 'add' && takesBias && b.kind === 'constant' && sizeOf(b) === a.shape.at(-1)) {
         return computed({ ...a.op, bias: b } as GraphOp, a.shape, shape);
       }
       return computed({ kind, a, b }, isOfImage ? shape : [1], shape);
@@ -356,8 +356,13 @@ function node(op: GraphOp, shape: readonly number[]): GraphValue {
   return { kind: 'computed', shape, op };
 }
 
-function isPerChannel({ shape, values }: Constant): boolean {
-  return values.length === (shape.at(-1) ?? 1);
+function isPerChannel(constant: Constant): boolean {
+  return sizeOf(constant) === (constant.shape.at(-1) ?? 1);
+}
+
+/** Counts by the shape, because a network that is recorded to match an ONNX graph has no values yet. */
+function sizeOf({ shape }: Constant): number {
+  return shape.reduce((product, side) => product * side, 1);
 }
 
 /** Returns the axes of an attribute in a form that can be compared: `1,2`. */
