@@ -64,7 +64,7 @@ describe('circlet explain-env', () => {
     using place = temporaryPlace();
     const flags = ['--workers=3', '--threads=2', `--recipe=${place.recipe({ steps: 4 })}`, '--precision=fp32'];
     const env = { PATH: place.path, CUDA_VISIBLE_DEVICES: undefined, RANK: '1', WORLD_SIZE: '4', MASTER_ADDR: 'alpha' };
-    await using program = circlet(['explain-env', '--json', ...flags], { cwd: place.path, env });
+    await using program = circlet(['explain-env', '--json', '--standalone', ...flags], { cwd: place.path, env });
     const { derived, hints, warnings } = JSON.parse(await succeeded(program)) as {
       derived: { what: string; value: string; because: string }[];
       hints: unknown[];
@@ -77,6 +77,6 @@ describe('circlet explain-env', () => {
     expect(settings['threads']).toMatch(/^2: .*--threads/);
     expect(settings['precision']).toMatch(/^fp32: /);
     expect(JSON.stringify(hints)).toMatch(/PyTorch.*alpha/);
-    expect(warnings).toEqual([expect.stringMatching(/PyTorch.*\b4\b/)]);
+    expect(warnings).toEqual([]);
   });
 });

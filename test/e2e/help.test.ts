@@ -15,8 +15,11 @@ describe('the help', () => {
     const own = (await printedBy(worker(['join', '--help'], { cwd: workspace })))
       .split('\n')
       .flatMap((line) => (/^ +(?:-\w, )?--/.test(line) ? names(line).slice(0, 1) : []));
-    // A coordinator gives its own workers their slot and peer timeout.
-    const expected = own.filter((name) => name !== 'help' && name !== 'slot' && name !== 'peer-timeout-ms');
+    // A coordinator sets the first three for its own workers, and `join` starts as many workers as `--workers` says.
+    const expected = [
+      ...own.filter((name = '') => !['slot', 'peer-timeout-ms', 'supervised', 'help'].includes(name)),
+      'workers',
+    ];
     expect(names(flagsByTarget.get('worker:join')?.join(' ') ?? '').toSorted()).toEqual(expected.toSorted());
   });
 

@@ -55,7 +55,8 @@ export function section(title: string, flags: readonly Flag[]): Flag[] {
 /** Returns the parser of a command's arguments. It throws where commander would exit. */
 export function parserOf(name: string, command: Command): Parser {
   const positional = command.arguments === undefined ? [] : command.arguments.split(' ');
-  const parser = new Parser(name)
+  const parser = new Parser('circlet')
+    .command(name)
     .exitOverride()
     .usage([...positional.map((one) => one.toUpperCase()), '[flags]'].join(' '));
   const parseOptions = parser.parseOptions.bind(parser);

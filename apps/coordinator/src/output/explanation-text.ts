@@ -1,11 +1,11 @@
-import type { Style } from '@circlet/common';
+import { commandLine, type Style } from '@circlet/common';
 import type { Derivation, Explanation } from '../launchers/explain.ts';
 import type { LauncherHint } from '../launchers/launchers.ts';
 
 /** Formats what a launch would have, then the variables behind it. */
 export function formatExplanation({ derived, hints, used, warnings }: Explanation, style: Style): string {
   return [
-    style.bold('A training started here with coordinator:launch has'),
+    style.bold(`A run started here with ${commandLine('launch')} has`),
     ...rows(derived),
     '',
     ...(used.length === 0 ? [] : [style.bold('Variables of the environment that are used'), ...rows(used), '']),
