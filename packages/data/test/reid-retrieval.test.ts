@@ -58,6 +58,7 @@ describe('re-identification sets', () => {
     expect(split?.unseen?.locate(0)).toEqual({
       kind: 'file',
       path: join(folder.path, 'query/0001_c1s1_001051_00.jpg'),
+      decoding: 'reference',
     });
   });
 

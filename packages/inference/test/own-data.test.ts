@@ -42,6 +42,25 @@ describe('evaluate', () => {
     expect(await evaluated(root, 'emoji', 'val')).toEqual({ ids: val, heldOut: false });
   });
 
+  it("reads an old run's data with the newest reader if a layout is given, and then calls nothing held out", async () => {
+    const overrides = { 'data.source': root, 'data.readerVersion': 1 };
+    const recipe = applyOverrides(parseRecipe(presetText('emoji-quickstart')), overrides);
+    const plain: DataSelection = {
+      kind: undefined,
+      outsideLinks: false,
+      pairs: undefined,
+      split: undefined,
+      labels: {},
+    };
+    expect((await openEvaluationData(root, recipe, plain)).classes).toContain('train/a');
+    for (const layout of ['splits', 'auto']) {
+      const selection = { ...plain, labels: { layout } };
+      const dataset = await openEvaluationData(root, recipe, selection);
+      expect(dataset.classes).toEqual(['a', 'b', 'c', 'd']);
+      expect(selectImages(dataset, root, recipe, selection).heldOut).toBe(false);
+    }
+  });
+
   it('refuses a split that is not there, and a single class', async () => {
     await expect(evaluated(join(root, 'train'), 'emoji', 'test')).rejects.toThrow('--split');
     mkdirSync(join(root, '.single/images'), { recursive: true });

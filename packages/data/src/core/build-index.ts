@@ -1,5 +1,6 @@
 import type { Item } from '../contract.ts';
 import { DataLayoutError, DataOptionsError, EmptyClassError, NoImagesError } from '../errors.ts';
+import { checkCameraPattern } from './camera-pattern.ts';
 import { describeParts, similarClassWarnings } from './describe.ts';
 import { fileNameOf, isImageName, isLitter, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
 import {
@@ -55,6 +56,10 @@ export interface Listing<File extends FoundFile> {
 /** File managers give these names to a folder that was created by accident. */
 const UNNAMED_FOLDER = /^(?:new|untitled) folder/i;
 
+const NEEDS_NEW_READER =
+  'the existing output or run keeps reader version 1, which has no layouts or name patterns. ' +
+  'For embed and prepare, give a new output path. For training, start a new run with --set=data.readerVersion=2';
+
 const anyFolder: Labeling = { ...classFolders, labelOf: (path) => ({ className: parentOf(path) }) };
 
 /**
@@ -107,6 +112,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
     }
     byClass.delete(className);
   });
+  const cameraWarnings = readerVersion === 1 ? [] : checkCameraPattern(sourcePattern, items);
   const { ignored, skipped, lines } = skipLog;
   const size = `${classes.length} classes, ${items.length} images${describeParts(items)}`;
   return imageDataset({
@@ -118,7 +124,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
     skipped,
     layout: labeling.description,
     notes: [`${name}: ${size}; ignored: ${describeIgnored(ignored)}`],
-    caveats: [...lines, ...(listing.caveats ?? []), ...similarClassWarnings(classes)],
+    caveats: [...lines, ...(listing.caveats ?? []), ...cameraWarnings, ...similarClassWarnings(classes)],
     fingerprint: fingerprintOf(classes, items, (index) => (files[index] as File).bytes),
     locate: (index) => locate(files[index] as File),
   });
@@ -147,7 +153,7 @@ function labelingOf(root: string, images: readonly FoundFile[], options: IndexOp
   const { allowLooseImages = false, readerVersion, layout = 'auto', namePattern } = options;
   const isExplicit = namePattern !== undefined || layout === 'splits' || layout === 'names';
   if (readerVersion === 1) {
-    if (isExplicit) throw new DataOptionsError(['a layout or a name pattern needs --set=data.readerVersion=2']);
+    if (isExplicit) throw new DataOptionsError([NEEDS_NEW_READER]);
     return allowLooseImages ? anyFolder : classFolders;
   }
   const paths = images.map(({ path }) => path);

@@ -8,9 +8,14 @@ export function describeParts(items: readonly Item[]): string {
   return counts.size === 0 ? '' : `: ${[...counts].map(([part, count]) => `${count} ${part}`).join(', ')}`;
 }
 
-/** Returns a key that is equal for class names that differ only in letter case, Unicode form or surrounding spaces. */
+/** Returns a key that is equal for class names that differ only in letter case, Unicode form, surrounding spaces or a number's `.0`. */
 export function looseClassKey(name: string): string {
-  return name.normalize('NFC').trim().toLowerCase();
+  return withoutZeroFraction(name.normalize('NFC').trim().toLowerCase());
+}
+
+/** Turns `1.0` into `1`, as it was before pandas or a spreadsheet stored it as a float. `007` is not such a number. */
+export function withoutZeroFraction(name: string): string {
+  return name.replace(/^(-?(?:0|[1-9]\d*))[.,]0+$/, '$1');
 }
 
 /** Such names may be a typing error or distinct classes, as `a` and `A` are among letters. They stay apart, with a warning. */
@@ -24,5 +29,7 @@ export function similarClassWarnings(classes: readonly string[]): string[] {
   }
   if (pairs.length === 0) return [];
   const examples = `${pairs.slice(0, 3).join(', ')}${pairs.length > 3 ? ` and ${pairs.length - 3} more` : ''}`;
-  return [`class names that differ only in letter case, spaces or Unicode form are separate classes: ${examples}`];
+  return [
+    `class names that differ only in letter case, spaces, Unicode form or a final .0 are separate classes: ${examples}`,
+  ];
 }

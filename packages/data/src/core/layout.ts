@@ -1,9 +1,9 @@
 import type { Part } from '../contract.ts';
 import { DataLayoutError } from '../errors.ts';
-import { parentOf } from './file-names.ts';
+import { fileNameOf, parentOf } from './file-names.ts';
 import { type NameReader, patternReader, recognizeNames } from './name-labels.ts';
 import type { SkipReason } from './skipped-files.ts';
-import { partOfName, settleParts, splitsAmong } from './split-names.ts';
+import { isWholeTrainingSet, partOfName, settleParts, splitsAmong } from './split-names.ts';
 
 /**
  * How the paths of images become classes and splits:
@@ -46,14 +46,17 @@ interface Placement {
 type Placements = ReadonlyMap<string, Placement>;
 
 const AS_CLASSES = '--layout=classes reads every folder of images as a class';
+const SKIPPING_OTHERS = '--layout=splits reads the splits and skips the other folders';
 const BY_PATTERN = "--name-pattern='^(?<id>[^_]+)_' takes the classes from the file names";
 
 /** These folders stand beside the splits in well-known layouts, and repeat their images or have no labels. */
-const EXTRA_FOLDER =
-  /^(?:train[_-]?(?:all|val)|multi[_-]?query|gt_(?:bbox|query)|unlabell?ed|(?:\w+_)?pred(?:ict(?:ions?)?)?)$/i;
+const EXTRA_FOLDER = /^(?:multi[_-]?query|gt_(?:bbox|query)|unlabell?ed|(?:\w+_)?pred(?:ict(?:ions?)?)?)$/i;
 
 /** A split whose only folder has such a name has no classes. */
 const NOT_A_CLASS = /^(?:images?|imgs?|photos?|data|all|unknown|unlabell?ed)$/i;
+
+/** A class may keep its images in a folder of such a name, as in Tiny ImageNet. */
+const IMAGE_FOLDER = /^(?:images?|imgs?|photos?|pictures?|data)$/i;
 
 export const classFolders: Labeling = {
   description: 'one folder per class',
@@ -146,20 +149,25 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
     if (top !== '') trees.set(top, (trees.get(top) ?? new Map<string, string[]>()).set(folder, below));
   }
   const splits = splitsAmong([...trees.keys()]);
-  if (splits.size === 0) return splitsWithinClasses(folders, depth);
+  if (splits.size === 0) return splitsWithinClasses(root, folders, depth, isForced);
   const names = [...splits.keys()];
   // Beside a test folder, `eval` is the validation split.
   const evalFolder = names.find((name) => /eval/i.test(name));
   if (evalFolder !== undefined && names.some((name) => /test/i.test(name))) splits.set(evalFolder, 'validation');
 
-  const others = [...trees.keys()].filter((name) => !splits.has(name) && !EXTRA_FOLDER.test(name));
-  if (others.length > 0 && !isForced) {
+  const others = [...trees.keys()].filter((name) => !splits.has(name) && !isExtra(name, splits));
+  // A lone split is divided by class, so that half of it would be trained.
+  const wouldTrainOnEvaluation = new Set(splits.values()).size === 1 && ![...splits.values()].includes('train');
+  const isTrainingLeftOut = wouldTrainOnEvaluation && others.some((name) => /train/i.test(name));
+  if (others.length > 0 && (!isForced || isTrainingLeftOut)) {
     const isFlat = (name: string): boolean =>
       [...(trees.get(name)?.values() ?? [])].every(({ length }) => length === 0);
     // A class may be called "train" or "gallery".
-    if (names.every(isFlat) && (splits.size === 1 || others.length > splits.size)) return null;
+    if (!isForced && names.every(isFlat) && (splits.size === 1 || others.length > splits.size)) return null;
     throw new DataLayoutError(root, `has split folders (${listOf(names)}) beside other folders (${listOf(others)})`, [
-      '--layout=splits reads the splits and skips the other folders',
+      wouldTrainOnEvaluation
+        ? `Rename the folder of training images to train, or give the folder ${names[0]} as the data to use it alone`
+        : SKIPPING_OTHERS,
       AS_CLASSES,
     ]);
   }
@@ -178,6 +186,12 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
   );
 }
 
+/** Tells whether a folder beside the splits is skipped without asking. `val` is no split where `trainval` holds its images. */
+function isExtra(name: string, splits: ReadonlyMap<string, Part>): boolean {
+  const isTrainingCopy = isWholeTrainingSet(name) || partOfName(name) === 'validation';
+  return EXTRA_FOLDER.test(name) || (isTrainingCopy && [...splits.values()].includes('train'));
+}
+
 /** Places the folders of one split. It may repeat its name (`train/train/CLASS`) or hold `query` and `gallery`. */
 function placeTree(
   top: string,
@@ -190,25 +204,37 @@ function placeTree(
   const isRetrieval = children.length === 2 && [...childParts.values()].sort().join() === 'gallery,query';
   const [only = ''] = children;
   const isWrapper = children.length === 1 && (only === top || partOfName(only) === part || NOT_A_CLASS.test(only));
-  return [...tree].map(([folder, below]) => [
-    folder,
-    {
-      part: isRetrieval && isScored ? (childParts.get(below[0] ?? '') ?? part) : part,
-      below: below.slice(isRetrieval || isWrapper ? 1 : 0).join('/'),
-    },
-  ]);
+  const numChildren = new Map<string, number>();
+  for (const folder of tree.keys()) numChildren.set(parentOf(folder), (numChildren.get(parentOf(folder)) ?? 0) + 1);
+  return [...tree].map(([folder, below]) => {
+    const names = below.slice(isRetrieval || isWrapper ? 1 : 0);
+    if (names.length > 1 && IMAGE_FOLDER.test(fileNameOf(folder)) && numChildren.get(parentOf(folder)) === 1)
+      names.pop();
+    const ownPart = isRetrieval && isScored ? (childParts.get(below[0] ?? '') ?? part) : part;
+    return [folder, { part: ownPart, below: names.join('/') }];
+  });
 }
 
-function splitsWithinClasses(folders: readonly string[], depth: number): Placements | null {
+function splitsWithinClasses(
+  root: string,
+  folders: readonly string[],
+  depth: number,
+  isForced: boolean,
+): Placements | null {
+  const nested = folders.filter((folder) => folder.split('/').length >= depth + 2);
+  const names = [...new Set(nested.map(fileNameOf))];
+  const splits = splitsAmong(names.filter((name) => partOfName(name) !== undefined || isWholeTrainingSet(name)));
   const placements = new Map<string, Placement>();
-  for (const folder of folders) {
-    const parts = folder.split('/').slice(depth);
-    if (parts.length < 2) continue;
-    const part = partOfName(parts.pop() ?? '');
-    if (part === undefined) return null;
-    placements.set(folder, { part, below: parts.join('/') });
+  for (const folder of nested) {
+    const part = splits.get(fileNameOf(folder));
+    if (part !== undefined) placements.set(folder, { part, below: folder.split('/').slice(depth, -1).join('/') });
   }
-  return partsOf(placements).size > 1 && placements.size > folders.length / 2 ? placements : null;
+  if (partsOf(placements).size < 2) return null;
+  const others = nested.filter((folder) => !placements.has(folder) && !isExtra(fileNameOf(folder), splits));
+  if (placements.size <= others.length + folders.length - nested.length) return null;
+  if (others.length === 0 || isForced) return placements;
+  const found = `has split folders (${listOf(splits.keys())}) in its classes, beside other folders (${listOf(others)})`;
+  throw new DataLayoutError(root, found, [SKIPPING_OTHERS, AS_CLASSES]);
 }
 
 /** Counts the leading folders that all share. Images at the root do not count. */

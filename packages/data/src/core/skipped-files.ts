@@ -69,6 +69,12 @@ export class SkipLog {
     }
   }
 
+  copy(): SkipLog {
+    const copy = new SkipLog();
+    for (const [reason, entry] of this.#byReason) copy.#byReason.set(reason, structuredClone(entry));
+    return copy;
+  }
+
   get skipped(): SkippedFiles[] {
     return [...this.#byReason].map(([reason, entry]) => ({ reason, ...entry }));
   }

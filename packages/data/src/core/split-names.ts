@@ -43,9 +43,15 @@ export function partOfName(name: string): Part | undefined {
   return parsed?.qualifier === '' ? parsed.part : undefined;
 }
 
+/** Tells whether a name such as `trainval` or `train_all` stands for all the images that may be trained. */
+export function isWholeTrainingSet(name: string): boolean {
+  return /^train(?:ing)?[ _+-]?(?:all|val(?:id(?:ation)?)?)$/i.test(name);
+}
+
 /**
  * Finds the splits among sibling folders. A qualified name counts only beside another split with the same qualifier: `cars_train` and
- * `cars_test` are splits, `bullet_train` and `art_gallery` are not.
+ * `cars_test` are splits, `bullet_train` and `art_gallery` are not. Without another training split, `trainval` or `train_all` is one, and
+ * `trainval` replaces `val`, whose images it holds.
  */
 export function splitsAmong(names: readonly string[]): Map<string, Part> {
   const named = names.flatMap((name) => {
@@ -56,7 +62,11 @@ export function splitsAmong(names: readonly string[]): Map<string, Part> {
     ({ part, qualifier }) =>
       qualifier === '' || named.some((other) => other.qualifier === qualifier && other.part !== part),
   );
-  return new Map(splits.map(({ name, part }) => [name, part]));
+  const parts = new Map(splits.map(({ name, part }) => [name, part]));
+  const [whole] = names.filter(isWholeTrainingSet).sort();
+  if (whole === undefined || parts.size === 0 || [...parts.values()].includes('train')) return parts;
+  if (/val/i.test(whole)) for (const [name, part] of parts) if (part === 'validation') parts.delete(name);
+  return parts.set(whole, 'train');
 }
 
 /**

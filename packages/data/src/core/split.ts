@@ -119,7 +119,13 @@ export function countTrainedClasses({ train, unseen }: DatasetSplit): number {
   };
   const keyOf = unseen.items.at(0)?.part === undefined ? withoutSplit : looseClassKey;
   const trained = new Set(train.classes.map(keyOf));
-  return unseen.classes.filter((name) => trained.has(keyOf(name))).length;
+  if (keyOf === withoutSplit) return unseen.classes.filter((name) => trained.has(keyOf(name))).length;
+  // One split may divide a class into subfolders: `cat/day1` in train and `cat` in val.
+  const withParents = (key: string): string[] => key.split('/').map((_, at, all) => all.slice(0, at + 1).join('/'));
+  const trainedParents = new Set([...trained].flatMap(withParents));
+  return unseen.classes
+    .map(keyOf)
+    .filter((key) => trainedParents.has(key) || withParents(key).some((parent) => trained.has(parent))).length;
 }
 
 function imagesWhere(

@@ -7,6 +7,7 @@ import {
   labelOptionsOf,
   openDataset,
   partOfName,
+  READER_VERSION,
   subset,
 } from '@circlet/data';
 import { activePlugins } from '@circlet/plugins';
@@ -45,6 +46,7 @@ export function openEvaluationData(source: string, recipe: Recipe, selection: Da
   return openDataset(source, {
     ...(isSamePlace(source, data.source) && datasetOptionsOf(data)),
     ...labelOptionsOf(labels),
+    ...(needsNewReader(data, labels) && { readerVersion: READER_VERSION }),
     ...(kind !== undefined && { kind: dataKind(kind), pluginOptions: pluginOptionsOf(data, kind) }),
     ...(outsideLinks && { outsideLinks }),
     // A list of pairs brings its own answers.
@@ -71,9 +73,9 @@ export function selectImages(
   }
   const notes = parts.length === 1 ? [`evaluated split: ${parts.join()}`] : [];
   // Other labels would give another split than the one that was trained.
-  const isRelabeled = (['layout', 'namePattern', 'columns'] as const).some(
-    (key) => (selection.labels[key] ?? data[key]) !== data[key],
-  );
+  const isRelabeled =
+    needsNewReader(data, selection.labels) ||
+    (['layout', 'namePattern', 'columns'] as const).some((key) => (selection.labels[key] ?? data[key]) !== data[key]);
   const isTrainingData = isSamePlace(source, data.source);
   const split = isTrainingData && !isRelabeled ? splitDataset(whole, data, preferred) : null;
   if (split?.unseen != null) {
@@ -91,6 +93,11 @@ export function selectImages(
     ({ part }) => part === 'validation',
   );
   return { dataset, heldOut: false, notes };
+}
+
+/** Reader version 1 knows only class folders and camera patterns, so any other label flag needs the newest one. */
+function needsNewReader(data: Recipe['data'], { layout, namePattern, columns, imageRoot }: LabelFlags): boolean {
+  return data.readerVersion === 1 && (layout ?? namePattern ?? columns ?? imageRoot) !== undefined;
 }
 
 function isSamePlace(a: string, b: string | null): boolean {

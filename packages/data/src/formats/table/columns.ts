@@ -34,6 +34,8 @@ const USUAL_NAMES: Readonly<Record<string, readonly string[]>> = {
   isquery: ['isquery'],
   isgallery: ['isgallery'],
   istrain: words('istrain istraining istrainingimage istrainingimg'),
+  isvalid: words('isvalid isval isvalidation'),
+  istest: ['istest'],
   x1: boxWords('x1 xmin left x'),
   y1: boxWords('y1 ymin top y'),
   x2: boxWords('x2 xmax right'),
@@ -66,6 +68,8 @@ export interface Columns {
   readonly of: ReadonlyMap<string, number>;
   /** Other columns that could be the label. The table is ambiguous unless they group the rows in the same way. */
   readonly rivalLabels: readonly number[];
+  /** Whether the label column's name, such as `name` or `id`, could mean something else. */
+  readonly isLabelTentative: boolean;
   /** Whether the split column's name, such as `set`, could mean something else. */
   readonly isSplitTentative: boolean;
 }
@@ -96,6 +100,11 @@ export function columnNamesOf(names: ColumnNames | string = {}): ColumnNames {
 export function countRequired(header: readonly string[], names: ColumnNames): number {
   const { of } = matchColumns(header, names);
   return Number(of.has('path')) + Number(of.has('label'));
+}
+
+/** Tells whether a header has a column that was named as the label, or whose name can mean nothing else. */
+export function hasCertainLabel(header: readonly string[], names: ColumnNames): boolean {
+  return !matchColumns(header, names).isLabelTentative;
 }
 
 /** Names the columns of a table without a header by their numbers. Of two columns, one is the path and the other the label. */
@@ -160,6 +169,7 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   const otherLabels = assign('label', USUAL_NAMES['label'] ?? []);
   for (const [role, usual] of Object.entries(USUAL_NAMES)) assign(role, usual);
   assign('path', FALLBACK_NAMES.path);
+  const isLabelTentative = !of.has('label');
   const fallbackLabels = assign('label', FALLBACK_NAMES.label);
   const keyOfRole = (role: string): string | undefined => keys[of.get(role) ?? -1];
   const isPlainLabel = /^labels?$/.test(keyOfRole('label') ?? '');
@@ -168,6 +178,7 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
     rivalLabels: [...otherLabels, ...fallbackLabels].filter(
       (index) => !isPlainLabel || keys[index] === keyOfRole('label'),
     ),
+    isLabelTentative,
     isSplitTentative: !given.has('split') && keyOfRole('split') !== 'split',
   };
 }

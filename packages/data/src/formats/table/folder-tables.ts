@@ -8,11 +8,12 @@ import {
   DataError,
   DataKindError,
   DataLayoutError,
+  DataOptionsError,
   DataTableError,
   EmptyClassError,
   FormatError,
 } from '../../errors.ts';
-import { columnNamesOf, countRequired } from './columns.ts';
+import { columnNamesOf, countRequired, hasCertainLabel } from './columns.ts';
 import { openTables, partOfTable, type TableOptions } from './open-table.ts';
 import { openLabelTable } from './table-rows.ts';
 
@@ -38,17 +39,20 @@ export async function openFolderOrTables<File extends FoundFile>(
   isTableRequired: boolean,
 ): Promise<ImageDataset> {
   const { root } = listing;
-  const { labeled, unlabeled } = await findTables(listing, options);
+  const { labeled, unlabeled, certain } = await findTables(listing, options);
+  // Reading by folders adds to the listing's log, and those entries do not hold for the tables.
+  const untouched = { ...listing, skipLog: listing.skipLog.copy() };
   const readTables = (names: readonly string[]): Promise<ImageDataset> => {
     mustBeOneSet(root, names);
     return openTables(
       root,
       names.map((name) => join(root, name)),
       options,
+      untouched,
     );
   };
   const metadata = labeled.filter((name) => METADATA.test(fileNameOf(name)));
-  if (metadata.length > 0) return await readTables(metadata);
+  if (metadata.length > 0 && metadata.every((name) => certain.has(name))) return await readTables(metadata);
   const likeliest = labeled.length > 0 ? labeled : unlabeled.slice(0, 1);
   if (likeliest.length === 0 && isTableRequired)
     throw new DataKindError(root, 'a folder without a table that has such columns');
@@ -56,6 +60,7 @@ export async function openFolderOrTables<File extends FoundFile>(
   if (isTableRequired) return await readTables(likeliest);
 
   const byFolders = await attempt(() => buildIndex(listing, options));
+  if (byFolders instanceof DataOptionsError) throw byFolders;
   const hasClasses =
     byFolders instanceof DataError ? byFolders instanceof EmptyClassError : byFolders.classes.length > 1;
   // Without other labels, the error of a table that lacks a label column is the helpful one.
@@ -74,11 +79,14 @@ export async function openFolderOrTables<File extends FoundFile>(
   ]);
 }
 
-/** Sorts the tables of a folder into those with a path and a label column, and those with only one of them. */
+/**
+ * Sorts the tables of a folder into those with a path and a label column, and those with only one of them. The label column of a
+ * `certain` table is not a guess.
+ */
 async function findTables(
   { root, files }: Listing<FoundFile>,
   options: TableOptions,
-): Promise<{ readonly labeled: string[]; readonly unlabeled: string[] }> {
+): Promise<{ readonly labeled: string[]; readonly unlabeled: string[]; readonly certain: ReadonlySet<string> }> {
   const columns = columnNamesOf(options.columns);
   const candidates = files
     .map(({ path }) => path)
@@ -87,17 +95,20 @@ async function findTables(
     .sort();
   const names = candidates.length > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
   const [labeled, unlabeled]: [string[], string[]] = [[], []];
+  const certain = new Set<string>();
   const folder = dataFolder(root, options);
   for (const name of names) {
     try {
-      const numRequired = countRequired((await openLabelTable(folder.at(name), columns)).header, columns);
+      const { header } = await openLabelTable(folder.at(name), columns);
+      if (hasCertainLabel(header, columns)) certain.add(name);
+      const numRequired = countRequired(header, columns);
       if (numRequired > 0) (numRequired === 2 ? labeled : unlabeled).push(name);
     } catch (error) {
       if (!(error instanceof DataTableError || error instanceof FormatError)) throw error;
       unlabeled.push(name);
     }
   }
-  return { labeled, unlabeled };
+  return { labeled, unlabeled, certain };
 }
 
 /** Several tables make one data set if each has a split or a folder of its own, or if they are shards. */

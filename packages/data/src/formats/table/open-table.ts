@@ -1,20 +1,21 @@
 import { basename, dirname, relative, resolve } from 'node:path';
 import type { Part } from '../../contract.ts';
-import { type IndexOptions, reasonToSkip } from '../../core/build-index.ts';
+import type { FoundFile, IndexOptions, Listing } from '../../core/build-index.ts';
+import { checkCameraPattern } from '../../core/camera-pattern.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
-import { similarClassWarnings } from '../../core/describe.ts';
+import { similarClassWarnings, withoutZeroFraction } from '../../core/describe.ts';
 import { FileFinder } from '../../core/file-finder.ts';
 import { isUnsupportedImageName, parentOf, printablePath } from '../../core/file-names.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { patternReader } from '../../core/name-labels.ts';
-import { READER_VERSION } from '../../core/reader-version.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
-import { parseSplitName, partOfName, settleParts } from '../../core/split-names.ts';
+import { isWholeTrainingSet, parseSplitName, partOfName, settleParts } from '../../core/split-names.ts';
 import { DataTableError, NoImagesError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 import { type ColumnNames, columnNamesOf } from './columns.ts';
 import { locateRows } from './locate-rows.ts';
 import { openLabelTable, readRows, type TableRow } from './table-rows.ts';
+import { logUnusedFiles, logUnusedImages } from './unlisted-files.ts';
 
 export interface TableOptions extends LinkOptions, Pick<IndexOptions, 'sourcePattern' | 'allowLooseImages'> {
   /** Names the columns that are not recognized, for example `{ label: 'sku' }` or `'label=sku'`. */
@@ -33,29 +34,35 @@ interface LocatedRow {
  * Opens the images that tables list, in the order of their rows. docs/formats.md describes the columns.
  *
  * @param source - What the user named: the only table, or the folder in which the tables were found.
+ * @param listing - What that folder holds.
  * @throws DataTableError, DataOptionsError, DataMissingError, NoImagesError, FormatError, OutsideLinkError
  */
 export async function openTables(
   source: string,
   tables: readonly string[],
   options: TableOptions,
+  listing?: Listing<FoundFile>,
 ): Promise<ImageDataset> {
   const { imageRoot, outsideLinks = false, sourcePattern, allowLooseImages = false } = options;
   const columns = columnNamesOf(options.columns);
   const ownFolder = resolve(tables.includes(source) ? dirname(source) : source);
   const root = imageRoot === undefined ? ownFolder : resolve(imageRoot);
   const finder = new FileFinder(root);
-  const skipLog = new SkipLog();
+  const skipLog = listing?.skipLog.copy() ?? new SkipLog();
+  const caveats = [...(listing?.caveats ?? [])];
+  let hasSplitColumn = false;
   const descriptions = new Set<string>();
   let located: LocatedRow[] = [];
   for (const table of tables) {
-    const { rows, description } = await readRows(
+    const { rows, description, warnings } = await readRows(
       await openLabelTable(table, columns),
       columns,
       skipLog,
       allowLooseImages,
     );
     descriptions.add(description);
+    caveats.push(...warnings);
+    hasSplitColumn ||= rows.some(({ part }) => part !== undefined);
     const tablePart = partOfTable(relative(ownFolder, resolve(table)));
     for (const row of rows) row.part ??= tablePart;
     const way = relative(root, dirname(resolve(table)));
@@ -63,7 +70,9 @@ export async function openTables(
     located = located.concat(rows.map((row, index) => ({ table, row, file: files[index] as string })));
   }
   if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
-  if (columns['split'] !== '') takePartsFromFolders(located);
+  if (columns['split'] !== '' && !hasSplitColumn && partsOf(located).size < 2)
+    caveats.push(...takePartsFromFolders(located));
+  caveats.push(...mergeFloatLabels(located));
   const settle = settleParts(partsOf(located));
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const images = withoutRepeats(located, skipLog).map(({ row, file, id }): ListedImage => {
@@ -71,7 +80,15 @@ export async function openTables(
     const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
     return { id, file, className: label, source: camera, part: part && settle(part), box, landmarks };
   });
-  logUnlisted(located, finder, skipLog);
+  const usedBelow = (base: string): string[] => tables.map((table) => relative(base, resolve(table)));
+  const used = usedBelow(root).concat(located.map(({ file }) => file));
+  if (listing !== undefined && root === ownFolder) {
+    logUnusedFiles(listing.files, used, skipLog);
+  } else {
+    logUnusedImages(root, used, skipLog);
+    const outside = listing?.files.filter(({ path }) => !resolve(ownFolder, path).startsWith(`${root}/`)) ?? [];
+    logUnusedFiles(outside, usedBelow(ownFolder), skipLog);
+  }
   const folder = dataFolder(root, options);
   const dataset = listedDataset({
     path: source,
@@ -81,13 +98,18 @@ export async function openTables(
     skipLog,
     isLocated: true,
   });
-  const names = tables.map((table) => relative(ownFolder, resolve(table))).slice(0, 6);
+  const names = usedBelow(ownFolder).slice(0, 6);
   const layout = `table ${names.join(', ')} (${[...descriptions].join('; ')})`;
   return {
     ...dataset,
     layout,
     notes: [...dataset.notes, `labels: ${layout}`],
-    caveats: [...dataset.caveats, ...similarClassWarnings(dataset.classes)],
+    caveats: [
+      ...dataset.caveats,
+      ...caveats,
+      ...checkCameraPattern(sourcePattern, dataset.items),
+      ...similarClassWarnings(dataset.classes),
+    ],
   };
 }
 
@@ -96,16 +118,52 @@ export function partOfTable(path: string): Part | undefined {
   return partOfName(basename(dirname(path))) ?? parseSplitName(basename(path))?.part;
 }
 
-/** A table without splits has those of its paths, if every path is in a folder such as `train` or `val`. */
-function takePartsFromFolders(located: readonly LocatedRow[]): void {
-  if (partsOf(located).size > 0) return;
+/**
+ * Gives the rows the splits of their paths, if every path is in a folder such as `train` or `val`.
+ *
+ * @returns A warning if only some are.
+ */
+function takePartsFromFolders(located: readonly LocatedRow[]): string[] {
   const partOfFolder = new Map<string, Part | undefined>();
   for (const folder of new Set(located.map(({ file }) => parentOf(file)))) {
-    const part = folder.split('/').flatMap((name) => partOfName(name) ?? [])[0];
-    if (part === undefined) return;
+    const [part] = folder.split('/').flatMap((name) => (isWholeTrainingSet(name) ? 'train' : (partOfName(name) ?? [])));
     partOfFolder.set(folder, part);
   }
-  for (const { row, file } of located) row.part = partOfFolder.get(parentOf(file));
+  const outside = located.find(({ file }) => partOfFolder.get(parentOf(file)) === undefined);
+  if (outside === undefined) {
+    for (const { row, file } of located) row.part = partOfFolder.get(parentOf(file));
+    return [];
+  }
+  if (new Set([...partOfFolder.values()].filter((part) => part !== undefined)).size < 2) return [];
+  const example = printablePath(outside.file);
+  return [
+    `the split folders in the paths are not used, because ${example} is in none. Add a split column to use them.`,
+  ];
+}
+
+/**
+ * Makes `1.0` in one split the class `1` of another. Where one split has both spellings, they stay apart.
+ *
+ * @returns A note if any label was changed.
+ */
+function mergeFloatLabels(located: readonly LocatedRow[]): string[] {
+  const floats = located.filter(({ row }) => withoutZeroFraction(row.label) !== row.label);
+  if (floats.length === 0) return [];
+  const keyOf = ({ table, row }: LocatedRow, label: string): string => `${row.part ?? table} ${label}`;
+  const labels = new Set(located.map(({ row }) => row.label));
+  const labelsInSplits = new Set(located.map((entry) => keyOf(entry, entry.row.label)));
+  const distinct = new Set(
+    floats
+      .filter((entry) => labelsInSplits.has(keyOf(entry, withoutZeroFraction(entry.row.label))))
+      .map(({ row }) => row.label),
+  );
+  const merged = floats.filter(({ row }) => labels.has(withoutZeroFraction(row.label)) && !distinct.has(row.label));
+  const example = merged[0]?.row.label;
+  if (example === undefined) return [];
+  for (const { row } of merged) row.label = withoutZeroFraction(row.label);
+  return [
+    `${merged.length} labels such as ${example} are read as the same class as ${withoutZeroFraction(example)} in another split`,
+  ];
 }
 
 /** @throws DataTableError if only some rows have a split */
@@ -140,16 +198,4 @@ function withoutRepeats(located: readonly LocatedRow[], skipLog: SkipLog): (Loca
     rowsOfFile.set(path, earlier.concat(row));
     return [{ table, row, file, id: earlier.length === 0 ? path : `${path}#${earlier.length + 1}` }];
   });
-}
-
-/** Logs the images that lie beside listed ones and have no row. */
-function logUnlisted(located: readonly LocatedRow[], finder: FileFinder, skipLog: SkipLog): void {
-  const listed = new Set(located.map(({ file }) => file));
-  for (const folder of new Set(located.map(({ file }) => parentOf(file)))) {
-    for (const name of finder.list(folder)) {
-      const file = folder === '' ? name : `${folder}/${name}`;
-      if (!listed.has(file) && reasonToSkip(name, READER_VERSION) === null)
-        skipLog.add('notListed', printablePath(file));
-    }
-  }
 }

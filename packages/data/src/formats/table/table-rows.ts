@@ -19,7 +19,7 @@ export interface TableRow {
   readonly row: number;
   /** The path as it is written. */
   readonly path: string;
-  readonly label: string;
+  label: string;
   part: Part | undefined;
   readonly camera: string | undefined;
   /** Left, top, right and bottom in pixels. */
@@ -31,11 +31,20 @@ export interface TableRows {
   readonly rows: readonly TableRow[];
   /** Tells the user which column has which role. */
   readonly description: string;
+  readonly warnings: readonly string[];
 }
 
 /** How spreadsheets, pandas and databases write a missing value. */
 const MISSING = /^(?:|nan|null|#?n\/a|<na>|\\N)$/i;
 const TRUE = /^(?:true|yes|1(?:[.,]0+)?)$/i;
+const FALSE = /^(?:|false|no|0(?:[.,]0+)?)$/i;
+
+/** Columns of true and false that tell the split, such as fastai's `is_valid`, and the split of a row that is true. */
+const SPLIT_FLAGS: readonly (readonly [string, Part])[] = [
+  ['istest', 'test'],
+  ['isvalid', 'validation'],
+  ['istrain', 'train'],
+];
 
 /** Opens a table and finds its header. @throws DataTableError, DataMissingError, DataUnreadableError, FormatError */
 export function openLabelTable(path: string, names: ColumnNames): Promise<Table> {
@@ -61,6 +70,9 @@ export async function readRows(
   const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
   const rows: TableRow[] = [];
   const numberOf = numberReader();
+  const flags = SPLIT_FLAGS.filter(([role]) => of.has(role));
+  const nameOf = (role: string): string => header[of.get(role) as number] as string;
+  let isSplitByFlags = false;
   let unknownSplit: string | undefined;
   await table.read([...new Set([...of.values(), ...rivalLabels])], (cells, row) => {
     const cell = (role: string): string => {
@@ -87,7 +99,15 @@ export async function readRows(
 
     let part = partOfName(cell('split'));
     if (of.has('split') && part === undefined) unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
-    if (!of.has('split') && of.has('istrain')) part = TRUE.test(cell('istrain')) ? 'train' : 'test';
+    if (part === undefined && flags.length > 0) {
+      const [unclear] = flags.find(([role]) => !TRUE.test(cell(role)) && !FALSE.test(cell(role))) ?? [];
+      if (unclear !== undefined) {
+        const remedy = `Use true or false, or ignore the column with --columns=${unclear}=`;
+        throw new DataTableError(path, `Row ${row} has "${cell(unclear)}" in ${nameOf(unclear)}. ${remedy}`);
+      }
+      part = flags.find(([role]) => TRUE.test(cell(role)))?.[1] ?? (of.has('istrain') ? 'test' : 'train');
+      isSplitByFlags = true;
+    }
     // In open-metric-learning's tables, an image that is both is searched among all the others.
     const [isQuery, isGallery] = [TRUE.test(cell('isquery')), TRUE.test(cell('isgallery'))];
     if (isQuery !== isGallery) part = isQuery ? 'query' : 'gallery';
@@ -105,18 +125,31 @@ export async function readRows(
     });
   });
   const hasSplits = rows.some(({ part }) => part !== undefined);
-  if (unknownSplit !== undefined && (hasSplits || !columns.isSplitTentative)) {
-    const remedy = 'Use train, val, test, query or gallery, or ignore the column with --columns=split=';
-    throw new DataTableError(path, `${unknownSplit} ${remedy}`);
+  const warnings: string[] = [];
+  if (unknownSplit !== undefined) {
+    const problem = `${unknownSplit} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
+    if (hasSplits || !columns.isSplitTentative) throw new DataTableError(path, problem);
+    warnings.push(`the column ${nameOf('split')} of ${basename(path)} is not used as the split. ${problem}`);
+  }
+  if (
+    isSplitByFlags &&
+    of.has('isvalid') &&
+    rows.filter(({ part }) => part === 'validation').length > rows.length / 2
+  ) {
+    warnings.push(
+      `the column ${nameOf('isvalid')} of ${basename(path)} puts most rows into the validation split. ` +
+        'If it means something else, ignore it with --columns=isvalid=',
+    );
   }
   if (of.has('isquery') && hasSplits) mustNotMixQueries(path, rows);
-  const used = ['path', 'label', ...(hasSplits ? ['split'] : []), 'camera'].filter((role) => of.has(role));
+  const splitRoles = isSplitByFlags ? flags.map(([role]) => role) : ['split'];
+  const used = ['path', 'label', ...(hasSplits ? splitRoles : []), 'camera'].filter((role) => of.has(role));
   const description = [
-    ...used.map((role) => `${role}=${header[of.get(role) as number]}`),
+    ...used.map((role) => `${role}=${nameOf(role)}`),
     ...(boxRoles.length > 0 ? ['boxes'] : []),
     ...(landmarkRoles.length > 0 ? ['landmarks'] : []),
   ];
-  return { rows, description: description.join(', ') };
+  return { rows, description: description.join(', '), warnings };
 }
 
 /** Returns a check that two columns, seen row by row, map one to one. */
