@@ -116,7 +116,7 @@ export default tseslint.config(
   {
     // Apps parse process state once and pass options down; packages never look at it.
     files: ['packages/*/src/**/*.ts'],
-    ignores: ['packages/*/src/**/main.ts'],
+    ignores: ['packages/*/src/**/main.ts', 'packages/diagnostics/src/chaos/inside.ts'],
     rules: {
       'no-restricted-properties': [
         'error',

@@ -140,7 +140,11 @@ function checkedForward(
   const result = callPlugin(definition, () => network.forward(images_BHWC, { ...context, recordStatistics }));
   const output: unknown = result.embeddings_BD;
   const expected = [images_BHWC.shape[0], network.embeddingDimension];
-  if (!(output instanceof Tensor) || output.dtype !== 'float32' || output.shape.join() !== expected.join()) {
+  if (
+    !(output instanceof Tensor) ||
+    output.dtype !== 'float32' ||
+    (output as Tensor).shape.join() !== expected.join()
+  ) {
     throw pluginFailure(
       definition,
       `returned ${describeValue(output)}, but embeddings must be float32 [${expected.join(', ')}], which is [batch, model.embeddingDimension].`,

@@ -216,7 +216,12 @@ function checked<X extends tf.Tensor>(
 }
 
 function mustFit(path: string, x: unknown, ranks: readonly number[], channels: number | null): void {
-  if (x instanceof tf.Tensor && ranks.includes(x.rank) && (channels === null || x.shape.at(-1) === channels)) return;
+  if (
+    x instanceof tf.Tensor &&
+    ranks.includes(x.rank) &&
+    (channels === null || (x as tf.Tensor).shape.at(-1) === channels)
+  )
+    return;
   const shapes = ranks.map((rank) => `[batch, ${rank === 4 ? 'height, width, ' : ''}${channels ?? 'channels'}]`);
   throw new BackboneOptionsError(`layer ${path}`, [
     `expected an input ${shapes.join(' or ')}, got ${describeValue(x)}`,

@@ -153,7 +153,13 @@ async function imagesOf(
 ): Promise<ImageDataset> {
   const { data } = about;
   const where = flags.images ?? data.path;
-  const images = await openImages(where, dataKind(data.kind), { ...data.labels, ...flags }, data.readerVersion ?? 1, pluginOptionsOf(recipe.data, data.kind));
+  const images = await openImages(
+    where,
+    dataKind(data.kind),
+    { ...data.labels, ...flags },
+    data.readerVersion ?? 1,
+    pluginOptionsOf(recipe.data, data.kind),
+  );
   if (images.fingerprint === data.fingerprint) return images;
   throw new WorkerUsageError(
     `--images: expected the images that ${path} was made of, got others at ${where}; name the folder that has them, or embed them again`,

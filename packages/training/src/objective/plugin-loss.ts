@@ -41,7 +41,7 @@ export function pluginLoss(recipe: PluginLossRecipe, find: () => LossDefinition)
     if (
       !(value instanceof tf.Tensor) ||
       value.dtype !== 'float32' ||
-      !['', String(size)].includes(value.shape.join())
+      !['', String(size)].includes((value as tf.Tensor).shape.join())
     ) {
       throw pluginFailure(
         definition,
