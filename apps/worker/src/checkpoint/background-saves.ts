@@ -8,8 +8,16 @@ export interface BackgroundSaves {
    * still being written, or while a failure is too fresh.
    */
   mayBegin(step: number, must: boolean): Promise<boolean>;
-  /** @param isLast no other is to follow */
-  begin(step: number, written: Promise<CheckpointReference>, isLast: boolean): void;
+  /**
+   * Waits until the one before is in the run folder. The last checkpoint of a run may begin then, because an upload to object storage
+   * can take longer than the grace period of a preemption.
+   */
+  untilOnDisk(): Promise<void>;
+  /**
+   * @param isLast no other is to follow
+   * @param onDisk resolves when it is in the run folder, which may be before `written` does
+   */
+  begin(step: number, written: Promise<CheckpointReference>, isLast: boolean, onDisk: Promise<void>): void;
   /** Waits until nothing is being written. @returns why the last one could not be written; null: it was */
   settled(): Promise<Error | null>;
 }
@@ -32,7 +40,12 @@ const LONGEST_RETRY_MS = 320_000;
 
 export function backgroundSaves(dependencies: BackgroundSavesDependencies): BackgroundSaves {
   const { nowMs, patienceMs, onSaved, onMissed } = dependencies;
-  let current: { readonly step: number; readonly beganMs: number; readonly ended: Promise<void> } | null = null;
+  let current: {
+    readonly step: number;
+    readonly beganMs: number;
+    readonly onDisk: Promise<void>;
+    readonly ended: Promise<void>;
+  } | null = null;
   let failuresInRow = 0;
   let notBeforeMs = -Infinity;
   let failure: Error | null = null;
@@ -56,16 +69,24 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
       }
       return must || nowMs() >= notBeforeMs;
     },
-    begin(step, written, isLast) {
+    async untilOnDisk() {
+      if (current !== null) await Promise.race([current.onDisk, current.ended]);
+    },
+    begin(step, written, isLast, onDisk) {
       const beganMs = nowMs();
-      const ended = written.then(
+      // Outcomes are reported in order, even when the one before is still being uploaded.
+      const inOrder = current === null ? written : Promise.allSettled([current.ended, written]).then(() => written);
+      const ended = inOrder.then(
         async (saved) => {
           [failuresInRow, notBeforeMs, failure] = [0, -Infinity, null];
           await onSaved(saved, (nowMs() - beganMs) / 1000);
         },
         (error: unknown) => failed(step, isLast, error),
       );
-      current = { step, beganMs, ended: ended.finally(() => (current = null)) };
+      const clear = (): void => {
+        if (current?.onDisk === onDisk) current = null;
+      };
+      current = { step, beganMs, onDisk, ended: ended.finally(clear) };
     },
     async settled() {
       await current?.ended;

@@ -117,7 +117,10 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
     isDue,
     async save(occasion) {
       const { step } = trainer;
-      const own = group.rank === 0 && (await unlessEnded(saves.mayBegin(step, occasion !== 'due'), ended));
+      const isLast = occasion === 'complete' || occasion === 'stopped';
+      const mayBegin = (): Promise<boolean> =>
+        isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, occasion !== 'due');
+      const own = group.rank === 0 && (await unlessEnded(mayBegin(), ended));
       // Rank 0 alone knows how writing goes; the others do as it does.
       if ((await ofRankZero(group, 'checkpoint', own ? 1 : 0)) === 0) return;
       // On every rank: all of them go back to the best one together.
@@ -136,8 +139,9 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
         throw error;
       });
       if (upload === null) return;
-      const isLast = occasion === 'complete' || occasion === 'stopped';
-      saves.begin(step, upload.finish(written as Promise<CheckpointReference>), isLast);
+      let reachedDisk = (): void => undefined;
+      const onDisk = new Promise<void>((resolve) => (reachedDisk = resolve));
+      saves.begin(step, upload.finish(written as Promise<CheckpointReference>, reachedDisk), isLast, onDisk);
       if (!isLast) return;
       const failure = await unlessEnded(saves.settled(), ended);
       if (failure !== null && occasion === 'stopped') throw failure;

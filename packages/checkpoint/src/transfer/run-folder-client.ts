@@ -57,8 +57,13 @@ export interface RunFolder {
 export interface CheckpointUpload {
   /** The folder of checkpoints that the worker writes into. */
   readonly directory: string;
-  /** Waits for the write, then moves the checkpoint into the run folder. @throws CheckpointWriteError */
-  finish(written: Promise<CheckpointReference>): Promise<CheckpointReference>;
+  /**
+   * Waits for the write, then moves the checkpoint into the run folder.
+   *
+   * @param onDisk - Is called before the upload to object storage, if the run is kept there.
+   * @throws CheckpointWriteError
+   */
+  finish(written: Promise<CheckpointReference>, onDisk?: () => void): Promise<CheckpointReference>;
   discard(): Promise<void>;
 }
 
@@ -118,13 +123,16 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     path,
     async beginCheckpoint(step) {
       const name = checkpointName(step);
-      const saved = async (): Promise<CheckpointReference> => ({
-        name,
-        step,
-        path: await mirrored(`checkpoints/${name}`, { isCheckpoint: true, step }),
-      });
+      const saved = async (onDisk?: () => void): Promise<CheckpointReference> => {
+        if ((await access()).url !== '') onDisk?.();
+        return { name, step, path: await mirrored(`checkpoints/${name}`, { isCheckpoint: true, step }) };
+      };
       if ((await access()).isShared) {
-        return { directory: checkpoints, finish: (written) => written.then(saved), discard: () => Promise.resolve() };
+        return {
+          directory: checkpoints,
+          finish: (written, onDisk) => written.then(() => saved(onDisk)),
+          discard: () => Promise.resolve(),
+        };
       }
       const target = { upload: randomId(), isCheckpoint: true, step };
       const staging = await stagingFolder();
@@ -137,7 +145,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       return {
         directory: staging.path,
         discard,
-        async finish(written) {
+        async finish(written, onDisk) {
           try {
             const local = await written;
             await begun;
@@ -150,7 +158,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
             throw isExplained ? error : new CheckpointWriteError(join(checkpoints, name), error);
           }
           await staging[Symbol.asyncDispose]();
-          return await saved();
+          return await saved(onDisk);
         },
       };
     },

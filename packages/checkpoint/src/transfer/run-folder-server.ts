@@ -30,7 +30,7 @@ import {
 
 /** The coordinator's side of the run folder: it stores what workers upload, and serves checkpoints to them. */
 export interface RunFolderServer {
-  /** Handles requests one at a time, in order of arrival. A failure is part of the answer, so this never rejects. */
+  /** Handles requests for the disk one at a time, in order of arrival. A failure is part of the answer, so this never rejects. */
   readonly answer: (request: FileRequest) => Promise<FileAnswer>;
 }
 
@@ -55,10 +55,23 @@ export interface CheckpointMirror {
 /** The only files that a worker may store at the top of a run folder. */
 const RUN_FILE = /^(?:model\.safetensors|profile\.json|replicas-step-\d{6,10}\.json)$/;
 
+/**
+ * A worker that joins does not wait behind a checkpoint that is being verified. The other operations use object storage, whose outage
+ * must not keep a checkpoint from the disk.
+ */
+const UNQUEUED: readonly string[] = ['probe', 'mirror', 'list', 'prune'];
+
 export function runFolderServer({ runDirectory, resumePath, mirror = null }: RunFolderServerOptions): RunFolderServer {
   const checkpoints = checkpointFolder(runDirectory);
   /** The checkpoint that was last offered for download. */
   let offered: { readonly step: number; readonly path: string } | null = null;
+
+  let queue: Promise<unknown> = Promise.resolve();
+  const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
+    const result = queue.then(task);
+    queue = result.catch(() => undefined);
+    return result;
+  };
 
   const draftOf = ({ upload = 0, isCheckpoint = false, step = 0, name = '' }: FileRequest): string =>
     isCheckpoint
@@ -159,12 +172,12 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       await (isCheckpoint ? mirror?.saveCheckpoint(step) : mirror?.saveFile(allowedName(name, false)));
     },
     async list() {
-      const local = (await listCheckpoints(checkpoints)).map(({ step }) => step);
+      const local = (await inTurn(() => listCheckpoints(checkpoints))).map(({ step }) => step);
       return { steps: [...new Set([...local, ...((await mirror?.steps()) ?? [])])] };
     },
     async prune({ keepLast = 1, steps = [] }) {
       const retention = { keepLast, isKept: (step: number) => steps.includes(step) };
-      await pruneCheckpoints(checkpoints, retention);
+      await inTurn(() => pruneCheckpoints(checkpoints, retention));
       await mirror?.prune(retention);
     },
   };
@@ -180,11 +193,8 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
     }
   }
 
-  let queue: Promise<FileAnswer> = Promise.resolve({});
   return {
-    // A worker that joins does not wait behind a checkpoint that is being verified.
-    answer: (request) =>
-      request.operation === 'probe' ? handle(request) : (queue = queue.then(() => handle(request))),
+    answer: (request) => (UNQUEUED.includes(request.operation) ? handle(request) : inTurn(() => handle(request))),
   };
 }
 
