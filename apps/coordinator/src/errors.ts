@@ -1,4 +1,4 @@
-import { CircletError, EXIT } from '@circlet/common';
+import { CircletError, EXIT, isStorageOutage } from '@circlet/common';
 
 /** The training ended before it was complete; the message says whose fault it was and how to go on. */
 export class RunFailedError extends CircletError {
@@ -51,8 +51,8 @@ export function exitCodeOf(error: unknown): number {
   const { code } = error as { code?: unknown };
   const isUsers =
     typeof code === 'string' &&
-    /^CIRCLET_(RECIPE_|PLUGIN_|DATA_|BACKBONE_|CHECKPOINT_|WEIGHTS_|EMBEDDER_|PREDICTION_|SECURITY_|STORAGE_(?!UNAVAILABLE)|TENSORFLOW_DEVICE$|COORDINATOR_(USAGE|PORT_IN_USE|LEDGER_VERSION|STATE_VERSION|STATE_DAMAGED)$)/.test(
+    /^CIRCLET_(RECIPE_|PLUGIN_|DATA_|BACKBONE_|CHECKPOINT_|WEIGHTS_|EMBEDDER_|PREDICTION_|SECURITY_|STORAGE_|TENSORFLOW_DEVICE$|COORDINATOR_(USAGE|PORT_IN_USE|LEDGER_VERSION|STATE_VERSION|STATE_DAMAGED)$)/.test(
       code,
     );
-  return isUsers ? EXIT.USAGE : EXIT.FAILURE;
+  return isUsers && !isStorageOutage(error) ? EXIT.USAGE : EXIT.FAILURE;
 }

@@ -1,4 +1,4 @@
-import { CircletError } from '@circlet/common';
+import { CircletError, isStorageOutage } from '@circlet/common';
 
 /** The coordinator does not answer. */
 export class CoordinatorUnreachableError extends CircletError {
@@ -149,7 +149,7 @@ export class ReplicasUnsteadyError extends CircletError {
 /** What the user can correct: the data, the recipe, a checkpoint, the installation. Everything else is a failure of the run. */
 export function isUserError(error: unknown): boolean {
   const { code } = error as { code?: unknown };
-  return typeof code === 'string' && USER_ERRORS.some((prefix) => code.startsWith(prefix));
+  return typeof code === 'string' && USER_ERRORS.some((prefix) => code.startsWith(prefix)) && !isStorageOutage(error);
 }
 
 const USER_ERRORS = [

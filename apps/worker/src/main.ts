@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { CIRCLET_VERSION, expandHomeInArgument } from '@circlet/common';
+import { CIRCLET_VERSION, expandHomeInArgument, isStorageOutage } from '@circlet/common';
 import type { LabelFlags } from '@circlet/data';
 import type { EmbedFlags } from '@circlet/inference/embed';
 import { whole } from '@circlet/inference/integer-flag';
@@ -295,7 +295,7 @@ async function main(): Promise<void> {
     const { name, code, message, stack } = error as Error & { readonly code?: string };
     // A library caller gets the error with its code.
     if (process.connected) await new Promise((sent) => process.send?.({ error: { name, code, message } }, sent));
-    process.stderr.write(`${isUsers ? message : (stack ?? message)}\n`);
+    process.stderr.write(`${isUsers || isStorageOutage(error) ? message : (stack ?? message)}\n`);
     process.exitCode = isUsers ? 2 : 1;
   }
 }

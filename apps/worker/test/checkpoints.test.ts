@@ -1,6 +1,8 @@
+import { EventEmitter, once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type CheckpointMirror, runFolderClient, runFolderServer } from '@circlet/checkpoint';
 import { type Group, memoryGroups } from '@circlet/collective';
 import type { ImageDataset, PlannedSampler } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
@@ -13,6 +15,7 @@ import {
   checkpointsOf,
   type SavesDependencies,
 } from '../src/checkpoint/checkpoints.ts';
+import { isUserError } from '../src/errors.ts';
 import { decodeProgress, freshProgress, type Progress } from '../src/loop/progress.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
@@ -76,6 +79,29 @@ function readAfter(until: Promise<void>, state: HeldState): HeldState {
 const names = (): string[] => readdirSync(join(folder, 'checkpoints')).filter((name) => name.startsWith('step'));
 
 describe('checkpointsOf', () => {
+  it.each([true, false])(
+    'writes the last one to the disk during an outage of object storage (shared disk: %s)',
+    async (isShared) => {
+      const bucket = new EventEmitter();
+      const [outage, uploading] = [once(bucket, 'never'), once(bucket, 'upload')];
+      const saveCheckpoint = (): Promise<unknown> => (bucket.emit('upload'), outage);
+      const mirror = { url: 's3://bucket/run', saveCheckpoint } as unknown as CheckpointMirror;
+      const { answer } = runFolderServer({ runDirectory: folder, resumePath: '', mirror });
+      const runFolder = runFolderClient(folder, async (request) => ({ ...(await answer(request)), isShared }));
+      const { checkpoints, advance, missed } = writer({ runFolder });
+      await advance(1);
+      await checkpoints.save('due');
+      await uploading;
+      await advance(1);
+      const last = checkpoints.save('stopped').catch((error: unknown) => error);
+      await expect.poll(names, { timeout: 60_000 }).toContain('step-000002');
+      bucket.emit('error', Object.assign(new Error('no answer'), { code: 'CIRCLET_STORAGE_UNAVAILABLE' }));
+      expect(await last).toMatchObject({ code: 'CIRCLET_CHECKPOINT_WRITE' });
+      expect(isUserError(await last)).toBe(false);
+      expect(missed.map(({ step }) => step)).toEqual([1, 2]);
+    },
+  );
+
   it('keeps the newest and the best, and where training stood', async () => {
     const { progress, checkpoints, saved, advance } = writer();
     for (let i = 1; i <= 4; i++) {

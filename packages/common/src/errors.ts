@@ -41,3 +41,9 @@ export const EXIT: {
   PREEMPTED: 75,
   INTERRUPTED: 130,
 };
+
+/** Tells whether an error, or one of its causes, is an outage of object storage. A restart may cure that, so it never exits with `USAGE`. */
+export function isStorageOutage(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  return (error as NodeJS.ErrnoException).code === 'CIRCLET_STORAGE_UNAVAILABLE' || isStorageOutage(error.cause);
+}

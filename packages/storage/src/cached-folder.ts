@@ -109,8 +109,9 @@ function blockingReader(plan: RangePlan): CachedFolder['readSync'] {
     port1.postMessage([name, offset, bytes]);
     // The notification of the previous read may arrive late, so a wake-up alone does not mean that this one is done.
     while (Atomics.wait(done, 0, 0, THREAD_TIMEOUT_MS) === 'ok');
-    const answer = receiveMessageOnPort(port1)?.message as Uint8Array | string | undefined;
-    if (typeof answer === 'object') return Buffer.from(answer.buffer, answer.byteOffset, answer.length);
-    throw new Error(answer ?? `the thread that reads ${plan.url} did not answer`);
+    const answer = receiveMessageOnPort(port1)?.message as Uint8Array | { message: string; code?: string } | undefined;
+    if (answer !== undefined && 'buffer' in answer) return Buffer.from(answer.buffer, answer.byteOffset, answer.length);
+    const { message = `the thread that reads ${plan.url} did not answer`, code } = answer ?? {};
+    throw Object.assign(new Error(message), { code });
   };
 }

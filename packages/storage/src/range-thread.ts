@@ -8,7 +8,7 @@ const read = rangeReader(plan, s3Folder(plan.url));
 
 port.on('message', ([name, offset, bytes]: [string, number, number]) => {
   void read(name, offset, bytes)
-    .catch((error: Error) => error.message)
+    .catch(({ message, code }: NodeJS.ErrnoException) => ({ message, code }))
     .then((answer) => {
       port.postMessage(answer);
       Atomics.store(done, 0, 1);

@@ -189,8 +189,13 @@ export function onFailed(
   return lose(state, member, nowMs, { code, how: `failed: ${message}`, isGone: true });
 }
 
-/** All ranks come to the same conclusion. */
-const OF_ALL = ['CIRCLET_WORKER_NOT_FINITE', 'CIRCLET_WORKER_REPLICAS_UNDECIDED', 'CIRCLET_WORKER_REPLICAS_UNSTEADY'];
+/** All ranks come to the same conclusion, or would write to the same run folder. */
+const OF_ALL = [
+  'CIRCLET_CHECKPOINT_WRITE',
+  'CIRCLET_WORKER_NOT_FINITE',
+  'CIRCLET_WORKER_REPLICAS_UNDECIDED',
+  'CIRCLET_WORKER_REPLICAS_UNSTEADY',
+];
 
 /** Recipe and weights are everybody's. Data was there at the start: its disk, or the memory for decoding it, is that of one host. */
 function isSameForAll(code: string, userError: boolean): boolean {
