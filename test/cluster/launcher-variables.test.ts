@@ -29,5 +29,7 @@ it('trains one run in two tasks, saves when all processes are signalled, and res
   await using idleFirst = slurmTask(place, 0, 2, [...args, `--steps=${steps}`]);
   await using idleSecond = slurmTask(place, 1, 2, [...args, `--steps=${steps}`]);
   expect(await exitCodes([idleFirst, idleSecond]), idleFirst.output).toEqual([0, 0]);
+  await using shorter = slurmTask(place, 0, 1, [...args, `--steps=${steps - 1}`]);
+  expect(await shorter.ended).toMatchObject({ code: 2, stderr: naming('--steps') });
   expect(place.events('job')).toEqual(events);
 });

@@ -1,6 +1,6 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { CIRCLET_VERSION, styleFor, UsageError } from '@circlet/common';
+import { CIRCLET_VERSION, commandLine, styleFor, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
 import { isBuiltIn, isHeadLayoutOpen, missingWeights, presetNames, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
@@ -29,7 +29,8 @@ import {
   type TaskGroup,
 } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
-import { earlierAttempt, isAlreadyDone } from '../launchers/restart.ts';
+import { earlierAttempt, isAlreadyDone, originalResume } from '../launchers/restart.ts';
+import { lockRun } from '../launchers/run-lock.ts';
 import { runTask } from '../launchers/run-task.ts';
 import { launchOverSsh } from '../launchers/ssh.ts';
 import { idleNodesWarning, LOOPBACK, resolveTask, type TaskFlags } from '../launchers/task.ts';
@@ -251,6 +252,11 @@ export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', ca
   using reporter = caller === undefined ? reporterOf(flags) : eventReporter(caller.emit, Date.now);
   const run = (scheduled?: ScheduledJob): Promise<number> => coordinate(flags, command, reporter, caller, scheduled);
   if (command === 'serve' || flags.check === true) return await run();
+  if (flags.hosts !== undefined && caller !== undefined) {
+    throw new UsageError(
+      `The library cannot start a run over ssh, because no events or report would come back. Run ${commandLine('launch')} --hosts=${flags.hosts} instead, or start this script on every node with a launcher.`,
+    );
+  }
   if (flags.hosts !== undefined) return await launchOverSsh({ ...flags, hosts: flags.hosts });
   const task = resolveTask(process.env, flags);
   const warning = idleNodesWarning(process.env, task);
@@ -266,6 +272,7 @@ async function coordinate(
   caller: Caller | undefined,
   scheduled: ScheduledJob | undefined,
 ): Promise<number> {
+  using _lock = scheduled === undefined ? null : await lockRun(given);
   const flags = await withLocalRuns(given, (text) => reporter.warn(text));
   // Everything that can be wrong is found out before anything is started or written.
   if (flags.resume !== undefined && flags.pretrained !== undefined) {
@@ -275,6 +282,7 @@ async function coordinate(
   }
   const group = scheduled?.group ?? null;
   const earlier = scheduled === undefined ? null : await earlierAttempt(flags.runDir);
+  const resumeFlag = originalResume(earlier, given);
   const resume = earlier?.resume ?? (flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs));
   const device = deviceChoice(flags.device);
   // With `serve`, this host's GPUs do not matter: each worker brings its own.
@@ -317,6 +325,7 @@ async function coordinate(
     runUrl: flags.runUrl,
     resumePath: resume?.checkpoint ?? '',
     resumedRun: resume?.run ?? null,
+    resumeFlag,
     bind,
     scheduled,
     reopens: earlier !== null,

@@ -28,6 +28,8 @@ export interface JobOptions {
   readonly resumePath: string;
   /** Folder of the run it belongs to; null: this is a run of its own. */
   readonly resumedRun: string | null;
+  /** The `--resume` that the run began with, as it was typed. */
+  readonly resumeFlag?: string | null;
   readonly bind: string;
   /** Null: the workers come on their own (`serve`). */
   readonly local: LocalWorkers | null;

@@ -20,6 +20,13 @@ import { HISTORY_FILE } from '../telemetry/history/history-format.ts';
 /** Each coordinator has its own state file in the run folder, so one that was presumed dead overwrites no other's. */
 export const STATE_FILE_NAME: RegExp = /^coordinator-(\d+)\.state$/;
 
+/** Under a launcher, the coordinator holds this file while it runs. */
+export const LOCK_FILE = '.coordinator-lock';
+/** The tasks of a job that share the run folder read their secret from this file. */
+export const SECRET_FILE = '.job-secret';
+/** These files are there before the run begins, and are no part of it. */
+const JOB_FILES = [LOCK_FILE, SECRET_FILE];
+
 /** A run's folder. */
 export interface RunDirectory {
   readonly path: string;
@@ -125,7 +132,7 @@ function fresh(root: string, recipeName: string, now: Date): string {
 }
 
 function named(path: string): string {
-  if (existsSync(path) && readdirSync(path).length > 0) {
+  if (existsSync(path) && readdirSync(path).some((name) => !JOB_FILES.includes(name))) {
     throw new UsageError(
       `--run-dir: expected a new or empty folder, ${path} holds files; to go on with a run use --resume`,
     );
@@ -135,7 +142,7 @@ function named(path: string): string {
 }
 
 /** With the folders above it. Node's own `recursive` never returns where a folder refuses new ones by ENOENT, as /proc does. */
-function makeFolder(path: string): void {
+export function makeFolder(path: string): void {
   if (existsSync(path) && statSync(path).isDirectory()) return;
   if (dirname(path) !== path) makeFolder(dirname(path));
   try {
@@ -153,6 +160,7 @@ function holdsResults(directory: string, ofRun: 'ended' | 'stopped'): boolean {
     (entry) =>
       entry.isFile() &&
       !always.includes(entry.name) &&
+      !JOB_FILES.includes(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !entry.parentPath.includes('.partial') &&
       !(ofRun === 'stopped' && entry.name.startsWith('flight-record-')),

@@ -54,6 +54,7 @@ export function describeRun(options: JobOptions, directory: RunDirectory): void 
     devices: [],
     security: access.mode,
     resumedFrom: resumePath === '' ? null : resumePath,
+    ...(options.resumeFlag == null ? {} : { resumeFlag: options.resumeFlag }),
     startedAt: new Date().toISOString(),
   };
   directory.write('run.json', `${JSON.stringify(facts, null, 2)}\n`);

@@ -14,6 +14,8 @@ import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 export interface Leader {
   readonly rank: number;
   readonly host: string;
+  /** Only the task that has elected it knows this. */
+  readonly isOnOtherNode?: boolean;
 }
 
 export interface FollowOptions {

@@ -4,6 +4,7 @@ import { RendezvousError } from '../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
 import { startWorkers } from '../job/worker-processes.ts';
 import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
+import type { Leader } from './follower.ts';
 import { type Offer, type Placement, placeWorkers } from './placement.ts';
 import { LOOPBACK, type Task } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
@@ -157,6 +158,16 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
       await Promise.all([...present.values()].map(({ channel }) => channel.close()));
     },
   };
+}
+
+/** Sends every task that comes to this one's port on to the leader. @throws PortInUseError */
+export async function redirectLatecomers(task: Task, { rank, host }: Leader, secret: string): Promise<Disposable> {
+  const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
+  const stopListening = await listenForTasks(address, secret, (channel) => {
+    channel.send({ kind: 'redirect', rank, host });
+    void channel.close();
+  });
+  return { [Symbol.dispose]: stopListening };
 }
 
 function problemOf(offer: Offer, own: Offer): string | null {

@@ -15,6 +15,8 @@ export interface Offer {
   readonly gpus: readonly { readonly id: string; readonly uuid: string }[];
   /** The step of the newest checkpoint in this node's `--run-dir`, or -1. */
   readonly savedStep: number;
+  /** The same for the run that `--resume` names. Absent: -1. */
+  readonly resumeStep?: number;
   /** Why the task cannot train, or null. */
   readonly problem: string | null;
 }
@@ -29,9 +31,11 @@ export interface Placement {
   readonly threads: number;
 }
 
-/** Returns the task that runs the coordinator: the first one whose node holds the newest checkpoint. */
+/** Returns the task that runs the coordinator: the first one whose node holds the newest checkpoint of the run, or else of `--resume`. */
 export function electLeader(offers: readonly Offer[]): Offer {
-  return offers.reduce((best, offer) => (offer.savedStep > best.savedStep ? offer : best));
+  const hasSaved = offers.some(({ savedStep }) => savedStep >= 0);
+  const stepOf = ({ savedStep, resumeStep = -1 }: Offer): number => (hasSaved ? savedStep : resumeStep);
+  return offers.reduce((best, offer) => (stepOf(offer) > stepOf(best) ? offer : best));
 }
 
 /**

@@ -2,13 +2,15 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
+import { checkpointFolder, listCheckpoints, readCheckpointState } from '@circlet/checkpoint';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { hostAndPort } from '@circlet/protocol';
-import type { Recipe, WrittenRecipe } from '@circlet/recipe';
+import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { readStoredRecipe } from '../cli/effective-recipe.ts';
 import { type ResumePoint, resumePoint } from '../cli/options.ts';
 import { readState } from '../failover/state-file.ts';
+import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 
 // Under a launcher, the same command with the same --run-dir resumes the run in that folder.
 
@@ -18,13 +20,24 @@ const HARDWARE_KEYS = ['threads', 'data.decoders'];
 const PROBE_TIMEOUT_MS = 2_000;
 
 /** Returns the step of the newest checkpoint in a run folder, 0 for a finished run without one, and -1 otherwise. */
-export function savedStepOf(folder: string): number {
+function savedStepOf(folder: string): number {
   const checkpoints = join(folder, 'checkpoints');
   const names = existsSync(checkpoints) ? readdirSync(checkpoints) : [];
   return Math.max(
     finishedReport(folder) === null ? -1 : 0,
     ...names.map((name) => Number(/^step-(\d+)$/.exec(name)?.[1] ?? -1)),
   );
+}
+
+/** Returns how far this node's copies of the run, and of the run that it resumes, have trained. @throws StorageUsageError */
+export function stepsOnThisNode({ resume, runDir, runs }: RunFlags): { savedStep: number; resumeStep: number } {
+  const savedStep = runDir === undefined ? -1 : savedStepOf(workingFolder(runs, runDir));
+  try {
+    return { savedStep, resumeStep: resume === undefined ? -1 : savedStepOf(resumePoint(resume, runs).run) };
+  } catch {
+    // The run is on another node, or in a bucket.
+    return { savedStep, resumeStep: -1 };
+  }
 }
 
 /** An earlier attempt at a run, in the folder that `--run-dir` names. */
@@ -34,6 +47,10 @@ export interface EarlierAttempt {
   readonly resume: ResumePoint | null;
   /** Its report, if it has trained all steps and written the model. */
   readonly finished: { readonly complete: true } | null;
+  /** How far its newest checkpoint has trained. Null when it has no readable one. */
+  readonly progress: { readonly step: number; readonly stepsPerEpoch: number } | null;
+  /** The `--resume` that the run began with, as it was typed, or null. */
+  readonly resumeFlag: string | null;
 }
 
 /** Returns null when the folder holds no run. @throws UsageError when the run still has a coordinator. */
@@ -44,7 +61,46 @@ export async function earlierAttempt(runDir: string | undefined): Promise<Earlie
   const finished = finishedReport(folder);
   // The checkpoints of a finished run may have been deleted.
   const hasCheckpoint = savedStepOf(folder) > (finished === null ? -1 : 0);
-  return { folder, finished, resume: hasCheckpoint ? resumePoint(folder, folder) : null };
+  const resume = hasCheckpoint ? resumePoint(folder, folder) : null;
+  return { folder, finished, resume, progress: await progressOf(folder), resumeFlag: storedResumeFlag(folder) };
+}
+
+async function progressOf(folder: string): Promise<EarlierAttempt['progress']> {
+  for (const { path } of (await listCheckpoints(checkpointFolder(folder))).toReversed()) {
+    const state = await readCheckpointState(path).catch(() => null);
+    if (state === null) continue;
+    // The epoch counts batches, among them those that were refused and became no step.
+    const numBatches = (state.sampler as { step?: number } | null)?.step ?? state.step;
+    return state.epoch > 0 ? { step: state.step, stepsPerEpoch: Math.round(numBatches / state.epoch) } : null;
+  }
+  return null;
+}
+
+function storedResumeFlag(folder: string): string | null {
+  try {
+    const { resumeFlag } = JSON.parse(readFileSync(join(folder, 'run.json'), 'utf8')) as { resumeFlag?: unknown };
+    return typeof resumeFlag === 'string' ? resumeFlag : null;
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Returns the `--resume` that run.json is to keep. A run with a checkpoint continues from its own, so a restart may only repeat the
+ * flag, leave it out, or name the run itself.
+ *
+ * @throws UsageError when the flag names anything else.
+ */
+export function originalResume(earlier: EarlierAttempt | null, { resume, runDir, runs }: RunFlags): string | null {
+  if (earlier === null || (earlier.resume === null && earlier.finished === null)) return resume ?? null;
+  const { resumeFlag } = earlier;
+  if (resume === undefined) return resumeFlag;
+  const named = [resolve(resume), resolve(runs, resume)];
+  if ([resumeFlag, runDir].some((path) => path != null && named.includes(resolve(path)))) return resumeFlag;
+  const began = resumeFlag === null ? 'without --resume' : `with --resume=${resumeFlag}`;
+  throw new UsageError(
+    `${runDir} holds a run that began ${began}, so it cannot start from --resume=${resume}. To start from there, choose another --run-dir. To continue the run in ${runDir}, ${resumeFlag === null ? 'leave --resume out' : 'repeat its --resume'}.`,
+  );
 }
 
 function finishedReport(folder: string): EarlierAttempt['finished'] {
@@ -60,10 +116,10 @@ function finishedReport(folder: string): EarlierAttempt['finished'] {
  * Compares the recipe of a restarted command with that of the earlier attempt, and tells whether nothing is left to do.
  *
  * @param written - The recipe with every `auto` still open. What `auto` means depends on the nodes.
- * @throws UsageError when the recipes differ in more than their length.
+ * @throws UsageError when the recipes differ in more than their length, or the new one ends before the checkpoint.
  */
 export function isAlreadyDone(
-  { folder, resume, finished }: EarlierAttempt,
+  { folder, resume, finished, progress }: EarlierAttempt,
   recipe: Recipe,
   written: WrittenRecipe,
 ): boolean {
@@ -74,7 +130,14 @@ export function isAlreadyDone(
     ({ key }) => ![...HARDWARE_KEYS, ...open].includes(key),
   );
   const refused = differences.filter(({ key }) => resume === null || !LENGTH_KEYS.includes(key));
-  if (refused.length === 0) return finished !== null && differences.length === 0;
+  if (refused.length === 0) {
+    if (finished !== null && differences.length === 0) return true;
+    const numSteps = progress === null ? Infinity : totalSteps(recipe, progress.stepsPerEpoch);
+    if (progress === null || numSteps >= progress.step) return false;
+    throw new UsageError(
+      `The run in ${folder} has trained ${progress.step} steps, and this command asks for only ${numSteps}. Raise --steps or --epochs, or choose another --run-dir.`,
+    );
+  }
   const list = refused.map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
   const remedy =
     resume === null
@@ -83,7 +146,7 @@ export function isAlreadyDone(
   throw new UsageError(`${folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }
 
-/** Keeps a second submission of a job out of the folder that the first one still writes to. @throws UsageError */
+/** Finds a coordinator that holds no lock on its folder, because no launcher has started it. @throws UsageError */
 async function mustNotBeRunning(folder: string): Promise<void> {
   let address: string;
   try {

@@ -10,11 +10,12 @@ import { deviceChoice, MOST_WORKERS, wholeNumber } from '../cli/options.ts';
 import { namedPlugins } from '../cli/recipe-plugins.ts';
 import { exitCodeOf } from '../errors.ts';
 import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
+import { SECRET_FILE } from '../job/run-directory.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { follow, type Leader } from './follower.ts';
-import { acceptFollowers } from './leader.ts';
+import { acceptFollowers, redirectLatecomers } from './leader.ts';
 import { electLeader, type Offer } from './placement.ts';
-import { savedStepOf } from './restart.ts';
+import { stepsOnThisNode } from './restart.ts';
 import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
 import { obeySshClient } from './ssh.ts';
 import type { Task } from './task.ts';
@@ -29,6 +30,7 @@ export interface RunTaskFlags {
   readonly security?: string;
   readonly runs: string;
   readonly runDir?: string;
+  readonly resume?: string;
   readonly rendezvousTimeout: string;
 }
 
@@ -63,6 +65,11 @@ export async function runTask(
   const onReport = (report: object): void => caller?.emit('report', report);
   let leader: Leader = { rank: 0, host: task.host };
   for (;;) {
+    // A restarted task asks task 0 for the leader. A leader on the same node has taken over the port, and answers itself.
+    using _redirect =
+      task.rank === 0 && leader.isOnOtherNode === true
+        ? await redirectLatecomers(task, leader, secret.read() as string)
+        : null;
     const result =
       leader.rank === task.rank
         ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter }, coordinate)
@@ -96,16 +103,17 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
   const { task, flags, offer, secret, stop, timeoutMs, reporter } = options;
   const followers = await acceptFollowers(task, offer, secret.read() as string, stop);
   try {
-    reporter.note(`task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}`);
+    reporter.note(
+      `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}; --standalone trains without them`,
+    );
     const offers = await followers.gather(timeoutMs);
-    // Every task has read the secret's file, and the run folder must be empty again.
-    secret[Symbol.dispose]();
     const { rank, host } = electLeader(offers ?? [offer]);
     if (rank !== task.rank) {
       reporter.note(`task ${rank} coordinates, because ${host} holds the newest checkpoint`);
       const leader = { rank, host: followers.addressOf(rank) };
+      const isOnOtherNode = leader.host !== followers.addressOf(task.rank);
       await followers.close({ kind: 'redirect', ...leader });
-      return leader;
+      return { ...leader, isOnOtherNode };
     }
     const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MOST_WORKERS);
     const { code, report } =
@@ -135,7 +143,7 @@ async function runCoordinator(
 function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
   if (security === 'plain') return fixedSecret('--security=plain');
   const isFolder = runDir !== undefined && !runDir.includes('://');
-  return sharedSecret(resolve(isFolder ? join(runDir, '.job-secret') : join(runs, `.job-secret-${port}`)), rank === 0);
+  return sharedSecret(resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`)), rank === 0);
 }
 
 async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
@@ -144,7 +152,7 @@ async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortS
     ...{ version: CIRCLET_VERSION, rank, size, host: hostname(), gpus: [], problem: null },
     cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
     ...allocatedCores(process.env),
-    savedStep: flags.runDir === undefined ? -1 : savedStepOf(flags.runDir),
+    ...stepsOnThisNode(flags),
   };
   try {
     const device = deviceChoice(flags.device);

@@ -23,9 +23,12 @@ export function fixedSecret(text: string): JobSecret {
   return { file: null, read: () => text, [Symbol.dispose]: () => undefined };
 }
 
-/** Takes the secret out of the environment, so that no child process inherits it. @throws UsageError */
+const takenSecrets = new WeakMap<NodeJS.ProcessEnv, string>();
+
+/** Takes the secret out of the environment, so that no child process inherits it, and keeps it for later runs of this process. @throws UsageError */
 export function takeSecret(environment: NodeJS.ProcessEnv): JobSecret | null {
-  const text = environment[SECRET_VARIABLE]?.trim() ?? '';
+  const text = environment[SECRET_VARIABLE]?.trim() ?? takenSecrets.get(environment) ?? '';
+  takenSecrets.set(environment, text);
   delete environment[SECRET_VARIABLE];
   if (text === '') return null;
   if (text.length >= MIN_LENGTH) return fixedSecret(text);

@@ -40,8 +40,7 @@ export async function launchOverSsh({
     flags.rendezvous ?? (await hostNameOf(hosts[0] as string)),
   );
   const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-  const inherited = Object.entries(process.env).filter(([name]) => name.startsWith('CIRCLET_'));
-  const variables = JSON.stringify({ ...Object.fromEntries(inherited), [SECRET_VARIABLE]: newSecret() });
+  const variables = JSON.stringify({ ...forwardedVariables(process.env, flags), [SECRET_VARIABLE]: newSecret() });
   const clients = hosts.map((target, rank) => {
     const args = [
       'launch',
@@ -69,6 +68,14 @@ export async function launchOverSsh({
   // The run may have finished without a host that it lost.
   if (codes.includes(EXIT.OK) || (isStopped && codes.every((code) => code === EXIT.PREEMPTED))) return EXIT.OK;
   return codes.includes(EXIT.USAGE) ? EXIT.USAGE : EXIT.FAILURE;
+}
+
+/** Selects the variables that the hosts get. Those of AWS hold credentials, so they go along only when a flag names a bucket. */
+export function forwardedVariables(environment: NodeJS.ProcessEnv, flags: object): NodeJS.ProcessEnv {
+  const usesS3 = Object.values(flags).some((value) => String(value).includes('s3://'));
+  return Object.fromEntries(
+    Object.entries(environment).filter(([name]) => name.startsWith('CIRCLET_') || (usesS3 && name.startsWith('AWS_'))),
+  );
 }
 
 /** In a task that `--hosts` has started, takes over the variables and passes the client's requests to `stop`. Otherwise returns null. */

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
 import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
 import { launcherHints } from './launchers.ts';
@@ -36,7 +37,11 @@ const OR_ALONE = 'or pass --standalone to train in this process alone';
  * @returns Null without a launcher, and with `--standalone`.
  * @throws UsageError when the launcher leaves the job's size or address open.
  */
-export function resolveTask(environment: NodeJS.ProcessEnv, flags: TaskFlags): Task | null {
+export function resolveTask(
+  environment: NodeJS.ProcessEnv,
+  flags: TaskFlags,
+  hasTerminal: () => boolean = hasControllingTerminal,
+): Task | null {
   if (flags.standalone === true) return null;
   const hints = launcherHints(environment);
   const hint = hints.find(({ rank, problems }) => rank !== null || problems.length > 0);
@@ -51,7 +56,8 @@ export function resolveTask(environment: NodeJS.ProcessEnv, flags: TaskFlags): T
       `The variables of ${launcher} are invalid: ${own.problems.join('; ')}. Correct them, ${OR_ALONE}.`,
     );
   }
-  const sizeText = flags.nodes ?? own?.worldSize?.toString() ?? (environment['WORLD_SIZE'] || undefined);
+  const ownSize = launcher === 'Slurm' && isInSlurmShell(environment, hasTerminal) ? 1 : own?.worldSize;
+  const sizeText = flags.nodes ?? ownSize?.toString() ?? (environment['WORLD_SIZE'] || undefined);
   if (sizeText === undefined) {
     throw new UsageError(`${launcher} does not say how many tasks the job has. Pass --nodes=N, ${OR_ALONE}.`);
   }
@@ -81,11 +87,33 @@ export function parseRendezvous(text: string): { readonly host: string; readonly
   return port === undefined ? { host } : { host, port: wholeNumber('The port of --rendezvous', port, 1, 65_535) };
 }
 
-/** Returns a warning when a batch script has several nodes but starts Circlet without srun, and otherwise null. */
-export function idleNodesWarning(
-  { SLURM_JOB_NUM_NODES: nodes, SLURM_STEP_ID: step }: NodeJS.ProcessEnv,
-  task: Task | null,
-): string | null {
-  if (task?.launcher !== 'Slurm' || task.size > 1 || step !== undefined || !(Number(nodes) > 1)) return null;
+/**
+ * Tells whether this command was typed into the shell of `srun --pty`, which the step's other tasks do not run. SLURM_PTY_PORT alone does
+ * not show that: an srun that is started from such a shell, or from salloc's, passes it on to tasks that have no terminal.
+ */
+function isInSlurmShell(
+  { SLURM_PTY_PORT: port, SLURM_PROCID: rank, SLURM_TASK_PID: taskPid }: NodeJS.ProcessEnv,
+  hasTerminal: () => boolean,
+): boolean {
+  return port !== undefined && rank === '0' && taskPid !== String(process.pid) && hasTerminal();
+}
+
+function hasControllingTerminal(): boolean {
+  try {
+    closeSync(openSync('/dev/tty', 'r'));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns a warning when Slurm has allocated several nodes or tasks but only this process trains, and otherwise null. */
+export function idleNodesWarning(environment: NodeJS.ProcessEnv, task: Task | null): string | null {
+  const { SLURM_JOB_NUM_NODES: nodes, SLURM_STEP_ID: step, SLURM_STEP_NUM_TASKS: tasks } = environment;
+  if (task?.launcher !== 'Slurm' || task.size > 1) return null;
+  if (environment['SLURM_PTY_PORT'] !== undefined && Number(tasks) > 1) {
+    return `This shell is one of ${tasks} tasks of srun --pty, and only this one trains. Put srun --overlap in front of the command to use all of them.`;
+  }
+  if (step !== undefined || !(Number(nodes) > 1)) return null;
   return `This Slurm job has ${nodes} nodes, but only this one trains. Put srun in front of the command to use all of them.`;
 }

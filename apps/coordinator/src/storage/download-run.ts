@@ -20,7 +20,7 @@ import {
 type Warn = (text: string) => void;
 
 /** The flags of `launch` that may name a run in a bucket. */
-interface RunFlags {
+export interface RunFlags {
   readonly runs: string;
   readonly runDir?: string;
   readonly resume?: string;
@@ -42,7 +42,7 @@ export async function withLocalRuns<F extends RunFlags>(
   const local: { runDir?: string; runUrl?: string; resume?: string } = {};
   if (runDir !== undefined && isS3Url(runDir)) {
     local.runUrl = parseS3Url(runDir).url;
-    local.runDir = localFolder(join(resolve(runs), 's3'), runDir);
+    local.runDir = workingFolder(runs, runDir);
     await openWorkingFolder(s3Folder(runDir), local.runDir, warn);
   }
   if (resume !== undefined && isS3Url(resume)) {
@@ -52,6 +52,11 @@ export async function withLocalRuns<F extends RunFlags>(
       : await downloadToResume(resume, join(resolve(runs), 's3-resumed'), warn);
   }
   return { ...flags, ...local };
+}
+
+/** Returns the local folder in which the coordinator keeps the run that `--run-dir` names. @throws StorageUsageError */
+export function workingFolder(runs: string, runDir: string): string {
+  return isS3Url(runDir) ? localFolder(join(resolve(runs), 's3'), runDir) : runDir;
 }
 
 /** Downloads a model, named by its own URL or its run's, and the recipe beside it. @throws UsageError, StorageError */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { failure, usageError } from '../../../../vitest.matchers.ts';
 import { follow } from '../../src/launchers/follower.ts';
-import { acceptFollowers, type Followers } from '../../src/launchers/leader.ts';
+import { acceptFollowers, type Followers, redirectLatecomers } from '../../src/launchers/leader.ts';
 import type { Offer } from '../../src/launchers/placement.ts';
 import { fixedSecret, sharedSecret, takeSecret } from '../../src/launchers/secret.ts';
 import { watchForStop } from '../../src/launchers/task-stop.ts';
@@ -61,6 +61,13 @@ describe('the rendezvous', () => {
     expect([await early, await late]).toEqual([75, 75]);
   });
 
+  it('sends a restarted task on to the leader', async () => {
+    const port = await freePort();
+    const task = { launcher: 'test', rank: 0, size: 3, host: '127.0.0.1', port };
+    using _redirect = await redirectLatecomers(task, { rank: 2, host: 'other' }, SECRET);
+    expect(await follower(port, { size: 3 })).toEqual({ rank: 2, host: 'other' });
+  });
+
   it('admits no task with another secret, and names the tasks that are missing', async () => {
     const port = await freePort();
     const followers = await leader(port);
@@ -109,10 +116,11 @@ describe('the secret', () => {
     const environment = { CIRCLET_SECRET: SECRET };
     expect(takeSecret(environment)?.read()).toBe(SECRET);
     expect(environment).toEqual({});
+    expect(takeSecret(environment)?.read(), 'in a second run of the process').toBe(SECRET);
     expect(() => takeSecret({ CIRCLET_SECRET: 'CHANGE-ME' })).toThrow(usageError('CIRCLET_SECRET', '16'));
   });
 
-  it('passes through a private file, which outlasts a killed job but not a rendezvous', () => {
+  it('passes through a private file, which outlasts a killed job but not one that ends', () => {
     const root = mkdtempSync(join(tmpdir(), 'circlet-secret-'));
     onTestFinished(() => rmSync(root, { recursive: true }));
     const file = join(root, 'run/.job-secret');

@@ -1,0 +1,101 @@
+import { randomUUID } from 'node:crypto';
+import { closeSync, existsSync, fstatSync, openSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { utimes } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { UsageError } from '@circlet/common';
+import { isS3Url } from '@circlet/storage';
+import { LOCK_FILE, makeFolder } from '../job/run-directory.ts';
+import { type RunFlags, workingFolder } from '../storage/download-run.ts';
+
+// The holder of a lock advances its modification time. Others watch for a change, so the hosts' clocks need not agree.
+
+const BEAT_MS = 1_000;
+/** A lock that stands still for this many beats belongs to a coordinator that was killed. */
+const STALE_BEATS = 10;
+
+/**
+ * Keeps other jobs, on any host that shares the disk, out of a run folder until the result is disposed of.
+ *
+ * @returns Null without `--run-dir`, and when the folder cannot be written, which the first write of the run reports.
+ * @throws UsageError when a live coordinator holds the lock.
+ */
+export async function lockRun({ runDir, runs }: RunFlags, beatMs: number = BEAT_MS): Promise<Disposable | null> {
+  if (runDir === undefined || isS3Url(runs)) return null;
+  // A download replaces the working folder of a bucket, so its lock lies beside it.
+  const file = isS3Url(runDir) ? `${workingFolder(runs, runDir)}${LOCK_FILE}` : join(resolve(runDir), LOCK_FILE);
+  const isNewFolder = !existsSync(dirname(file));
+  const own = `process ${process.pid} on ${hostname()}\n${randomUUID()}\n`;
+  try {
+    makeFolder(dirname(file));
+    while (!create(file, own)) {
+      const holder = await liveHolder(file, beatMs);
+      if (holder !== null) {
+        throw new UsageError(
+          `The run in ${runDir} still has a coordinator, ${holder}. Stop that job, or choose another --run-dir.`,
+        );
+      }
+      if (!existsSync(file)) continue;
+      // Of two jobs that replace a stale lock at once, the later one keeps it.
+      writeFileSync(file, own);
+      await sleep(beatMs);
+      if (read(file)?.text === own) break;
+    }
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    return null;
+  }
+  const beating = setInterval(() => void utimes(file, new Date(), new Date()).catch(() => undefined), beatMs).unref();
+  const release = (): void => {
+    clearInterval(beating);
+    process.off('exit', release);
+    try {
+      if (read(file)?.text === own) rmSync(file);
+      if (isNewFolder) rmdirSync(dirname(file));
+    } catch {
+      // The folder holds the run, or is gone.
+    }
+  };
+  process.on('exit', release);
+  return { [Symbol.dispose]: release };
+}
+
+/** Returns false when the file exists. */
+function create(file: string, text: string): boolean {
+  try {
+    writeFileSync(file, text, { flag: 'wx' });
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    throw error;
+  }
+}
+
+/** Names the process that advances the lock. Returns null when the lock is released or stale. */
+async function liveHolder(file: string, beatMs: number): Promise<string | null> {
+  const first = read(file);
+  for (let beat = 0; beat < STALE_BEATS; beat++) {
+    await sleep(beatMs);
+    const now = read(file);
+    if (now === null) return null;
+    if (now.mtimeMs !== first?.mtimeMs) return now.text.split('\n', 1).join();
+  }
+  return null;
+}
+
+/** Opens the file, because NFS may answer a plain `stat` from its cache. Returns null when it is gone. */
+function read(file: string): { readonly text: string; readonly mtimeMs: number } | null {
+  let descriptor: number;
+  try {
+    descriptor = openSync(file, 'r');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  }
+  try {
+    return { mtimeMs: fstatSync(descriptor).mtimeMs, text: readFileSync(descriptor, 'utf8') };
+  } finally {
+    closeSync(descriptor);
+  }
+}

@@ -1,0 +1,128 @@
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { writeCheckpoint } from '@circlet/checkpoint';
+import { formatRecipe } from '@circlet/recipe';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { usageError } from '../../../../vitest.matchers.ts';
+import { effectiveRecipe, writtenRecipe } from '../../src/cli/effective-recipe.ts';
+import { launch, type LaunchFlags } from '../../src/commands/launch.ts';
+import { exitCodeOf } from '../../src/errors.ts';
+import { createRunDirectory, LOCK_FILE } from '../../src/job/run-directory.ts';
+import { electLeader } from '../../src/launchers/placement.ts';
+import { earlierAttempt, isAlreadyDone, originalResume, stepsOnThisNode } from '../../src/launchers/restart.ts';
+import { lockRun } from '../../src/launchers/run-lock.ts';
+import { forwardedVariables } from '../../src/launchers/ssh.ts';
+import { idleNodesWarning, resolveTask } from '../../src/launchers/task.ts';
+import { offerOf } from '../support/offer.ts';
+
+let runs = '';
+let runDir = '';
+beforeEach(() => {
+  runs = mkdtempSync(join(tmpdir(), 'circlet-restart-'));
+  runDir = join(runs, 'job');
+});
+afterEach(() => rmSync(runs, { recursive: true }));
+
+function recipeOf(flags: { readonly steps?: string; readonly epochs?: string }) {
+  const written = writtenRecipe('emoji-quickstart', flags, undefined);
+  return [effectiveRecipe(written, flags, 'fp32'), written] as const;
+}
+
+/** Writes a finished run of two epochs with ten steps each. */
+async function finishedRun(folder: string, facts: object = {}): Promise<void> {
+  const recipe = formatRecipe(recipeOf({ epochs: '2' })[0]);
+  const state = { step: 20, epoch: 2, recipe, sampler: { step: 20 }, random: {}, metadata: {} };
+  await writeCheckpoint(join(folder, 'checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
+  writeFileSync(join(folder, 'recipe.yaml'), recipe);
+  writeFileSync(join(folder, 'run.json'), JSON.stringify(facts));
+  writeFileSync(join(folder, 'report.json'), JSON.stringify({ complete: true }));
+}
+
+describe('a restart', () => {
+  it('may lengthen a run, but not end before its checkpoint', async () => {
+    await finishedRun(runDir);
+    const earlier = await earlierAttempt(runDir);
+    const isDone = (flags: object) => earlier !== null && isAlreadyDone(earlier, ...recipeOf(flags));
+    expect([isDone({ epochs: '2' }), isDone({ epochs: '3' })]).toEqual([true, false]);
+    expect(() => isDone({ epochs: '1.5' })).toThrow(usageError('20', '15'));
+    expect(() => isDone({ epochs: '3', steps: '19' })).toThrow(usageError('20', '19'));
+  });
+
+  it('keeps the original --resume, and refuses another', async () => {
+    await finishedRun(runDir, { resumeFlag: 's3://bucket/first' });
+    const earlier = await earlierAttempt(runDir);
+    for (const flags of [{}, { resume: 's3://bucket/first/' }, { resume: runDir }, { resume: 'job' }]) {
+      expect(originalResume(earlier, { runs, runDir, ...flags })).toBe('s3://bucket/first');
+    }
+    expect(() => originalResume(earlier, { runs, runDir, resume: 'other' })).toThrow(usageError('other', '--run-dir'));
+    expect(originalResume(null, { runs, runDir, resume: 'other' })).toBe('other');
+  });
+
+  it('is led by the node with the run, or else by the one with --resume', async () => {
+    await finishedRun(join(runs, 's3/bucket/run'));
+    await finishedRun(join(runs, 'first'));
+    const withRun = stepsOnThisNode({ runs, runDir: 's3://bucket/run', resume: 'elsewhere' });
+    const withResumed = stepsOnThisNode({ runs, runDir, resume: 'first' });
+    const offers = [{}, withResumed, withRun].map((steps, rank) => offerOf({ rank, ...steps }));
+    expect([electLeader(offers).rank, electLeader(offers.slice(0, 2)).rank]).toEqual([2, 1]);
+  });
+
+  it('follows an outage of object storage', () => {
+    const causedBy = (code: string) =>
+      Object.assign(new Error('x', { cause: Object.assign(new Error('y'), { code }) }), {
+        code: 'CIRCLET_DATA_STORAGE',
+      });
+    expect(['CIRCLET_STORAGE_UNAVAILABLE', 'CIRCLET_STORAGE_REFUSED'].map(causedBy).map(exitCodeOf)).toEqual([1, 2]);
+  });
+});
+
+describe('the lock of a run', () => {
+  it('refuses a second job while the first one lives, and leaves nothing behind', async () => {
+    {
+      using _lock = await lockRun({ runs, runDir }, 20);
+      await expect(lockRun({ runs, runDir }, 200)).rejects.toEqual(usageError(String(process.pid)));
+      expect(createRunDirectory({ root: runs, path: runDir, recipeName: 'x', now: () => new Date() }).path).toBe(
+        runDir,
+      );
+    }
+    expect(existsSync(runDir)).toBe(false);
+  });
+
+  it('passes from a killed job to one of two that start together', async () => {
+    mkdirSync(runDir);
+    writeFileSync(join(runDir, LOCK_FILE), 'a killed process');
+    const results = await Promise.allSettled([lockRun({ runs, runDir }, 20), lockRun({ runs, runDir }, 20)]);
+    results.forEach((result) => result.status === 'fulfilled' && result.value?.[Symbol.dispose]());
+    expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+  });
+});
+
+it('trains alone in the shell of srun --pty, but not in the tasks of an srun from there', () => {
+  const shell = {
+    ...{ SLURM_JOB_ID: '7', SLURM_STEP_ID: '0', SLURM_PROCID: '0', SLURM_STEP_NUM_TASKS: '4' },
+    ...{ SLURM_STEP_NODELIST: 'n[1-4]', SLURM_PTY_PORT: '4000' },
+  };
+  const [alone, nested] = [true, false].map((hasTerminal) => resolveTask(shell, {}, () => hasTerminal));
+  expect([alone?.size, nested?.size]).toEqual([1, 4]);
+  expect(idleNodesWarning(shell, alone ?? null)).toContain('--pty');
+  expect(idleNodesWarning(shell, nested ?? null)).toBe(null);
+});
+
+describe('--hosts', () => {
+  it('passes AWS variables on only when a flag names a bucket', () => {
+    const environment = { CIRCLET_A: '1', AWS_REGION: 'r', HOME: '/h' };
+    expect(forwardedVariables(environment, { data: 'faces' })).toEqual({ CIRCLET_A: '1' });
+    expect(forwardedVariables(environment, { set: ['data.path=s3://b/f'] })).toEqual({
+      CIRCLET_A: '1',
+      AWS_REGION: 'r',
+    });
+  });
+
+  it('is refused in the library', async () => {
+    const caller = { signal: new AbortController().signal, handlesSignals: false, emit: () => undefined };
+    await expect(launch({ hosts: '' } as LaunchFlags, 'launch', caller)).rejects.toEqual(
+      usageError('library', '--hosts'),
+    );
+  });
+});
