@@ -89,7 +89,7 @@ const images: readonly BadInput[] = [
   {
     what: 'one image per class',
     prepare: withData((folder) => writeImageFolder(folder, { classes: 12, imagesPerClass: 1 })),
-    names: ['2 images'],
+    names: ['one image'],
   },
   {
     what: 'fewer classes than a batch needs',

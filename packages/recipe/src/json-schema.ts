@@ -5,7 +5,7 @@ import { recipeSchema } from './schema.ts';
 interface Schema {
   readonly type?: string | readonly string[];
   readonly properties?: Readonly<Record<string, Schema>>;
-  readonly items?: Schema;
+  readonly items?: Schema | boolean;
   readonly anyOf?: readonly Schema[];
   readonly oneOf?: readonly Schema[];
   readonly const?: unknown;
@@ -62,7 +62,8 @@ function branchesAt(path: readonly PropertyKey[]): Schema[] {
       branches.flatMap(({ items, properties = {} }) => {
         const key = String(part);
         const next = typeof part === 'number' ? items : Object.hasOwn(properties, key) ? properties[key] : undefined;
-        return next === undefined ? [] : [next];
+        // A tuple has `items: false`, which is no schema object.
+        return typeof next === 'object' ? [next] : [];
       }),
     );
   }
