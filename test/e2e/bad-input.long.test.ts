@@ -90,6 +90,7 @@ const images: readonly BadInput[] = [
     what: 'one image per class',
     prepare: withData((folder) => writeImageFolder(folder, { classes: 12, imagesPerClass: 1 })),
     names: ['one image'],
+    numLines: 3,
   },
   {
     what: 'fewer classes than a batch needs',

@@ -11,6 +11,8 @@ export interface BadInput {
   readonly prepare: (place: Place) => Start | Promise<Start>;
   /** The flags, values and paths that the message must contain. Its wording is free. */
   readonly names: readonly string[];
+  /** The lines of a message that lists several problems. Default: 1. */
+  readonly numLines?: number;
 }
 
 export function options(place: Place, env: Readonly<Record<string, string>> = {}): ProgramOptions {
@@ -32,7 +34,7 @@ export const typing =
     circlet(args, options(place));
 
 /** Asserts that the program prints one line that names the mistake, exits with code 2, and leaves no file or process behind. */
-export async function expectRefusal({ prepare, names }: BadInput): Promise<void> {
+export async function expectRefusal({ prepare, names, numLines = 1 }: BadInput): Promise<void> {
   using place = temporaryPlace();
   const startProgram = await prepare(place);
   const before = place.files();
@@ -40,7 +42,9 @@ export async function expectRefusal({ prepare, names }: BadInput): Promise<void>
   const { code, stderr } = await program.ended;
   for (const name of names) expect(stderr).toContain(name);
   // Commander's guess at what was meant is a line of its own.
-  expect(stderr.trimEnd().split('\n').length, stderr).toBeLessThanOrEqual(stderr.includes('(Did you mean') ? 2 : 1);
+  expect(stderr.trimEnd().split('\n').length, stderr).toBeLessThanOrEqual(
+    stderr.includes('(Did you mean') ? 2 : numLines,
+  );
   expect(code, stderr).toBe(2);
   await untilAllGone(program);
   expect(place.files()).toEqual(before);

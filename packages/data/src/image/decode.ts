@@ -92,8 +92,8 @@ async function maybeDecodeCmyk(bytes: Uint8Array, decoding: Decoding): Promise<P
   if (hasProfile && decoding === 'viewer') return await toPixels(sourceOf(bytes, decoding, false));
   const inks = sourceOf(bytes, decoding).pipelineColourspace('cmyk').toColourspace('cmyk');
   const { data, info } = await inks.raw().toBuffer({ resolveWithObject: true });
-  const values = new Uint8Array(info.height * info.width * 3);
-  // A typed array's `map` would collect all results on the heap first, at eight bytes each.
+  // The RGB values overwrite inks that have been read already.
+  const values = data.subarray(0, info.height * info.width * 3);
   for (let at = 0; at < values.length; at++) {
     const pixel = 4 * Math.floor(at / 3);
     values[at] = Math.round(((255 - (data[pixel + (at % 3)] as number)) * (255 - (data[pixel + 3] as number))) / 255);
