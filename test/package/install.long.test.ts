@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -52,6 +52,11 @@ describe('an installation', { timeout: MINUTES_20 }, () => {
     expect(readdirSync(join(project, 'runs/latest'))).toEqual(expect.arrayContaining(['model.safetensors', 'report']));
     await circlet('export', '--model=runs/latest', '--format=tfjs', '--page', '--out=page');
     expect(readdirSync(join(project, 'page'))).toContain('index.html');
+
+    cpSync(join(workspace, 'examples'), join(project, 'examples'), { recursive: true });
+    await circlet('launch', '--recipe=examples/recipe.yaml', '--steps=2', '--run-dir=own', '--skip-embeddings');
+    await circlet('export', '--model=own', '--plugin=examples/own-model.mjs', '--format=onnx', '--out=own.onnx');
+    expect(existsSync(join(project, 'own.onnx'))).toBe(true);
 
     const program = PROGRAM.replace('RECIPE', JSON.stringify(place.recipe({ steps: 3 }))).replace(
       'DATA',

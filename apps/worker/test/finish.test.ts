@@ -56,3 +56,18 @@ describe('a model that cannot be written', () => {
     expect(told.at(-1)).toEqual(naming('step 12'));
   });
 });
+
+it('has written the model when the closing evaluation fails', async () => {
+  const fault = new Error('the evaluation fails');
+  const finish = {
+    ...finishing(
+      root,
+      () => undefined,
+      () => false,
+    ),
+    data: { split: { unseen: {} } },
+    evaluate: () => Promise.reject(fault),
+  } as unknown as Finish;
+  await expect(finishTraining(finish)).rejects.toBe(fault);
+  expect(readdirSync(root)).toEqual(['model.safetensors']);
+});

@@ -164,9 +164,11 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     '',
   );
   const plugins = (report.plugins ?? []).map((file) => ` --plugin=${file}`).join('');
+  // Without scores, the run's own data cannot be evaluated.
+  const [action, data] = report.scores === null ? ['Score it on other images', ' --data=PATH'] : ['Score it again', ''];
   lines.push(
     report.complete
-      ? `Score it again:  ${commandLine('evaluate')} --model=${report.model}${plugins}`
+      ? `${action}:  ${commandLine('evaluate')} --model=${report.model}${data}${plugins}`
       : `Go on with it:  ${commandLine('launch')} --resume=${directory}${plugins}`,
   );
   return lines.join('\n');
