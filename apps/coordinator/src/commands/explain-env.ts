@@ -1,13 +1,14 @@
 import { styleFor } from '@circlet/common';
 import { chooseGpus, type DeviceChoice, type GpuSelection } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
+import { DEFAULT_RECIPE } from '../cli/coordinate.ts';
 import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
 import { overriddenRecipe, type RecipeFlags, readRecipe } from '../cli/effective-recipe.ts';
 import { deviceChoice, resumePoint } from '../cli/options.ts';
 import { explainEnvironment } from '../launchers/explain.ts';
 import type { TaskFlags } from '../launchers/task.ts';
 import { formatExplanation } from '../output/explanation-text.ts';
-import { command as launchCommand, DEFAULT_RECIPE } from './launch.ts';
+import { command as launchCommand } from './launch.ts';
 
 /** Flags of `explain-env`, as text: those of `launch` that change what is explained. */
 export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'threads' | 'set'>, TaskFlags {

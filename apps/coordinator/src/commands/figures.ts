@@ -5,6 +5,7 @@ import { applyOverrides } from '@circlet/recipe';
 import { composeFigures, type FigureFacts, type RunFacts, claims } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
+import { DEFAULT_RECIPE } from '../cli/coordinate.ts';
 import { autoPrecision, numWorkersOf } from '../cli/derive.ts';
 import { effectiveRecipe, readRecipe, type RecipeFlags, shardsFor } from '../cli/effective-recipe.ts';
 import { deviceChoice } from '../cli/options.ts';
@@ -18,7 +19,6 @@ import { trainRun } from '../figures/train-run.ts';
 import { figureProgress, type FigureProgress } from '../output/figure-progress.ts';
 import { readRun } from '../report/read-run.ts';
 import { mustBeReplaceable, pageStyle, writePage } from '../report/write-report.ts';
-import { DEFAULT_RECIPE } from './launch.ts';
 
 /** Flags of `figures`, as text. */
 export interface FigureFlags extends Pick<RecipeFlags, 'data' | 'epochs' | 'threads' | 'set'> {

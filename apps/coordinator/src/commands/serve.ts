@@ -1,5 +1,6 @@
 import type { Command } from '../cli/command.ts';
-import { command as launchCommand, launch, type LaunchFlags, MULTI_NODE } from './launch.ts';
+import type { LaunchFlags } from '../cli/coordinate.ts';
+import { command as launchCommand, launch, MULTI_NODE } from './launch.ts';
 
 export const command: Command<LaunchFlags> = {
   group: 'Train',

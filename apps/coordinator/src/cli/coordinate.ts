@@ -1,0 +1,270 @@
+import { existsSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { tcpAddress } from '@circlet/protocol';
+import { isBuiltIn, isHeadLayoutOpen, missingWeights, type Recipe } from '@circlet/recipe';
+import { pageAccess, pageWarning } from '@circlet/security';
+import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { type Caller } from './command.ts';
+import { autoPrecision, numWorkersOf, threadsOf } from './derive.ts';
+import {
+  changesOfOrder,
+  effectiveRecipe,
+  mustHaveInitialWeights,
+  readStoredRecipe,
+  type RecipeFlags,
+  shardsFor,
+  writtenRecipe,
+} from './effective-recipe.ts';
+import { ensureTensorflow } from './ensure-tensorflow.ts';
+import { deviceChoice, listenAddress, resumePoint, wholeNumber } from './options.ts';
+import { withPlugins } from './recipe-plugins.ts';
+import { parseTimeouts, type TimeoutFlags } from './timeout-flags.ts';
+import {
+  formatJobRecipe,
+  type JobOptions,
+  type LocalWorkers,
+  type ScheduledJob,
+  type TaskGroup,
+} from '../job/job-options.ts';
+import { runJob } from '../job/run-job.ts';
+import { earlierAttempt, isAlreadyDone, originalResume } from '../launchers/restart.ts';
+import { lockRun } from '../launchers/run-lock.ts';
+import { LOOPBACK, type TaskFlags } from '../launchers/task.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { type AccessFlags, accessOptions, accessWarning } from '../security/access-flags.ts';
+import { withLocalRuns } from '../storage/download-run.ts';
+import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
+
+/** Flags of `launch` and `serve`, as text. */
+export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags, TaskFlags {
+  readonly hosts?: string;
+  readonly rendezvousTimeout: string;
+  readonly recipe?: string;
+  readonly workers?: string;
+  readonly device?: string;
+  readonly minWorkers?: string;
+  readonly maxWorkers?: string;
+  readonly minDwell: string;
+  readonly workerWait: string;
+  readonly coordinatorWait: string;
+  readonly maxFailures: string;
+  readonly resume?: string;
+  readonly runs: string;
+  readonly runDir?: string;
+  readonly bind?: string;
+  readonly metricsPort: string;
+  readonly logFormat: string;
+  readonly quiet?: boolean;
+  /** True: where it is by default. */
+  readonly trace?: string | true;
+  readonly traceSteps: string;
+  readonly skipEmbeddings?: boolean;
+  readonly tensorflowLog?: boolean;
+}
+
+export const DEFAULT_RECIPE = 'emoji-quickstart';
+/** A week; workers that hold memory and devices for ever would be left behind. */
+const MOST_WAIT_SECONDS = 7 * 24 * 3600;
+/** Measured on AVX2: docs/decisions/0011-precision-of-the-hardware.md. */
+const EMULATED =
+  'no bf16 arithmetic here: operands are rounded to bf16 and computed in fp32; --precision=fp32 is faster';
+
+/** Turns the flags of `launch` or `serve` into a job, and runs its coordinator in this process. */
+export async function coordinate(
+  given: LaunchFlags,
+  command: 'launch' | 'serve',
+  reporter: Reporter,
+  caller: Caller | undefined,
+  scheduled: ScheduledJob | undefined,
+): Promise<number> {
+  using _lock = scheduled === undefined ? null : await lockRun(given);
+  const flags = await withLocalRuns(given, (text) => reporter.warn(text));
+  // Everything that can be wrong is found out before anything is started or written.
+  if (flags.resume !== undefined && flags.pretrained !== undefined) {
+    throw new UsageError(
+      '--resume continues with the run’s own weights, so it cannot take --pretrained; pass one of the two',
+    );
+  }
+  const group = scheduled?.group ?? null;
+  const earlier = scheduled === undefined ? null : await earlierAttempt(flags.runDir);
+  const resumeFlag = originalResume(earlier, given);
+  const resume = earlier?.resume ?? (flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs));
+  const device = deviceChoice(flags.device);
+  // With `serve`, this host's GPUs do not matter: each worker brings its own.
+  const { gpus, problem } = await chooseGpus(command === 'launch' ? device : 'cpu', process.env);
+  // A restarted job may have other nodes than its earlier attempt.
+  const numWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, earlier === null ? resume : null, gpus).value;
+  const { value: auto } = autoPrecision(resume, gpus.slice(0, numWorkers));
+  const unresolved = writtenRecipe(
+    flags.recipe ?? (flags.resume === undefined ? undefined : resume?.recipe) ?? DEFAULT_RECIPE,
+    flags,
+    resume?.recipe,
+  );
+  const written = await withPlugins(unresolved, flags);
+  // A new run on several hosts learns what `auto` means from the workers that join.
+  const isPrecisionOpen = (command === 'serve' || group !== null) && resume === null && written.precision === 'auto';
+  // The other flags are in `written` already, and applying them again would undo what the plugins have resolved.
+  const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, isPrecisionOpen ? 'fp32' : auto);
+  if (earlier !== null && isAlreadyDone(earlier, recipe, written)) {
+    const report = { ...earlier.finished, complete: true, directory: flags.runUrl ?? earlier.folder, page: null };
+    reporter.note(`the run in ${report.directory} is finished; to train it further, raise --epochs or --steps`);
+    caller?.emit('report', report);
+    scheduled?.onReport(report);
+    return 0;
+  }
+  if (command === 'launch' && resume === null) mustHaveInitialWeights(recipe);
+  const numShards = shardsFor(recipe, numWorkers, resume?.shards);
+  const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
+  const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
+  const options: JobOptions = {
+    recipe,
+    plugins: recipe.plugins,
+    isPrecisionOpen,
+    isHeadOpen: isHeadLayoutOpen(written) && suitsShardedHead(flags, numWorkers, numShards),
+    device,
+    numWorkers,
+    numShards,
+    membership: membershipOptions(recipe, flags, numWorkers, numShards),
+    timeouts: parseTimeouts(flags, process.env),
+    runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
+    runUrl: flags.runUrl,
+    resumePath: resume?.checkpoint ?? '',
+    resumedRun: resume?.run ?? null,
+    resumeFlag,
+    bind,
+    scheduled,
+    reopens: earlier !== null,
+    local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, group) : null,
+    access: accessOptions(flags, isOneHost ? null : bind),
+    metrics: pageAccess(flags, wholeNumber('--metrics-port', flags.metricsPort, 0, 65_535)),
+    trace: traceOptions(flags),
+    skipEmbeddings: flags.skipEmbeddings === true,
+    circletVersion: CIRCLET_VERSION,
+  };
+  if (flags.check === true) {
+    process.stdout.write(formatJobRecipe(options, isPrecisionOpen ? 'auto' : recipe.precision));
+    return 0;
+  }
+  await ensureTensorflow(device, caller);
+  introduce(options, reporter);
+  if (resume?.shards != null && resume.shards !== numShards) {
+    reporter.note(
+      `the resumed run had ${resume.shards} shards: batch statistics are now those of ${recipe.batch.global / numShards} images`,
+    );
+  }
+  const changes = resume === null ? [] : changesOfOrder(readStoredRecipe(resume.recipe), recipe);
+  if (changes.length > 0) {
+    reporter.warn(
+      `images come in another order than in the resumed run (${changes.join(', ')}): some may be trained again and others left out, as the audit will say`,
+    );
+  }
+  if (resume !== null && readStoredRecipe(resume.recipe).pluginsHash !== recipe.pluginsHash) {
+    reporter.warn('The plugins differ from those of the resumed run. Training continues with the new ones.');
+  }
+  const ofWeights = resume === null ? missingWeights(recipe) : null;
+  for (const text of [problem, ofWeights, accessWarning(options.access, options.bind), pageWarning(options.metrics)]) {
+    if (text !== null) reporter.warn(text);
+  }
+  if (options.local !== null && recipe.precision === 'bf16' && !hasNativeBf16(gpus.slice(0, numWorkers)))
+    reporter.warn(EMULATED);
+  return await runJob(options, reporter, null, caller);
+}
+
+function localWorkers(
+  { threads }: Recipe,
+  numWorkers: number,
+  gpus: readonly Gpu[],
+  { tensorflowLog = false }: LaunchFlags,
+  group: TaskGroup | null,
+): LocalWorkers {
+  if (group !== null) {
+    const { own } = group;
+    return { threads: threads ?? own.threads, gpus: own.gpus, verbose: tensorflowLog, numOwn: own.numWorkers };
+  }
+  return {
+    threads: threadsOf(threads, undefined, numWorkers).value,
+    gpus: gpus.slice(0, numWorkers).map(({ id }) => id),
+    verbose: tensorflowLog,
+  };
+}
+
+/**
+ * Tells whether `head.sharded: auto` may shard the head of such a run. A sharded head keeps a run from growing. Under gradient
+ * accumulation it also needs a second forward pass and the logits of the whole global batch at once.
+ */
+function suitsShardedHead({ minWorkers, maxWorkers }: LaunchFlags, numWorkers: number, numShards: number): boolean {
+  const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && Number(limit) !== numWorkers);
+  return numWorkers > 1 && numShards === numWorkers && !isElastic;
+}
+
+/** @throws UsageError when the limits leave no room for the workers of the start */
+function membershipOptions(
+  recipe: Recipe,
+  flags: LaunchFlags,
+  numWorkers: number,
+  numShards: number,
+): JobOptions['membership'] {
+  const minWorkers = wholeNumber('--min-workers', flags.minWorkers ?? '1', 1, numWorkers);
+  const maxWorkers =
+    flags.maxWorkers === undefined ? numShards : wholeNumber('--max-workers', flags.maxWorkers, numWorkers, numShards);
+  return {
+    minWorkers,
+    maxWorkers,
+    dwellMs: 1000 * wholeNumber('--min-dwell', flags.minDwell, 0),
+    waitMs: 1000 * wholeNumber('--worker-wait', flags.workerWait, 0),
+    coordinatorWaitMs: 1000 * wholeNumber('--coordinator-wait', flags.coordinatorWait, 0, MOST_WAIT_SECONDS),
+    mostFailures: wholeNumber('--max-failures', flags.maxFailures, 0),
+    isFixed: recipe.head.sharded,
+  };
+}
+
+/** @throws UsageError when the file could never be written: that is better known before than after training */
+function traceOptions({ trace, traceSteps }: LaunchFlags): TraceOptions | null {
+  const numSteps = wholeNumber('--trace-steps', traceSteps, 1);
+  if (trace === undefined) return null;
+  if (trace === true) return { path: undefined, numSteps };
+  const path = resolve(trace);
+  const isFolder = existsSync(path) && statSync(path).isDirectory();
+  if (isFolder || !existsSync(dirname(path))) {
+    throw new UsageError(`--trace: expected a file in a folder that exists, got '${trace}'`);
+  }
+  return { path, numSteps };
+}
+
+function introduce(options: JobOptions, reporter: Reporter): void {
+  const { recipe, numWorkers, numShards, local, resumePath } = options;
+  const precision = options.isPrecisionOpen === true ? 'bf16 if all workers have it, else fp32' : recipe.precision;
+  reporter.note(
+    `circlet ${CIRCLET_VERSION}: ${recipe.name}${recipe.description === '' ? '' : `. ${recipe.description}`}`,
+  );
+  const { backbone, depth, inputShape, embeddingDimension } = recipe.model;
+  const losses = recipe.losses.map(({ kind }) => kind).join(' + ');
+  reporter.note(
+    `${backbone}${isBuiltIn('backbone', backbone) ? ` ${depth}` : ''}, ${inputShape.slice(0, 2).join('×')} pixels to ${embeddingDimension} dimensions, ${losses}, ${precision}; ` +
+      `batch ${recipe.batch.global} in ${numShards} shard${numShards === 1 ? '' : 's'}`,
+  );
+  if (recipe.head.sharded && numWorkers > 1) reporter.note(headNote(recipe, numWorkers));
+  if (local !== null) {
+    const each = `${local.threads} thread${local.threads === 1 ? '' : 's'} each`;
+    const gpus = local.gpus.length === 0 ? 'on the CPU' : `on GPU ${local.gpus.join(', ')}`;
+    const { numTasks, numNodes } = options.scheduled?.group ?? {};
+    const where =
+      numTasks === undefined
+        ? ''
+        : ` in ${numTasks} tasks on ${numNodes} node${numNodes === 1 ? '' : 's'}; in this task`;
+    reporter.note(`starting ${numWorkers} worker${numWorkers === 1 ? '' : 's'}${where} ${gpus}, ${each}`);
+  }
+  if (resumePath !== '') reporter.note(`resuming from ${resumePath}`);
+  else if (options.scheduled !== undefined && options.runs.path !== undefined) {
+    reporter.note(
+      `training from the beginning, because no node of this job finds a checkpoint in ${options.runUrl ?? options.runs.path}`,
+    );
+  }
+}
+
+function headNote({ head: { sampleRate } }: Recipe, numWorkers: number): string {
+  const share =
+    sampleRate < 1 ? `; a step compares with ${Number((100 * sampleRate).toPrecision(3))} % of the classes` : '';
+  return `class weights spread over ${numWorkers} workers${share}`;
+}
