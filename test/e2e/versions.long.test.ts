@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeControl } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
@@ -13,19 +13,15 @@ const FROM_THE_FUTURE = Buffer.from([0x08, 99]);
 
 /** The worker program of another release: this one's, with another number. */
 function otherRelease(place: Place): string {
-  const app = join(place.path, 'node_modules/other');
+  const app = join(place.path, 'other');
   cpSync(dirname(entries.worker), join(app, 'dist'), { recursive: true });
-  const text = readFileSync(join(workspace, 'apps/worker/package.json'), 'utf8');
-  const manifest = JSON.parse(text) as { dependencies: Record<string, string> };
-  writeFileSync(join(app, 'package.json'), JSON.stringify({ ...manifest, version: '9.9.9' }));
-  // Its dependencies are those of this workspace, where npm has put them.
-  mkdirSync(join(app, 'node_modules'));
-  for (const name of new Set(
-    Object.keys(manifest.dependencies).map((dependency) => dependency.split('/')[0] as string),
-  )) {
-    const own = join(workspace, 'apps/worker/node_modules', name);
-    symlinkSync(existsSync(own) ? own : join(workspace, 'node_modules', name), join(app, 'node_modules', name));
-  }
+  writeFileSync(join(app, 'package.json'), '{ "type": "module" }');
+  // The number is that of @circlet/common. All other dependencies are this workspace's, one folder further up.
+  const [common, copy] = [join(workspace, 'packages/common'), join(app, 'node_modules/@circlet/common')];
+  cpSync(join(common, 'dist'), join(copy, 'dist'), { recursive: true });
+  const manifest = JSON.parse(readFileSync(join(common, 'package.json'), 'utf8')) as object;
+  writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...manifest, version: '9.9.9' }));
+  symlinkSync(join(workspace, 'node_modules'), join(place.path, 'node_modules'));
   return join(app, 'dist/main.js');
 }
 
