@@ -55,7 +55,9 @@ describe.skipIf(obstacle !== null)(`a run between hosts${obstacle === null ? '' 
     near.child.kill('SIGTERM');
     // Past the first steps, in which it compiles: silence after saying so is no hang.
     await trainsWith(coordinator, 1);
-    await coordinator.logged({ event: 'step' });
+    // The heartbeat status is sent once a second, so the last one may still say so for that long.
+    const sinceMs = Date.parse(String((await coordinator.logged({ event: 'step' }))['time']));
+    await coordinator.logged(({ event, time }) => event === 'step' && Date.parse(String(time)) > sinceMs + 3_000);
     await link('down');
     await recorded(
       place,
