@@ -1,11 +1,7 @@
 import { spawn } from 'node:child_process';
+import { POOL_THREADS } from '@circlet/common';
 
-/**
- * TensorFlow's calls wait on libuv's pool threads; its default of four would stop file and DNS access. The size is read
- * before any program text runs, so only the environment of a new process can set it.
- */
-const POOL_THREADS = 16;
-
+/** libuv reads the size of its pool before any program text runs, so only the environment of a new process can set it. */
 export function hasLargePool(environment: NodeJS.ProcessEnv): boolean {
   return Number(environment['UV_THREADPOOL_SIZE'] ?? 4) >= POOL_THREADS;
 }

@@ -8,7 +8,7 @@ export interface ListedImage {
 }
 
 export interface ListedPair {
-  /** Of the text, from 1: for messages. */
+  /** The line number for messages, counted from 1. */
   readonly line: number;
   readonly first: ListedImage;
   readonly second: ListedImage;
@@ -106,7 +106,7 @@ function pairOf(line: number, content: string): ListedPair {
 
 /** A line that says something, without blanks around it. */
 export interface ListLine {
-  /** Of the text, from 1. */
+  /** The line number, counted from 1. */
   readonly line: number;
   readonly content: string;
 }

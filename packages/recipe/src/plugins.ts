@@ -74,7 +74,7 @@ export function resolvePlugins<R extends WrittenRecipe>(recipe: R, plugins: Plug
   return resolved as unknown as R;
 }
 
-/** Checks that a backbone or data set of a stored recipe is at hand. @throws PluginError that says which plugins to pass */
+/** Checks that a backbone or data set of a stored recipe is defined. @throws PluginError that says which plugins to pass */
 export function mustBeDefined(recipe: WrittenRecipe, plugins: Plugins, type: DefinitionType, name: string): void {
   if (!isBuiltIn(type, name)) definitionFor(recipe, plugins, type, name);
 }

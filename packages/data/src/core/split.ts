@@ -163,7 +163,7 @@ function unseenTest(classes: readonly string[], rule: Cutting): (className: stri
   return (name) => unseen.has(folderOf(name));
 }
 
-/** Of the folder that holds the images of a class, the one that it lies in. */
+/** Returns the parent of a class's folder. */
 function folderOf(className: string): string {
   return className.slice(0, Math.max(0, className.lastIndexOf('/')));
 }

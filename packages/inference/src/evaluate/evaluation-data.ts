@@ -19,7 +19,7 @@ import { WorkerUsageError } from '../errors.ts';
 
 /** The flags that decide which images are evaluated, and with which labels. */
 export interface DataSelection {
-  /** Of the data. Absent: as the recipe says for the data the model was trained on, else found. */
+  /** The format of the data. The default is the recipe's for the training data, and is detected for other data. */
   readonly kind: string | undefined;
   /** Whether links in a folder of images may lead out of it, also where the recipe does not say so. */
   readonly outsideLinks: boolean;

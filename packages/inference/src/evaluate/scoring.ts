@@ -14,7 +14,7 @@ import type { Embedded } from '../data/embed-items.ts';
 export interface CountedPart {
   readonly protocol: 'megaface-part';
   readonly numProbes: number;
-  /** Of this part, less broken ones. */
+  /** The number of distractors in this part, without corrupt images. */
   readonly numDistractors: number;
   readonly conventions: Readonly<Record<string, string>>;
 }

@@ -37,7 +37,7 @@ export interface WeightedLoss<L> {
   readonly remembers: boolean;
   /** Whether it is a mean of what each anchor loses to its own partners, whatever other anchors do. */
   readonly isPerAnchor: boolean;
-  /** Of the embedding, each of which has the loss for itself; null: the embedding is one. */
+  /** The parts of the embedding, each of which gets its own loss. Null means that the embedding is not split. */
   readonly parts: EmbeddingParts | null;
 }
 

@@ -308,6 +308,6 @@ export interface PrepareProgress {
   readonly numItems: number;
   readonly numBroken: number;
   readonly numDuplicates: number;
-  /** Of them, those that an earlier call had dealt with. */
+  /** The number of images that an earlier call had already processed. */
   readonly numBefore: number;
 }
