@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import { isBuiltIn, isHeadLayoutOpen, missingWeights, type Recipe } from '@circlet/recipe';
+import { isHeadLayoutOpen, missingWeights, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { type Caller } from './command.ts';
@@ -256,7 +256,7 @@ function introduce(options: JobOptions, reporter: Reporter): void {
     `Circlet ${CIRCLET_VERSION} runs the recipe ${recipe.name}${recipe.description === '' ? '' : `. ${recipe.description}`}`,
   );
   const { backbone, depth, vit, inputShape, embeddingDimension } = recipe.model;
-  const variant = isBuiltIn('backbone', backbone) ? ` ${backbone === 'vit' ? (vit?.size ?? 'small') : depth}` : '';
+  const variant = backbone === 'iresnet' ? ` ${depth}` : backbone === 'vit' ? ` ${vit?.size ?? 'small'}` : '';
   const losses = recipe.losses.map(({ kind }) => kind).join(' + ');
   reporter.note(
     `The model (${backbone}${variant}) maps ${inputShape.slice(0, 2).join('×')} pixels to ${embeddingDimension} dimensions. ` +
