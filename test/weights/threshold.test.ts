@@ -52,6 +52,7 @@ beforeAll(async () => {
   await importAs('original', 'torch');
   await writeModelThreshold(at('original', 'model.safetensors'), THRESHOLD);
   await exportAs('exported', 'safetensors');
+  await exportAs('exported.onnx', 'onnx');
 });
 
 afterAll(() => {
@@ -62,6 +63,7 @@ afterAll(() => {
 it.each([
   ['kept-of-model', 'original', [], THRESHOLD],
   ['kept-of-export', 'exported', [], THRESHOLD],
+  ['kept-of-onnx', 'exported.onnx', [], THRESHOLD],
   ['other-preprocessing', 'exported', ['data.resize.cropFraction=0.5'], null],
   ['new-layer', 'trunk', ['model.embeddingDimension=16'], null],
 ])('imports a threshold only with the embeddings that it was calibrated on: %s', async (out, weights, set, kept) => {

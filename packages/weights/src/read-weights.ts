@@ -19,7 +19,7 @@ export interface WeightsFile {
   readonly path: string;
   readonly format: WeightsFormat;
   readonly tensors: TensorMap;
-  /** Of a safetensors file. */
+  /** It is empty for a PyTorch file. */
   readonly metadata: Readonly<Record<string, string>>;
   /** Of an ONNX file: what it computes, where it is no larger than that of any network here. */
   readonly graph: OnnxGraph | null;
@@ -43,7 +43,7 @@ export async function readWeights(source: string): Promise<WeightsFile> {
     const { tensors, entry } = await readPytorch(path, isZip(first) ? openTorchArchive : openTorchPickles);
     return { path, format, tensors, entry, metadata: {}, graph: null };
   }
-  if (format === 'ONNX') return { path, format, ...(await readOnnx(path, size)), metadata: {} };
+  if (format === 'ONNX') return { path, format, ...(await readOnnx(path, size)) };
   return { path, format, ...(await readSafetensors(path)), graph: null };
 }
 

@@ -10,24 +10,30 @@ import { decodeGraph, type OnnxGraph } from './onnx-graph.ts';
 import { decodeTensor, shapeOf } from './tensor-proto.ts';
 
 const FORMAT = 'ONNX file';
+/** Exporters write about ten. The limit bounds the memory that a damaged file takes. */
+const MAX_METADATA_ENTRIES = 100_000;
 
 /** Fields of ModelProto and GraphProto. */
 const GRAPH = 7;
+const METADATA = 14;
 const NODE = 1;
 const INITIALIZER = 5;
 const OUTPUT = 12;
 
+interface OnnxContents {
+  readonly tensors: TensorMap;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly graph: OnnxGraph | null;
+}
+
 /**
- * The initializers of an ONNX file, by the names they have there, and its graph: exporters keep the names of the parameters at times,
- * at times not. One message after the other is decoded: all at once would take many times the size of the file in memory.
+ * Reads the initializers, the metadata and the graph of an ONNX file. The graph identifies the tensors if the exporter dropped their
+ * names. Messages are decoded one at a time, because decoding all at once would take many times the file's size in memory.
  *
  * @param bytes size of the file
  * @throws WeightsFormatError, WeightsUnsupportedError
  */
-export async function readOnnx(
-  path: string,
-  bytes: number,
-): Promise<{ readonly tensors: TensorMap; readonly graph: OnnxGraph | null }> {
+export async function readOnnx(path: string, bytes: number): Promise<OnnxContents> {
   if (bytes > MAX_PROTOBUF_BYTES) {
     throw new WeightsFormatError(path, FORMAT, `expected at most ${MAX_PROTOBUF_BYTES} bytes, it has ${bytes}`);
   }
@@ -35,7 +41,14 @@ export async function readOnnx(
   const tensors = new Map<string, NamedTensor>();
   const count = weightCounter(path, FORMAT);
   let graph: OnnxGraph | null = null;
+  const metadata = new Map<string, string>();
   try {
+    for (const encoded of messagesIn(file, METADATA)) {
+      const { key, value } = onnx.StringStringEntryProto.decode(encoded);
+      if (metadata.set(key, value).size > MAX_METADATA_ENTRIES) {
+        throw new WeightsFormatError(path, FORMAT, `it has more than ${MAX_METADATA_ENTRIES} metadata entries`);
+      }
+    }
     for (const encodedGraph of messagesIn(file, GRAPH)) {
       graph = decodeGraph(messagesIn(encodedGraph, NODE), messagesIn(encodedGraph, OUTPUT));
       for (const encoded of messagesIn(encodedGraph, INITIALIZER)) {
@@ -51,7 +64,7 @@ export async function readOnnx(
     const problem = cause instanceof RangeError ? 'it is cut off or damaged' : (cause as Error).message;
     throw new WeightsFormatError(path, FORMAT, problem, { cause });
   }
-  if (tensors.size > 0) return { tensors, graph };
+  if (tensors.size > 0) return { tensors, metadata: Object.fromEntries(metadata), graph };
   throw new WeightsUnsupportedError(path, 'is an ONNX file without weights', 'export it with its weights');
 }
 
