@@ -106,3 +106,13 @@ it('serves what embed, compare and search print, and stops at SIGTERM', async ()
   await succeeded(server);
   await untilAllGone(server);
 });
+
+it('stops serving when its decoders cannot start', async () => {
+  writeFileSync(at('no-decoder.cjs'), String.raw`if (/decoder\/main\.js$/.test(process.argv[1])) process.exit(3);`);
+  const env = { NODE_OPTIONS: `--require=${at('no-decoder.cjs')}` };
+  await using server = circlet(['api', '--port=0', '--threads=1'], { cwd: place.path, env });
+  const [origin] = await server.printed(/http:\/\/127\.0\.0\.1:\d+(?=\n)/);
+  expect((await fetch(`${origin}/embed`, { method: 'POST', body: readFileSync(at(A)) })).status).toBe(500);
+  expect(await server.ended).toMatchObject({ code: 2, stderr: expect.stringContaining('code 3') as string });
+  await untilAllGone(server);
+});

@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
-import { bytesDecoder } from '@circlet/data';
+import { bytesDecoder, DecoderStartError } from '@circlet/data';
 import { findModel, locateTensorflow } from '@circlet/inference';
 import { WorkerUsageError } from '@circlet/inference/errors';
 import { whole } from '@circlet/inference/integer-flag';
@@ -35,7 +36,7 @@ export interface ApiFlags {
   readonly threads?: string;
 }
 
-/** Serves a model until SIGTERM, SIGINT or SIGHUP. @throws WorkerUsageError, PortInUseError, and the errors of the model and the index */
+/** Serves a model until SIGTERM, SIGINT or SIGHUP. @throws WorkerUsageError, PortInUseError, DecoderStartError, and the errors of the model and the index */
 export async function serveApi(flags: ApiFlags): Promise<void> {
   const print = (line: string): void => void process.stdout.write(`${line}\n`);
   const warn = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -89,11 +90,15 @@ export async function serveApi(flags: ApiFlags): Promise<void> {
     threshold,
     index: index === null ? null : { rows: index.rows },
   };
-  const onFailure = (error: unknown): void => warn((error as Error).stack ?? String(error));
+  const stopping = new AbortController();
+  const stopped = once(stopping.signal, 'abort');
+  const onFailure = (error: unknown): void => {
+    // Without decoders every request would fail while /health says ok, so the server exits and its supervisor can restart it.
+    if (error instanceof DecoderStartError) stopping.abort(error);
+    else warn((error as Error).stack ?? String(error));
+  };
   // The listeners stay, because a terminal's Ctrl-C arrives twice: directly, and through the parent process.
-  const stopped = new Promise((resolve) =>
-    ['SIGTERM', 'SIGINT', 'SIGHUP'].forEach((name) => process.on(name, resolve)),
-  );
+  for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(name, () => stopping.abort());
   await using server = await startApiServer(endpoints, { ...limits, access, description, metrics, onFailure });
   const { origin } = server;
   const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${flags.tokenFile})"`;
@@ -102,6 +107,7 @@ export async function serveApi(flags: ApiFlags): Promise<void> {
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);
   if (index !== null) print(`  ${curl} --data-binary @photo.jpg '${origin}/search?k=5'`);
   await stopped;
+  if (stopping.signal.reason instanceof DecoderStartError) throw stopping.signal.reason;
   print('Stopping after the accepted requests');
 }
 
