@@ -36,6 +36,7 @@ export {
   splitClasses,
   type SplitRule,
 } from './core/split.ts';
+export { classSizes, countPaired } from './core/class-index.ts';
 export { type HoldOutRule, splitDataset } from './core/hold-out.ts';
 export { withQuarterTurns } from './core/quarter-turns.ts';
 export { READER_VERSION, type ReaderVersion } from './core/reader-version.ts';

@@ -1,4 +1,6 @@
 import {
+  classSizes,
+  countPaired,
   type DatasetSplit,
   type HoldOutRule,
   type ImageDataset,
@@ -120,17 +122,6 @@ function unlessTooFew(split: () => DatasetSplit): DatasetSplit | null {
     if (error instanceof TooFewClassesError) return null;
     throw error;
   }
-}
-
-export function classSizes({ classes, items }: ImageDataset): Int32Array {
-  const sizes = new Int32Array(classes.length);
-  items.forEach(({ classIndex }) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
-  return sizes;
-}
-
-/** Counts the classes that have a positive pair. */
-function countPaired(sizes: Int32Array): number {
-  return sizes.reduce((count, size) => count + Number(size >= 2), 0);
 }
 
 function hasPairs(sizes: Int32Array): boolean {

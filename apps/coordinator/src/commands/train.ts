@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { commandLine, expandHome, UsageError } from '@circlet/common';
-import { type HoldOutRule, labelOptionsOf, openDataset, typicalImageSize } from '@circlet/data';
+import { classSizes, type HoldOutRule, labelOptionsOf, openDataset, typicalImageSize } from '@circlet/data';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { chooseRecipe, type Mode, MODES, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
-import { chooseSplit, classSizes } from '../auto-recipe/choose-split.ts';
+import { chooseSplit } from '../auto-recipe/choose-split.ts';
 import { type Caller, type Command, parserOf } from '../cli/command.ts';
 import { coordinate, type LaunchFlags } from '../cli/coordinate.ts';
 import { threadsOf } from '../cli/derive.ts';

@@ -1,4 +1,4 @@
-import type { DatasetSplit, ImageDataset, PlannedSampler } from '@circlet/data';
+import { classSizes, countPaired, type DatasetSplit, type ImageDataset, type PlannedSampler } from '@circlet/data';
 import { isPairLevel, memoryOf, type Recipe } from '@circlet/recipe';
 import { type DataProblem, TrainingDataError } from '../errors.ts';
 
@@ -56,7 +56,7 @@ const CLASS_LEVEL_ADVICE =
 function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: DatasetSplit): DataProblem[] {
   const problems: DataProblem[] = [];
   const numImages = train.items.length;
-  const numPaired = countPairedClasses(train);
+  const numPaired = countPaired(classSizes(train));
   const isCutByClass = unseen !== null && train.items.at(0)?.part === undefined;
   const orAll = isCutByClass
     ? `, or also train the ${unseen.classes.length} held-out classes with --set=data.unseenEvery=0`
@@ -98,17 +98,10 @@ function powerOfTwoUpTo(limit: number): number {
 }
 
 function positivesAdvice(train: ImageDataset, globalBatch: number): string {
-  const P = Math.min(countPairedClasses(train), Math.floor(globalBatch / 2));
+  const P = Math.min(countPaired(classSizes(train)), Math.floor(globalBatch / 2));
   if (P < 2) return CLASS_LEVEL_ADVICE;
   const batch = 2 * P === globalBatch ? '' : ` --batch-size=${2 * P}`;
   return `Draw P×K batches with '--set=data.sampler={P: ${P}, K: 2}'${batch}, or train a class-level loss`;
-}
-
-/** Counts the classes that have at least two images. */
-function countPairedClasses({ classes, items }: ImageDataset): number {
-  const sizes = new Int32Array(classes.length);
-  items.forEach(({ classIndex }) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
-  return sizes.reduce((count, size) => count + Number(size >= 2), 0);
 }
 
 /** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
@@ -147,7 +140,7 @@ export function evaluationProblem(heldOut: ImageDataset): string | null {
       );
   });
   if (queries.length === 0) {
-    if (countPairedClasses(heldOut) > 0) return null;
+    if (countPaired(classSizes(heldOut)) > 0) return null;
     return `every class of ${name} has one image, so no query has a match. Add a second image to these classes`;
   }
   if (!queries.some(({ classIndex }) => galleryCameras.has(classIndex))) {
