@@ -15,7 +15,8 @@ export const STUDIES: Readonly<Record<string, Study>> = {
   // The scales and margins are those of the paper's Table 4.
   losses: {
     recipe: 'market-r18',
-    shared: { epochs: 3 },
+    // The batch is one worker's share, so that a run this short has twice the steps.
+    shared: { epochs: 3, 'batch.global': 30, 'data.sampler.P': 10 },
     variants: {
       'circle-mean-head': { losses: [CIRCLE], 'head.init': 'mean-embeddings' },
       'circle-random-head': { losses: [CIRCLE], 'head.init': 'random' },
