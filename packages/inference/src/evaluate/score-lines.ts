@@ -30,10 +30,14 @@ export function scoreLines(scores: Readonly<Record<string, unknown>>): string[] 
     );
   });
   const conventions = scores['conventions'] as Readonly<Record<string, string>>;
-  const inWords = (name: string): string =>
-    name === 'loneQueries' ? 'queries without a match' : name === 'mapAtR' ? 'mAP@R' : name;
-  return [...lines, ...Object.entries(conventions).map(([name, text]) => `  ${inWords(name)}: ${text}`)];
+  return [
+    ...lines,
+    ...Object.entries(conventions).map(([name, text]) => `  ${CONVENTION_TITLES[name] ?? name}: ${text}`),
+  ];
 }
+
+/** The conventions whose keys are not readable as they are. */
+const CONVENTION_TITLES: Readonly<Record<string, string>> = { loneQueries: 'queries without a match', mapAtR: 'mAP@R' };
 
 const DEVIATION = 'Deviation';
 
