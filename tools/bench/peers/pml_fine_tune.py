@@ -19,6 +19,7 @@ parser = argparse.ArgumentParser()
 parser.add_argument("data", type=Path)
 parser.add_argument("--mode", choices=["fine-tune", "probe"], required=True)
 parser.add_argument("--seconds", type=float, required=True)
+parser.add_argument("--precision", choices=["fp32", "bf16"], default="fp32")
 args = parser.parse_args()
 begun = time.perf_counter()
 torch.manual_seed(1)
@@ -33,10 +34,15 @@ PROBE_STEPS = 400
 backbone = AutoModel.from_pretrained("facebook/dinov2-small")
 
 
+@torch.autocast("cpu", torch.bfloat16, enabled=args.precision == "bf16")
+def features_of(batch):
+    return backbone(batch).pooler_output.float()
+
+
 @torch.no_grad()
 def embed(images):
     backbone.eval()
-    return torch.cat([backbone(batch).pooler_output for batch, _ in DataLoader(images, 8)])
+    return torch.cat([features_of(batch) for batch, _ in DataLoader(images, 8)])
 
 
 def train(forward, optimizer, dataset, labels, batch_size, is_done):
@@ -72,8 +78,7 @@ else:
     images = datasets.ImageFolder(args.data / "train", AUGMENTED)
     batch_size = 4 * min(8, len(images.classes))
     optimizer = torch.optim.AdamW(backbone.train().parameters(), 1e-5)
-    forward = lambda batch: backbone(batch).pooler_output
-    steps = train(forward, optimizer, images, images.targets, batch_size, lambda _: time.perf_counter() > deadline)
+    steps = train(features_of, optimizer, images, images.targets, batch_size, lambda _: time.perf_counter() > deadline)
     embeddings = embed(held_out)
 
 metrics = ("precision_at_1", "mean_average_precision_at_r")

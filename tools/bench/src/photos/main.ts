@@ -1,13 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseRecipe } from '@circlet/recipe';
 import { readFlags, runBench } from '../command-line.ts';
 import { columns } from '../report.ts';
 
 const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
 const PEER = join(import.meta.dirname, '../../peers/pml_fine_tune.py');
 
-const USAGE = `Runs circlet train with no flags, then gives pytorch-metric-learning the same backbone and the same time.
+const USAGE = `Runs circlet train with no flags, then gives pytorch-metric-learning the same backbone, precision and time.
 
   npx nx run bench:photos --data=photos --peer-python=python3
 
@@ -43,13 +44,13 @@ await runBench(parseOptions, USAGE, ({ data, peerPython }) => {
     'scores' | 'pretrained',
     Metrics
   >;
+  const { precision } = parseRecipe(readFileSync('runs/latest/recipe.yaml', 'utf8'));
   console.log(`${''.padEnd(20)}  Recall@1     mAP@R   minutes`);
   printRow('untouched', report.pretrained, 0);
   printRow('circlet train', report.scores, seconds);
   for (const mode of peerPython === undefined ? [] : ['fine-tune', 'probe']) {
-    const output = execFileSync(peerPython as string, [PEER, data, `--mode=${mode}`, `--seconds=${seconds}`], {
-      encoding: 'utf8',
-    });
+    const flags = [`--mode=${mode}`, `--seconds=${seconds}`, `--precision=${precision}`];
+    const output = execFileSync(peerPython as string, [PEER, data, ...flags], { encoding: 'utf8' });
     const peer = JSON.parse(output) as Metrics & { readonly seconds: number };
     printRow(`PyTorch, ${mode}`, peer, peer.seconds);
   }
