@@ -29,8 +29,8 @@ optimizer:
   learningRate: 0.1 # paper
   momentum: 0.9 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
   weightDecay: 5.0e-4 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
-  # arcface_mxnet does not clip. Circlet clips the backbone and the class weights together, which shortens every step whose norm is
-  # above 5. The effect on faces is not measured; bench:ablation --study=clipping compares both settings on a small network.
+  # arcface_mxnet does not clip. Circlet clips the backbone and the class weights together. With Circle loss on a small network, that
+  # gave the better model (docs/benchmarks.md, "Losses and clipping"); the effect on faces at full size is not measured.
   clipNorm: 5 # borrowed: deepinsight/insightface, recognition/arcface_torch, there of the backbone alone
 schedule:
   kind: step # paper
