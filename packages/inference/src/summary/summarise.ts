@@ -50,8 +50,9 @@ const MOST_IMAGES = 12_000;
 /** The report embeds its images twice, so it takes fewer of large ones: about this many pixels, but at least `MIN_IMAGES`. */
 const MAX_PIXELS = 2 ** 24;
 const MIN_IMAGES = 2_000;
-/** A linear probe's whole training is one pass over its images, so its report must take only a fraction of them. */
-const MOST_PROBE_IMAGES = 512;
+/** The report must not outlast a short training, so it takes this share of the images trained, but at least `MIN_IMAGES_IF_SHORT`. */
+const SHARE_OF_TRAINING = 1 / 8;
+const MIN_IMAGES_IF_SHORT = 512;
 
 /** Embeds the images that the model never saw and writes what a report needs of them. @throws WorkerUsageError */
 export async function summarise({ model: given, out, threads, print }: SummariseOptions): Promise<void> {
@@ -63,7 +64,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   const tensors = await readEmbeddingTensors(model.path);
   const { directory } = locateTensorflow();
   await using whole = await openDataset(data.source ?? '', datasetOptionsOf(data));
-  const dataset = splitDataset(whole, data).unseen;
+  const { train, unseen: dataset } = splitDataset(whole, data);
   if (dataset === null) {
     throw new WorkerUsageError(
       'the model was trained on all classes of its data, so there are no held-out classes to evaluate',
@@ -72,7 +73,10 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   const all = measuredItems(dataset);
   const shape = shapeOf(recipe);
   const maxImages = Math.min(MOST_IMAGES, Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))));
-  const items = itemsOfWholeClasses(dataset, all, isProbe ? MOST_PROBE_IMAGES : maxImages);
+  // A linear probe's epochs cost next to nothing, because its features are cached.
+  const numTrained = isProbe ? 0 : recipe.epochs * train.items.length;
+  const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(SHARE_OF_TRAINING * numTrained));
+  const items = itemsOfWholeClasses(dataset, all, Math.min(maxImages, affordable));
   await using trainer = untrainedModel(recipe, { directory, threads });
   const { resize, maxBroken } = data;
   await using loader = imageLoader(dataset, { shape, seed, resize, prefetch: 0, maxBroken });
