@@ -48,6 +48,18 @@ it('trains a probe on a frozen backbone, and stores a model and a recipe that gi
   expect(place.reportIn('b')).toMatchObject({ workers: 1, scores: report.scores, pretrained: report.pretrained });
 });
 
+it('fine-tunes the backbone on a CPU when there are enough photos, and evaluates only at the end', async () => {
+  using place = await placeWithModel();
+  writeImageFolder(join(place.path, 'many'), { classes: 24, imagesPerClass: 30 });
+  await run(place, ['train', 'many', '--pretrained=start', '--run-dir=a', '--device=cpu', '--lr=0.003', ...FAST]);
+  const report = place.reportIn('a');
+  expect(report.scores?.['mapAtR']).toBeGreaterThan(report.pretrained?.['mapAtR'] ?? NaN);
+  expect(await place.tensorsIn('a')).not.toEqual(await place.tensorsIn('start'));
+  expect((await place.tensorsIn('a')).has('probe.weight')).toBe(false);
+  const evaluations = place.events('a').filter(({ event }) => event === 'evaluation');
+  expect(evaluations.map(({ what }) => what)).toEqual(['pretrained', 'unseen', 'raw-pixels']);
+});
+
 it('keeps the pretrained weights when training makes them worse', async () => {
   using place = await placeWithModel();
   const ruin = ['--mode=fine-tune', '--lr=3', '--steps=3', '--workers=2'];

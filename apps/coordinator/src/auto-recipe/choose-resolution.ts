@@ -1,17 +1,22 @@
 import type { ImageSize } from '@circlet/data';
 import { type DataRecipe, type ModelRecipe, vitFeatures } from '@circlet/recipe';
 import type { PretrainedSections } from '../pretrained/pretrained-model.ts';
+import type { Situation } from './situation.ts';
 
 type Model = PretrainedSections['model'];
+type Cpu = Pick<Situation, 'numCores' | 'isBf16'>;
 
-/** The side of a square with the most pixels that are chosen, and with the fewest for small and for many images. */
+/** The side of a square with the most pixels that are chosen, and with the fewest for small images. */
 const MAX_SIDE = 224;
 const MIN_SIDE = 112;
-const MIN_SIDE_FOR_SPEED = 168;
+/** The smallest sides that are chosen to save time. A frozen backbone cannot adapt to smaller images, so it keeps more. */
+const MIN_SIDE_FOR_SPEED = { trained: 140, frozen: 168 };
 /** The backbone's passes should fit into this time on a CPU. */
-const BUDGET_SECONDS = 12 * 60;
+export const BUDGET_SECONDS: number = 12 * 60;
 /** One AVX2 core reaches about this rate in a backbone's forward pass, decoding included. */
 const FLOPS_PER_CORE = 50e9;
+/** A CPU that computes in bf16 is about this many times as fast. */
+const BF16_SPEEDUP = 1.75;
 /** Images this elongated, such as standing people, would lose most of their content to a square crop. */
 const ELONGATED_ASPECT = 1.9;
 const MAX_ASPECT = 4;
@@ -36,7 +41,7 @@ export interface Resolution {
 export function chooseResolution(
   { model, data }: PretrainedSections,
   { height, width }: ImageSize,
-  budget: { readonly numPasses: number; readonly numCores: number } | null,
+  budget: { readonly numPasses: number; readonly cpu: Cpu; readonly isFrozen: boolean } | null,
   fixed: ModelRecipe['inputShape'] | undefined,
 ): Resolution {
   const isElongated = Math.max(height / width, width / height) >= ELONGATED_ASPECT;
@@ -50,9 +55,10 @@ export function chooseResolution(
   const useful = Math.min(MAX_SIDE, Math.max(MIN_SIDE, 2 * Math.sqrt(height * width)));
   const isSlow = (side: number): boolean =>
     budget !== null &&
-    budget.numPasses * passSeconds({ ...model, inputShape: shapeOf(side) }, budget.numCores) > BUDGET_SECONDS;
+    budget.numPasses * passSeconds({ ...model, inputShape: shapeOf(side) }, budget.cpu) > BUDGET_SECONDS;
+  const minSide = MIN_SIDE_FOR_SPEED[budget?.isFrozen === true ? 'frozen' : 'trained'];
   let side = useful;
-  while (isSlow(side) && side - unit >= MIN_SIDE_FOR_SPEED) side -= unit;
+  while (isSlow(side) && side - unit >= minSide) side -= unit;
   const inputShape = fixed ?? shapeOf(side);
   const ratio = inputShape[1] / inputShape[0];
   // libvips shrinks a large JPEG while it decodes it, which PIL's exact kernels cannot.
@@ -63,7 +69,7 @@ export function chooseResolution(
     fixed !== undefined
       ? ''
       : side < useful
-        ? ', which keeps the time down for this many images'
+        ? ', which keeps the time down. The pretrained model is evaluated at this size too'
         : useful < MAX_SIDE
           ? ', because they are small'
           : '';
@@ -76,14 +82,15 @@ export function chooseResolution(
 }
 
 /** Estimates the seconds of one image's forward pass on a CPU. */
-export function passSeconds(model: Model, numCores: number): number {
+export function passSeconds(model: Model, { numCores, isBf16 }: Cpu): number {
+  const flopsPerSecond = numCores * FLOPS_PER_CORE * (isBf16 ? BF16_SPEEDUP : 1);
   const pixels = model.inputShape[0] * model.inputShape[1];
   if (model.backbone !== 'vit') {
-    return ((RESNET_FLOPS[model.backbone] ?? RESNET50_FLOPS) * pixels) / 224 ** 2 / (numCores * FLOPS_PER_CORE);
+    return ((RESNET_FLOPS[model.backbone] ?? RESNET50_FLOPS) * pixels) / 224 ** 2 / flopsPerSecond;
   }
   const { patchSize = 14, size } = model.vit ?? {};
   const tokens = pixels / patchSize ** 2;
   const features = vitFeatures({ vit: model.vit && { ...model.vit, pooling: 'class' }, width: 1 });
   const perBlock = 24 * tokens * features ** 2 + 4 * tokens ** 2 * features;
-  return ((size === 'large' ? 24 : 12) * perBlock) / (numCores * FLOPS_PER_CORE);
+  return ((size === 'large' ? 24 : 12) * perBlock) / flopsPerSecond;
 }

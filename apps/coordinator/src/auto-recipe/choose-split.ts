@@ -21,17 +21,24 @@ const MAX_VALIDATION_IMAGES = 1500;
 export interface SplitChoice {
   /** It is empty for data with splits of its own. */
   readonly rule: Partial<HoldOutRule>;
+  /** The number of images in each class that is not held out. */
+  readonly trainSizes: Int32Array;
+  readonly numHeldOut: number;
+  readonly reason: string;
+}
+
+export interface ValidationChoice {
   /** The recipe's `validation.classEvery`. */
   readonly classEvery: number | undefined;
-  /** The number of images in each class that is trained. */
+  /** The number of images in each class that is left to train. */
   readonly trainSizes: Int32Array;
-  /** The held-out and the validation images together. */
-  readonly numEvaluated: number;
+  /** The number of images that only validation uses. */
+  readonly numSpared: number;
   readonly reason: string;
 }
 
 /**
- * Chooses which images are trained, which pick the best checkpoint, and which are reported.
+ * Chooses which images are trained, and which are held out and reported.
  *
  * @param fixed - What the user has decided. Data with splits of its own ignores it, as training does.
  * @throws NothingToLearnError when no split leaves pairs on both sides
@@ -39,12 +46,8 @@ export interface SplitChoice {
 export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> = {}): SplitChoice {
   const own = splitByParts(dataset);
   if (own !== null) {
-    return withValidation(
-      own,
-      trainableSizes(own.train),
-      {},
-      `The data has its own split, with ${describe(own.unseen)} for evaluation.`,
-    );
+    const reason = `The data has its own split, with ${describe(own.unseen)} for evaluation.`;
+    return { rule: {}, trainSizes: trainableSizes(own.train), numHeldOut: own.unseen?.items.length ?? 0, reason };
   }
   if (fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined) {
     return splitAsGiven(dataset, { unseenEvery: 4, unseenBy: 'class', ...fixed });
@@ -65,7 +68,7 @@ export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> =
       rule.unseenBy === 'class'
         ? `One class in ${rule.unseenEvery} is held out (${describe(split.unseen)}), to show how the model does on new classes.`
         : `There are too few classes to hold any out, so one image in ${rule.unseenEvery} of each class is held out instead (${describe(split.unseen)}).`;
-    return withValidation(split, trainSizes, rule, reason);
+    return { rule, trainSizes, numHeldOut: split.unseen.items.length, reason };
   }
   throw new NothingToLearnError(dataset.name, numPaired);
 }
@@ -73,41 +76,35 @@ export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> =
 /** @throws TooFewClassesError, NothingToLearnError */
 function splitAsGiven(dataset: ImageDataset, rule: HoldOutRule): SplitChoice {
   const split = splitDataset(dataset, rule);
-  const trainSizes = trainableSizes(split.train);
-  if (split.unseen !== null)
-    return withValidation(split, trainSizes, rule, `Your flags hold out ${describe(split.unseen)}.`);
-  const reason = 'Your flags hold out nothing, so the model is neither evaluated nor compared with the pretrained one.';
-  return { rule, classEvery: undefined, trainSizes, numEvaluated: 0, reason };
+  const reason =
+    split.unseen === null
+      ? 'Your flags hold out nothing, so the model is neither evaluated nor compared with the pretrained one.'
+      : `Your flags hold out ${describe(split.unseen)}.`;
+  return { rule, trainSizes: trainableSizes(split.train), numHeldOut: split.unseen?.items.length ?? 0, reason };
 }
 
-function withValidation(
-  split: DatasetSplit,
-  trainSizes: Int32Array,
-  rule: SplitChoice['rule'],
-  reason: string,
-): SplitChoice {
-  const numHeldOut = split.unseen?.items.length ?? 0;
+/** Chooses the images that pick the best checkpoint: training classes if some can be spared, and otherwise the held-out images. */
+export function chooseValidation({ trainSizes }: SplitChoice): ValidationChoice {
   const numPaired = countPaired(trainSizes);
   if (numPaired >= MIN_CLASSES_FOR_VALIDATION) {
-    const sparse = Math.ceil(split.train.items.length / MAX_VALIDATION_IMAGES);
+    const sparse = Math.ceil(countImages(trainSizes) / MAX_VALIDATION_IMAGES);
     const every = Math.max(10, Math.min(sparse, Math.floor(numPaired / 10)));
     // These are the classes that splitClasses picks. Their sizes are known, which saves passes over millions of items.
     const isValidated = (index: number): boolean => index % every === every - 1;
     const validated = trainSizes.filter((_, index) => isValidated(index));
     const trained = trainSizes.filter((_, index) => !isValidated(index));
     if (hasPairs(trained) && hasPairs(validated)) {
-      const numValidated = validated.reduce((sum, size) => sum + size, 0);
-      return {
-        rule,
-        classEvery: every,
-        trainSizes: trained,
-        numEvaluated: numHeldOut + numValidated,
-        reason: `${reason} Another ${numValidated} images of ${validated.length} classes pick the best checkpoint.`,
-      };
+      const numSpared = countImages(validated);
+      const reason = `Another ${numSpared} images of ${validated.length} classes pick the best checkpoint.`;
+      return { classEvery: every, trainSizes: trained, numSpared, reason };
     }
   }
-  const shared = `${reason} These images also pick the best checkpoint, because no training class can be spared.`;
-  return { rule, classEvery: undefined, trainSizes, numEvaluated: numHeldOut, reason: shared };
+  const reason = 'These images also pick the best checkpoint, because no training class can be spared.';
+  return { classEvery: undefined, trainSizes, numSpared: 0, reason };
+}
+
+export function countImages(sizes: Int32Array): number {
+  return sizes.reduce((sum, size) => sum + size, 0);
 }
 
 /** Returns `first`, its half, its quarter and so on down to 4, and then 3 and 2. */

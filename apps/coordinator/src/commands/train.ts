@@ -2,9 +2,10 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { commandLine, expandHome, UsageError } from '@circlet/common';
 import { classSizes, type HoldOutRule, labelOptionsOf, openDataset, typicalImageSize } from '@circlet/data';
-import { chooseGpus } from '@circlet/tensorflow/hardware';
-import { chooseRecipe, type Mode, MODES, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
+import { chooseGpus, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
 import { chooseSplit } from '../auto-recipe/choose-split.ts';
+import { type Mode, MODES } from '../auto-recipe/situation.ts';
 import { type Caller, type Command, parserOf } from '../cli/command.ts';
 import { coordinate, type LaunchFlags } from '../cli/coordinate.ts';
 import { threadsOf } from '../cli/derive.ts';
@@ -47,7 +48,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
     {
       name: 'mode',
       value: MODES.join('|'),
-      help: 'Train a linear layer on the frozen backbone, or the whole network; default: fine-tune with a GPU and enough images',
+      help: 'Train a linear layer on the frozen backbone, the whole network for about ten minutes on a CPU, or the whole network in full; default: probe for few images, else quick on a CPU and fine-tune on a GPU',
     },
     {
       name: 'workers',
@@ -122,7 +123,7 @@ async function choose(source: string, flags: TrainFlags, log: PretrainedOptions[
   const run = isRun(expandHome(start)) ? sectionsOfRun(expandHome(start)) : null;
   const pretrained = run ?? (await pretrainedSections(start, { log, withWeights: false }));
   const isProbed = run?.model.linearProbe === true;
-  if (isProbed && mode === 'fine-tune') {
+  if (isProbed && (mode ?? 'probe') !== 'probe') {
     throw new UsageError(
       `${start} holds a linear probe, which cannot be fine-tuned. Pass --pretrained with its backbone, or leave it out.`,
     );
@@ -134,6 +135,7 @@ async function choose(source: string, flags: TrainFlags, log: PretrainedOptions[
     pretrained,
     numGpus: gpus.length,
     numCores: threadsOf(threads, flags.threads, 1).value,
+    isBf16: hasNativeBf16(gpus) && ['auto', 'bf16'].includes(String(overrides['precision'] ?? 'auto')),
     fixed: {
       ...{ mode: isProbed ? 'probe' : mode, workers, batchSize, epochs, steps },
       inputShape: size ? [...size, pretrained.model.inputShape[2]] : run?.model.inputShape,
@@ -157,10 +159,10 @@ type Overrides = ReturnType<typeof overridesOf>;
 function modeOf({ mode }: TrainFlags, overrides: Overrides): Mode | undefined {
   const named = MODES.find((name) => name === mode);
   if (named === undefined && mode !== undefined) {
-    throw new UsageError(`--mode: expected ${MODES.join(' or ')}, got '${mode}'`);
+    throw new UsageError(`--mode: expected one of ${MODES.join(', ')}, got '${mode}'`);
   }
   const isProbe = overrides['model.linearProbe'];
-  return isProbe === 'true' ? 'probe' : isProbe === 'false' ? 'fine-tune' : named;
+  return isProbe === 'true' ? 'probe' : isProbe === 'false' && named !== 'quick' ? 'fine-tune' : named;
 }
 
 function holdOutRuleOf(overrides: Overrides): Partial<HoldOutRule> {

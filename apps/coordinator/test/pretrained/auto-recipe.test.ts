@@ -1,8 +1,9 @@
 import { countTrainedClasses, createSampler, type ImageDataset, splitClasses, splitDataset } from '@circlet/data';
 import { parseRecipe, totalSteps } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
-import { chooseRecipe, type Situation } from '../../src/auto-recipe/choose-recipe.ts';
+import { chooseRecipe } from '../../src/auto-recipe/choose-recipe.ts';
 import { chooseSplit } from '../../src/auto-recipe/choose-split.ts';
+import type { Situation } from '../../src/auto-recipe/situation.ts';
 
 const DINOV2 = {
   model: {
@@ -34,16 +35,24 @@ const even = (numClasses: number, size: number) => Array.from({ length: numClass
 
 function choose(sizes: readonly number[], situation: Partial<Situation> = {}) {
   const dataset = indexOf(sizes);
-  const usual = { imageSize: { height: 480, width: 640 }, pretrained: DINOV2, numGpus: 0, numCores: 2, fixed: {} };
+  const usual = {
+    imageSize: { height: 480, width: 640 },
+    pretrained: DINOV2,
+    numGpus: 0,
+    numCores: 2,
+    isBf16: false,
+    fixed: {},
+  };
   const choice = chooseRecipe({ ...usual, split: chooseSplit(dataset), ...situation });
   const recipe = parseRecipe(JSON.stringify(choice.recipe));
   return { ...choice, recipe, split: splitDataset(dataset, recipe.data) };
 }
 
-describe.each<[string, Partial<Situation>]>([
-  ['on a CPU', {}],
-  ['on 3 GPUs', { numGpus: 3, fixed: { mode: 'fine-tune' } }],
-])('a recipe that is chosen %s', (_, situation) => {
+describe.each<[string, Partial<Situation>, number, number]>([
+  ['for a linear probe', { fixed: { mode: 'probe' } }, 400, 10],
+  ['for a quick run', { fixed: { mode: 'quick' } }, 38, 0],
+  ['on 3 GPUs', { numGpus: 3, fixed: { mode: 'fine-tune' } }, 200, 10],
+])('a recipe that is chosen %s', (_, situation, minSteps, numValidations) => {
   it.each([
     ['2 classes of 4 images', even(2, 4)],
     ['4 classes of 2 images', even(4, 2)],
@@ -70,8 +79,10 @@ describe.each<[string, Partial<Situation>]>([
       imagesPerClass: K,
       shardSize,
     });
-    expect(totalSteps(recipe, stepsPerEpoch)).toBeGreaterThanOrEqual(200);
-    expect(totalSteps(recipe, stepsPerEpoch) / recipe.validation.everySteps).toBeCloseTo(10, 0);
+    const steps = totalSteps(recipe, stepsPerEpoch);
+    expect(steps).toBeGreaterThanOrEqual(minSteps);
+    const { everySteps } = recipe.validation;
+    expect(everySteps === 0 ? 0 : steps / everySteps).toBeCloseTo(numValidations, 0);
     const unseen = split.unseen as ImageDataset;
     expect(unseen.classes.length).toBeGreaterThanOrEqual(2);
     expect(unseen.items.length).toBeGreaterThan(unseen.classes.length);
@@ -87,20 +98,61 @@ it('trains all of a few classes, and holds out whole classes of many', () => {
 
 it('picks the checkpoint on classes of its own when some can be spared', () => {
   expect(choose(even(20, 10)).recipe.validation.classEvery).toBeUndefined();
-  expect(choose(even(200, 10)).recipe.validation.classEvery).toBe(10);
+  expect(choose(even(200, 10), { numGpus: 1 }).recipe.validation.classEvery).toBe(10);
 });
 
-it('fine-tunes the whole network only with a GPU and enough images', () => {
-  const isProbe = (sizes: number[], numGpus: number) => choose(sizes, { numGpus }).recipe.model.linearProbe;
-  expect([isProbe(even(100, 50), 0), isProbe(even(20, 10), 1), isProbe(even(100, 50), 1)]).toEqual([true, true, false]);
+it('fine-tunes the whole network if there are enough images, and in full if there is a GPU too', () => {
+  const modeOf = (sizes: number[], numGpus: number) => choose(sizes, { numGpus }).recipe.name;
+  expect([modeOf(even(20, 10), 0), modeOf(even(20, 10), 1)]).toEqual(['probe', 'probe']);
+  expect([modeOf(even(100, 50), 0), modeOf(even(100, 50), 1)]).toEqual(['quick', 'fine-tune']);
+});
+
+describe('a quick run', () => {
+  it.each([[even(5, 400)], [even(80, 30)], [even(80, 70)], [even(2000, 20)]])(
+    'is planned for at most 15 minutes on two cores (%#)',
+    (sizes) => {
+      const { recipe, reasons } = choose(sizes);
+      expect(recipe.model.linearProbe).toBe(false);
+      expect(Number(/(\d+) minutes/.exec(new Map(reasons).get('Time')!)![1])).toBeLessThanOrEqual(15);
+    },
+  );
+
+  it('spares no classes for validation, and still compares with the pretrained model', () => {
+    const { recipe, reasons } = choose(even(200, 10));
+    expect(recipe.validation).toMatchObject({ everySteps: 0, keepPretrained: true });
+    expect(recipe.validation.classEvery).toBeUndefined();
+    expect(reasons.join(' ')).not.toContain('best checkpoint');
+  });
+
+  it.each([
+    [{}, 384, ['patch_embed', 'cls_token', 'pos_embed'], 12],
+    [{ size: 'large', registers: 4 }, 1024, ['patch_embed', 'cls_token', 'pos_embed', 'register_tokens'], 24],
+  ])('lowers the rate towards the input of the ViT %j', (vit, embeddingDimension, embeddings, depth) => {
+    const pretrained = { ...DINOV2, model: { ...DINOV2.model, vit, embeddingDimension } } as Situation['pretrained'];
+    const { rateFactors } = choose(even(80, 30), { pretrained }).recipe.optimizer;
+    const blocks = Array.from({ length: depth }, (_, index) => `blocks.${index}`);
+    expect(rateFactors.map(({ layer }) => layer)).toEqual([...embeddings, ...blocks]);
+    const factors = rateFactors.map(({ factor }) => factor);
+    expect(factors).toEqual(factors.toSorted((a, b) => a - b));
+    expect([factors[0], factors.at(-1)]).toEqual([0.14, 1]);
+  });
+
+  it('trains longer on more cores, up to the epochs of a full run, or as long as --epochs says', () => {
+    const epochsOf = (situation: Partial<Situation>) => choose(even(80, 70), situation).recipe.epochs;
+    expect(epochsOf({ numCores: 16 })).toBeGreaterThan(2 * epochsOf({}));
+    expect(epochsOf({ numCores: 1024 })).toBe(10);
+    expect(epochsOf({ fixed: { epochs: 3 } })).toBe(3);
+  });
 });
 
 it('follows the size and the shape of the images, and the time that a CPU needs', () => {
   const shapeOf = (sizes: number[], situation?: Partial<Situation>) => choose(sizes, situation).recipe.model.inputShape;
-  expect(shapeOf(even(50, 60))).toEqual([224, 224, 3]);
-  expect(shapeOf(even(50, 60), { imageSize: { height: 32, width: 32 } })).toEqual([112, 112, 3]);
-  expect(shapeOf(even(50, 60), { imageSize: { height: 128, width: 64 } })).toEqual([252, 126, 3]);
-  expect(shapeOf(even(50, 400))).toEqual([168, 168, 3]);
+  expect(shapeOf(even(20, 10))).toEqual([224, 224, 3]);
+  expect(shapeOf(even(20, 10), { imageSize: { height: 32, width: 32 } })).toEqual([112, 112, 3]);
+  expect(shapeOf(even(20, 10), { imageSize: { height: 128, width: 64 } })).toEqual([252, 126, 3]);
+  expect(shapeOf(even(50, 400))).toEqual([140, 140, 3]);
+  expect(shapeOf(even(50, 400), { fixed: { mode: 'probe' } })).toEqual([168, 168, 3]);
+  expect(shapeOf(even(50, 400), { isBf16: true })).toEqual([182, 182, 3]);
   expect(shapeOf(even(50, 400), { numCores: 32 })).toEqual([224, 224, 3]);
 });
 
@@ -120,7 +172,7 @@ describe('a choice that flags have narrowed', () => {
     [even(80, 30), 256, { P: 32, K: 8 }],
     [even(80, 30), 6, { P: 2, K: 3 }],
   ])('fills the batch size and keeps its length (%#)', (sizes, batchSize, sampler) => {
-    const choice = choose(sizes, { fixed: { batchSize } });
+    const choice = choose(sizes, { fixed: { mode: 'probe', batchSize } });
     expect(choice.recipe.data.sampler).toMatchObject(sampler);
     expect(lengthOf(choice)).toEqual({ steps: 400, validations: 10 });
   });

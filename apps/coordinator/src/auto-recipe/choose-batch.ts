@@ -1,0 +1,57 @@
+import { UsageError } from '@circlet/common';
+import type { Mode, Situation } from './situation.ts';
+
+const PROBE_BATCH = 64;
+
+/** Chooses the classes (P) and the images of each (K) in a batch, and the number of workers. @throws UsageError */
+export function chooseBatch(
+  { numGpus, fixed }: Situation,
+  trainSizes: Int32Array,
+  mode: Mode,
+): { readonly P: number; readonly K: number; readonly numWorkers: number; readonly reason: string } {
+  const isProbe = mode === 'probe';
+  // A quick run has few steps, so each should compare many classes.
+  const minK = mode === 'quick' ? 2 : 4;
+  const sizes = trainSizes.filter((size) => size >= 2).sort();
+  const median = sizes[sizes.length >> 1] as number;
+  // Every worker of a probe would compute all features for itself.
+  const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numGpus, sizes.length)));
+  // On a CPU, the activations of 32 images take about 3 GB.
+  const wanted = isProbe ? PROBE_BATCH : numGpus === 0 ? 32 : 64 * numWorkers;
+  const { P, K } =
+    fixed.batchSize === undefined
+      ? batchOfAbout(wanted, sizes.length, median, numWorkers, minK)
+      : batchOfExactly(fixed.batchSize, sizes.length, median, minK);
+  const numSingle = trainSizes.length - sizes.length;
+  const singles =
+    numSingle === 0 ? '' : ` ${numSingle} classes have one image and so no positive pair; they are not trained.`;
+  const reason = `Each batch has ${K} images of each of ${P} classes, and small classes are drawn as often as large ones.${singles}`;
+  return { P, K, numWorkers, reason };
+}
+
+interface Batch {
+  readonly P: number;
+  readonly K: number;
+}
+
+function batchOfAbout(size: number, numClasses: number, classSize: number, numWorkers: number, minK: number): Batch {
+  // With few classes, more images of each fill the batch.
+  const K = Math.min(classSize, Math.max(minK, Math.floor(size / numClasses)));
+  const most = Math.min(numClasses, Math.max(2, Math.floor(size / K)));
+  return { P: most < numWorkers ? most : most - (most % numWorkers), K };
+}
+
+/** Among the factors of the size, takes the K that is nearest to the usual one. @throws UsageError if no P×K has that size */
+function batchOfExactly(size: number, numClasses: number, classSize: number, minK: number): Batch {
+  const usual = batchOfAbout(size, numClasses, classSize, 1, minK);
+  const [best] = Array.from({ length: Math.min(numClasses, size) }, (_, index) => ({
+    P: index + 1,
+    K: size / (index + 1),
+  }))
+    .filter(({ P, K }) => P >= 2 && K >= 2 && Number.isInteger(K))
+    .sort((a, b) => Math.abs(a.K - usual.K) - Math.abs(b.K - usual.K));
+  if (best !== undefined) return best;
+  throw new UsageError(
+    `--batch-size: a batch has equally many images of 2 to ${numClasses} classes, which cannot add up to ${size}. Try --batch-size=${usual.P * usual.K}.`,
+  );
+}

@@ -1,0 +1,74 @@
+import { BUDGET_SECONDS, chooseResolution, passSeconds, type Resolution } from './choose-resolution.ts';
+import type { Mode, Situation } from './situation.ts';
+
+/** A run validates this many times, unless it is a quick one. */
+const NUM_VALIDATIONS = 10;
+/** A linear probe trains for this many steps, whatever the data's size. That also bounds how many images need features. */
+const PROBE_STEPS = 400;
+const FINE_TUNING_EPOCHS = 10;
+const MIN_FINE_TUNING_STEPS = 200;
+/** A quick run lowers the resolution until this many images can be trained, and trains at least half as many. */
+const QUICK_IMAGES = 2400;
+/** The report embeds this many held-out images of a short run. */
+const NUM_REPORTED = 512;
+/** A backward pass costs two forward passes. */
+const PASSES_TO_TRAIN = 3;
+
+interface Workload {
+  readonly mode: Mode;
+  readonly numImages: number;
+  readonly batchSize: number;
+  /** The number of images that one validation embeds. */
+  readonly numValidated: number;
+  /** The number of validation images that are not held-out images too. */
+  readonly numSpared: number;
+}
+
+export interface Length {
+  readonly steps: number;
+  readonly epochs: number;
+  /** The steps between validations, or 0 for none. */
+  readonly everySteps: number;
+  readonly resolution: Resolution;
+  /** The time that a CPU is expected to need. */
+  readonly minutes: number;
+}
+
+/** Chooses the steps and the resolution together, because on a CPU they share one time budget. */
+export function chooseLength(situation: Situation, workload: Workload): Length {
+  const { split, pretrained, imageSize, numGpus, fixed } = situation;
+  const { mode, numImages, batchSize, numValidated, numSpared } = workload;
+  const stepsPerEpoch = Math.max(1, Math.floor(numImages / batchSize));
+  const intervalOf = (steps: number): number =>
+    mode === 'quick' ? 0 : Math.max(1, Math.round(steps / NUM_VALIDATIONS));
+  const withFlags = (steps: number): number =>
+    fixed.epochs === undefined
+      ? Math.max(steps, fixed.steps ?? 0)
+      : Math.max(1, Math.round(fixed.epochs * stepsPerEpoch));
+  const numEvaluated = split.numHeldOut + Math.min(split.numHeldOut, NUM_REPORTED);
+  const passesOf = (steps: number): number => {
+    const stepsRun = Math.min(steps, fixed.steps ?? Infinity);
+    if (mode === 'probe') return Math.min(numImages, stepsRun * batchSize) + split.numHeldOut + numSpared;
+    const numValidations = mode === 'quick' ? 0 : Math.floor(stepsRun / intervalOf(steps));
+    // The trained and the pretrained model are both evaluated.
+    return PASSES_TO_TRAIN * stepsRun * batchSize + numValidations * numValidated + 2 * numEvaluated;
+  };
+
+  const fullSteps = Math.max(MIN_FINE_TUNING_STEPS, FINE_TUNING_EPOCHS * stepsPerEpoch);
+  const wanted = { probe: PROBE_STEPS, quick: Math.ceil(QUICK_IMAGES / batchSize), 'fine-tune': fullSteps }[mode];
+  const hasBudget = mode === 'quick' || (mode === 'probe' && numGpus === 0);
+  const budget = hasBudget
+    ? { numPasses: passesOf(withFlags(wanted)), cpu: situation, isFrozen: mode === 'probe' }
+    : null;
+  const resolution = chooseResolution(pretrained, imageSize, budget, fixed.inputShape);
+  const seconds = passSeconds({ ...pretrained.model, inputShape: resolution.inputShape }, situation);
+  const affordable = Math.floor((BUDGET_SECONDS / seconds - 2 * numEvaluated) / (PASSES_TO_TRAIN * batchSize));
+  const steps = withFlags(mode === 'quick' ? Math.min(fullSteps, Math.max(Math.ceil(wanted / 2), affordable)) : wanted);
+  return {
+    steps,
+    epochs: Number((steps / stepsPerEpoch).toPrecision(6)),
+    everySteps: intervalOf(steps),
+    resolution,
+    minutes: Math.ceil((passesOf(steps) * seconds) / 60) + 1,
+  };
+}
