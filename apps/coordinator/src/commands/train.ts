@@ -135,7 +135,8 @@ async function choose(source: string, flags: TrainFlags, log: PretrainedOptions[
     pretrained,
     numGpus: gpus.length,
     numCores: threadsOf(threads, flags.threads, 1).value,
-    isBf16: hasNativeBf16(gpus) && ['auto', 'bf16'].includes(String(overrides['precision'] ?? 'auto')),
+    isBf16:
+      hasNativeBf16(gpus) && [undefined, 'auto', 'bf16'].some((precision) => precision === overrides['precision']),
     fixed: {
       ...{ mode: isProbed ? 'probe' : mode, workers, batchSize, epochs, steps },
       inputShape: size ? [...size, pretrained.model.inputShape[2]] : run?.model.inputShape,
