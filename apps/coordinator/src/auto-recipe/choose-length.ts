@@ -18,8 +18,6 @@ interface Workload {
   readonly mode: Mode;
   readonly numImages: number;
   readonly batchSize: number;
-  /** The number of images that one validation embeds. */
-  readonly numValidated: number;
   /** The number of validation images that are not held-out images too. */
   readonly numSpared: number;
 }
@@ -37,7 +35,8 @@ export interface Length {
 /** Chooses the steps and the resolution together, because on a CPU they share one time budget. */
 export function chooseLength(situation: Situation, workload: Workload): Length {
   const { split, pretrained, imageSize, numGpus, fixed } = situation;
-  const { mode, numImages, batchSize, numValidated, numSpared } = workload;
+  const { mode, numImages, batchSize, numSpared } = workload;
+  const numValidated = numSpared === 0 ? split.numHeldOut : numSpared;
   const stepsPerEpoch = Math.max(1, Math.floor(numImages / batchSize));
   const intervalOf = (steps: number): number =>
     mode === 'quick' ? 0 : Math.max(1, Math.round(steps / NUM_VALIDATIONS));

@@ -1,4 +1,5 @@
 import type { OptimizerRecipe } from '@circlet/recipe';
+import { vitDepth } from './choose-resolution.ts';
 import type { Mode, Situation } from './situation.ts';
 
 /** The learning rate falls by this factor from each of a ViT's 12 blocks to the one before. */
@@ -11,7 +12,7 @@ export function chooseRates(mode: Mode, { backbone, vit }: Situation['pretrained
   if (mode === 'probe') return { learningRate: 5e-4, rateFactors: [] };
   if (backbone !== 'vit') return { learningRate: 1e-4, rateFactors: [] };
   if (mode === 'fine-tune') return { learningRate: 1e-5, rateFactors: [] };
-  const depth = vit?.size === 'large' ? 24 : 12;
+  const depth = vitDepth(vit);
   const factorOf = (block: number): number => Number((LAYER_DECAY ** ((12 * (depth - 1 - block)) / depth)).toFixed(2));
   const embeddings = [
     'patch_embed',

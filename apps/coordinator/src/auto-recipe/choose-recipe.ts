@@ -24,13 +24,11 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
   const validation = isQuick || split.numHeldOut === 0 ? null : chooseValidation(split);
   const { trainSizes } = validation ?? split;
   const { P, K, numWorkers, reason: whyBatch } = chooseBatch(situation, trainSizes, mode);
-  const numSpared = validation?.numSpared ?? 0;
   const { steps, epochs, everySteps, resolution, minutes } = chooseLength(situation, {
     mode,
     numImages: countImages(trainSizes),
     batchSize: P * K,
-    numValidated: numSpared === 0 ? split.numHeldOut : numSpared,
-    numSpared,
+    numSpared: validation?.numSpared ?? 0,
   });
   const model = { ...pretrained.model, inputShape: resolution.inputShape };
   const rates = chooseRates(mode, model);

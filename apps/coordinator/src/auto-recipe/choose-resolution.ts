@@ -88,9 +88,14 @@ export function passSeconds(model: Model, { numCores, isBf16 }: Cpu): number {
   if (model.backbone !== 'vit') {
     return ((RESNET_FLOPS[model.backbone] ?? RESNET50_FLOPS) * pixels) / 224 ** 2 / flopsPerSecond;
   }
-  const { patchSize = 14, size } = model.vit ?? {};
+  const { patchSize = 14 } = model.vit ?? {};
   const tokens = pixels / patchSize ** 2;
   const features = vitFeatures({ vit: model.vit && { ...model.vit, pooling: 'class' }, width: 1 });
   const perBlock = 24 * tokens * features ** 2 + 4 * tokens ** 2 * features;
-  return ((size === 'large' ? 24 : 12) * perBlock) / flopsPerSecond;
+  return (vitDepth(model.vit) * perBlock) / flopsPerSecond;
+}
+
+/** Returns the number of a ViT's blocks. */
+export function vitDepth(vit: Model['vit']): number {
+  return vit?.size === 'large' ? 24 : 12;
 }
