@@ -1,4 +1,7 @@
-/** Not process.exit: that waits for libuv's threads, and those may wait in TensorFlow for tensors that nobody will send. */
+/**
+ * Kills this process with a signal. `process.exit` could hang, because it joins libuv's threads, which may be blocked
+ * in TensorFlow.
+ */
 export function endAtOnce(signal: NodeJS.Signals): void {
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);

@@ -1,4 +1,4 @@
-// What reads bytes of others, for those who feed it hostile ones (tools/campaign). This program's own way in is main.ts.
+// The fuzzer in tools/campaign imports these readers of untrusted input. The worker's entry point is main.ts.
 export { readCounts, writeCounts } from '@circlet/inference';
 export { embeddingFiles, type EmbeddingSettings } from '@circlet/inference';
 export { openEmbeddings } from '@circlet/inference';

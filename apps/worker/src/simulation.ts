@@ -1,4 +1,4 @@
-// A worker's part without its network, TensorFlow and connection, for those who simulate a cluster (tools/campaign).
+// The cluster simulation in tools/campaign runs this worker logic without sockets or TensorFlow.
 export { controlInbox, type FilledInbox } from './control/control-inbox.ts';
 export { LeftBehindError } from './errors.ts';
 export { ofRankZero } from './loop/from-rank-zero.ts';

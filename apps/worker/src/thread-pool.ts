@@ -1,12 +1,15 @@
 import { spawn } from 'node:child_process';
 import { POOL_THREADS } from '@circlet/common';
 
-/** libuv reads the size of its pool before any program text runs, so only the environment of a new process can set it. */
+/**
+ * Returns whether libuv's thread pool is large enough. Its size is read at startup, so only a new process can change
+ * it.
+ */
 export function hasLargePool(environment: NodeJS.ProcessEnv): boolean {
   return Number(environment['UV_THREADPOOL_SIZE'] ?? 4) >= POOL_THREADS;
 }
 
-/** Runs this same program again with a pool that is large enough; signals and the end are passed on. Returns its exit code. */
+/** Runs this program again with a larger thread pool, forwards signals to it, and returns its exit code. */
 export function runWithLargePool({ argv, env, execPath, execArgv, on }: NodeJS.Process): Promise<number> {
   const child = spawn(execPath, [...execArgv, ...argv.slice(1)], {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],

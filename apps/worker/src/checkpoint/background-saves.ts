@@ -1,40 +1,47 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CheckpointReference } from '@circlet/training';
 
-/** Checkpoints of the rank that writes them while training goes on: one at a time, and after a failure not at once again. */
+/**
+ * Tracks the checkpoints that rank 0 writes while training continues. It allows one at a time, and backs off after a
+ * failure.
+ */
 export interface BackgroundSaves {
   /**
-   * Whether one may begin now. Where it must, the one before is waited for; else for a moment only, and it is left out when that is
-   * still being written, or while a failure is too fresh.
+   * Returns whether a checkpoint may start now. A required one waits for the previous write. A periodic one waits only
+   * briefly, and is skipped if that write is still running or failed recently.
    */
-  mayBegin(step: number, must: boolean): Promise<boolean>;
+  mayBegin(step: number, isRequired: boolean): Promise<boolean>;
   /**
-   * Waits until the one before is in the run folder. The last checkpoint of a run may begin then, because an upload to object storage
-   * can take longer than the grace period of a preemption.
+   * Waits until the previous checkpoint is in the run folder. The last checkpoint of a run may start then, because an
+   * upload to object storage can take longer than the grace period of a preemption.
    */
   untilOnDisk(): Promise<void>;
   /**
-   * @param isLast no other is to follow
-   * @param onDisk resolves when it is in the run folder, which may be before `written` does
+   * Registers a checkpoint whose write has started.
+   *
+   * @param isLast - Whether this is the last checkpoint of the run.
+   * @param onDisk - Resolves when the checkpoint is in the run folder, which may be before its upload (`written`) ends.
    */
   begin(step: number, written: Promise<CheckpointReference>, isLast: boolean, onDisk: Promise<void>): void;
-  /** Waits until nothing is being written. @returns why the last one could not be written; null: it was */
+  /** Waits until no write is running. Returns the error of the last write, or null if it succeeded. */
   settled(): Promise<Error | null>;
 }
 
 export interface BackgroundSavesDependencies {
   readonly nowMs: () => number;
-  /** How long one that is only due waits for the one before. */
+  /** A periodic checkpoint waits this long for the previous one. */
   readonly patienceMs: number;
-  /** The checkpoint is whole and was read back. What follows it, as removing old ones, belongs to the saving. */
+  /**
+   * Is called when a checkpoint is complete and verified. The next one waits for it, so it can delete old checkpoints.
+   */
   readonly onSaved: (saved: CheckpointReference, seconds: number) => Promise<void>;
-  /** One that was due is not there; `hasFailed`: it could not be written. */
+  /** Is called when a checkpoint was skipped, or, with `hasFailed`, could not be written. */
   readonly onMissed: (step: number, hasFailed: boolean, reason: string) => void;
 }
 
-/** Small nets save as often as their recipe says; large ones lose at most this much each time. */
+/** A second lets a small network save as often as its recipe says, and costs a large one little. */
 export const PATIENCE_MS = 1_000;
-/** Until the first retry; doubled with each failure in a row. */
+/** After a failure, periodic checkpoints pause this long. The pause doubles with each failure in a row. */
 const FIRST_RETRY_MS = 5_000;
 const LONGEST_RETRY_MS = 320_000;
 
@@ -58,9 +65,9 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
     onMissed(step, true, `${failure.message}${isLast ? '' : next}`);
   };
   return {
-    async mayBegin(step, must) {
-      if (must) await current?.ended;
-      else if (current !== null) await atMost(patienceMs, current.ended);
+    async mayBegin(step, isRequired) {
+      if (isRequired) await current?.ended;
+      else if (current !== null) await waitAtMost(patienceMs, current.ended);
       if (current !== null) {
         const seconds = ((nowMs() - current.beganMs) / 1000).toFixed(1);
         const reason =
@@ -70,14 +77,14 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
         onMissed(step, false, reason);
         return false;
       }
-      return must || nowMs() >= notBeforeMs;
+      return isRequired || nowMs() >= notBeforeMs;
     },
     async untilOnDisk() {
       if (current !== null) await Promise.race([current.onDisk, current.ended]);
     },
     begin(step, written, isLast, onDisk) {
       const beganMs = nowMs();
-      // Outcomes are reported in order, even when the one before is still being uploaded.
+      // Outcomes are reported in order, even when the previous checkpoint is still being uploaded.
       const inOrder = current === null ? written : Promise.allSettled([current.ended, written]).then(() => written);
       const ended = inOrder.then(
         async (saved) => {
@@ -98,7 +105,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
   };
 }
 
-async function atMost(patienceMs: number, ended: Promise<void>): Promise<void> {
+async function waitAtMost(patienceMs: number, ended: Promise<void>): Promise<void> {
   const waiting = new AbortController();
   const patience = sleep(patienceMs, undefined, { signal: waiting.signal }).catch(() => undefined);
   await Promise.race([ended, patience]);

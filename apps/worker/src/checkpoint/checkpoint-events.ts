@@ -2,7 +2,7 @@ import type { ControlLink } from '../control/control-link.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import type { CheckpointEvents } from './checkpoints.ts';
 
-/** Tells the coordinator and the metrics what becomes of checkpoints. */
+/** Reports the outcome of each checkpoint to the coordinator and to Prometheus. */
 export function checkpointEvents(link: ControlLink, metrics: WorkerMetrics): CheckpointEvents {
   return {
     saved(step, path, seconds) {

@@ -16,19 +16,23 @@ import { unlessEnded } from '../loop/unless-ended.ts';
 import { isMultiple } from '../loop/validation.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
 
-/** due: by the recipe; best: of the best validation; asked: by the user; complete, stopped: the last one of a run. */
+/**
+ * Why a checkpoint is saved: the recipe's interval (`due`), a new best validation, a request by the user, or the end of
+ * the run.
+ */
 export type Occasion = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
 
 export interface Checkpoints {
   isDue(step: number): boolean;
   /**
-   * Begins to save the state as it is now; every rank takes part, rank 0 writes while training goes on. One that is only due may be
-   * left out; the last one of a run is waited for.
-   * @throws CheckpointWriteError on rank 0, when a run that is stopped could not be gone on with; why the generation has ended, at
-   *   once, whatever is being written
+   * Starts a checkpoint of the current state. Every rank must call it, and rank 0 writes in the background. A periodic
+   * checkpoint may be skipped, and the last one of a run is awaited.
+   *
+   * @throws CheckpointWriteError on rank 0 if the last checkpoint of a stopped run fails, or the abort reason as soon
+   * as the generation ends.
    */
   save(occasion: Occasion): Promise<void>;
-  /** Waits until nothing is being written. */
+  /** Waits until no checkpoint is being written. */
   finish(): Promise<void>;
 }
 
@@ -37,15 +41,15 @@ export interface CheckpointDependencies {
   readonly recipe: Recipe;
   readonly train: ImageDataset;
   readonly sampler: PlannedSampler;
-  /** How this host computes; empty where that does not matter. */
+  /** The properties of this host that affect a deterministic run's bits. The list is empty for other runs. */
   readonly arithmetic: readonly string[];
   readonly progress: Progress;
   readonly group: Group;
-  /** Aborted when the group's generation has ended. */
+  /** This signal is aborted when the generation ends. */
   readonly ended: AbortSignal;
   readonly runFolder: RunFolder;
   readonly saves: BackgroundSaves;
-  /** Resolves when the ledger has the batches before this one on the disk. */
+  /** Resolves when the ledger on disk records all batches before the given one. */
   readonly recorded: (batches: number) => Promise<void>;
 }
 
@@ -55,12 +59,12 @@ export interface SavesDependencies {
   readonly progress: Progress;
   readonly runFolder: RunFolder;
   readonly nowMs: () => number;
-  /** How long one that is only due waits for the one before. Default: a second. */
+  /** A periodic checkpoint waits this long for the previous one. The default is a second. */
   readonly patienceMs?: number;
   readonly tell: CheckpointEvents;
 }
 
-/** What is told of checkpoints, on the rank that writes. */
+/** The events of the rank that writes checkpoints. */
 export interface CheckpointEvents {
   saved(step: number, path: string, seconds: number): void;
   missed(step: number, hasFailed: boolean, reason: string): void;
@@ -68,8 +72,8 @@ export interface CheckpointEvents {
 }
 
 /**
- * What a worker writes in all of its generations: the next one does not wait for the disk, only its first checkpoint does. Which old
- * ones stay follows the recipe.
+ * Creates the worker's checkpoint writer, which also deletes old checkpoints as the recipe says. It outlives the
+ * generations, so a new generation never waits for the disk until its first checkpoint.
  */
 export function checkpointSaves(dependencies: SavesDependencies): BackgroundSaves {
   const { recipe, stepsPerEpoch, progress, runFolder, nowMs, patienceMs = PATIENCE_MS, tell } = dependencies;
@@ -94,17 +98,17 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
   });
 }
 
-/** Those of one generation. */
+/** Creates the `Checkpoints` that the training loop of one generation calls. */
 export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints {
   const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runFolder, saves, recorded } =
     dependencies;
   const folder = checkpointFolder(runFolder.path);
   const { isDue } = dueCheckpoints(recipe.checkpoints, sampler.stepsPerEpoch);
-  const about = () => ({
+  const metadata = () => ({
     epoch: progress.position / sampler.stepsPerEpoch,
     recipe: formatRecipe(recipe),
     sampler: samplerState(train, sampler, progress.position) as unknown as JsonValue,
-    // Augmentation and dropout draw from streams that seed and position alone decide.
+    // The seed and the position determine all random numbers of augmentation and dropout.
     random: { seed: recipe.seed, position: progress.position },
     metadata: {
       node: process.version,
@@ -120,19 +124,20 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
       const isLast = occasion === 'complete' || occasion === 'stopped';
       const mayBegin = (): Promise<boolean> =>
         isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, occasion !== 'due');
-      const own = group.rank === 0 && (await unlessEnded(mayBegin(), ended));
-      // Rank 0 alone knows how writing goes; the others do as it does.
-      if ((await ofRankZero(group, 'checkpoint', own ? 1 : 0)) === 0) return;
-      // On every rank: all of them go back to the best one together.
+      const startsHere = group.rank === 0 && (await unlessEnded(mayBegin(), ended));
+      // Only rank 0 knows whether the previous write has ended, so it decides for all.
+      if ((await ofRankZero(group, 'checkpoint', startsHere ? 1 : 0)) === 0) return;
+      // Every rank records the path, because all of them restore the best checkpoint together.
       if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
       const upload = group.rank === 0 ? await unlessEnded(runFolder.beginCheckpoint(step), ended) : null;
-      // The ledger comes first: what weights on the disk were trained on is known, whoever is killed between the two.
+      // The ledger is flushed first, so that it covers the saved weights even if a process is killed between the two
+      // writes.
       const untilRecorded = (): Promise<void> => recorded(progress.position);
       const { written } = await beginCheckpoint(
         trainer,
         group,
         upload?.directory ?? folder,
-        about(),
+        metadata(),
         untilRecorded,
       ).catch(async (error: unknown) => {
         await upload?.discard();
@@ -150,7 +155,7 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
   };
 }
 
-/** Which steps' checkpoints are saved and which are kept for good, as a recipe says. */
+/** The recipe's schedule of checkpoints: at which steps they are saved, and which are never deleted. */
 export interface DueCheckpoints {
   isDue(step: number): boolean;
   isKept(step: number): boolean;

@@ -4,15 +4,15 @@ import { differingArithmetic } from '@circlet/protocol';
 import { type JsonValue, restoreCheckpoint, type Trainer } from '@circlet/training';
 import { OtherArithmeticError } from '../errors.ts';
 
-/** What a checkpoint says beside its tensors. */
+/** The parts of a checkpoint that are not tensors. */
 export interface RestoredState {
   readonly sampler: JsonValue;
   readonly progress: JsonValue;
-  /** How the hosts computed that wrote it; null: it did not matter. */
+  /** The properties of the hosts that wrote a deterministic run's checkpoint, or null for other runs. */
   readonly arithmetic: JsonValue;
 }
 
-/** Told on rank 0: which checkpoint is taken and why, and which were stepped over. */
+/** Sends a line to the run's log. */
 export type TellOfRestoring = (level: 'note' | 'warn', text: string) => void;
 
 /**
@@ -33,24 +33,25 @@ export async function restoreAll(
 }
 
 /**
- * Makes sure that a deterministic run goes on with the bits that it would have had where the checkpoint was written.
+ * Checks that this host computes like those that wrote the checkpoint, so that a deterministic run resumes with the
+ * same bits.
  *
- * @param own how this host computes, as lines `what: value`; empty: it does not matter
+ * @param local - This host's properties as `name: value` lines. The list is empty unless the run is deterministic.
  * @throws OtherArithmeticError
  */
 export function mustComputeAlike(
   { arithmetic }: Pick<RestoredState, 'arithmetic'>,
-  own: readonly string[],
+  local: readonly string[],
   usesBf16 = true,
 ): void {
   if (!Array.isArray(arithmetic)) return;
-  const written = own.map((ownLine, index) => {
+  const written = local.map((localLine, index) => {
     const line: unknown = arithmetic[index];
     // Not every checkpoint names its cuDNN, and how bf16 is computed changes no bit of a run in another precision.
     const isIgnored =
-      (ownLine.startsWith('cuDNN:') && line === undefined) || (ownLine.startsWith('bf16:') && !usesBf16);
-    return isIgnored ? ownLine : typeof line === 'string' ? line : 'not known';
+      (localLine.startsWith('cuDNN:') && line === undefined) || (localLine.startsWith('bf16:') && !usesBf16);
+    return isIgnored ? localLine : typeof line === 'string' ? line : 'not known';
   });
-  const differing = differingArithmetic(own, written, ['here', 'there']);
+  const differing = differingArithmetic(local, written, ['here', 'there']);
   if (differing.length > 0) throw new OtherArithmeticError(differing);
 }

@@ -1,13 +1,16 @@
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
 
-/** What is waited for by its kind: whoever waits may come before or after it. */
+/**
+ * Pairs the coordinator's replies with the code that awaits them, by message kind. A reply may arrive before it is
+ * awaited.
+ */
 export interface Answers {
   arrived<K extends ControlKind>(kind: K, body: ControlBodies[K]): void;
-  /** The next of a kind; rejects when nothing more is to come, or the signal is aborted. */
+  /** Waits for the next message of a kind. It rejects when the connection ends or the signal is aborted. */
   expect<K extends ControlKind>(kind: K, signal?: AbortSignal): Promise<ControlBodies[K]>;
 }
 
-/** @param ended aborted, with the reason, when nothing more is to come */
+/** Creates an empty table of replies. When `ended` is aborted, all waits reject with its reason. */
 export function answers(ended: AbortSignal): Answers {
   const waiting = new Map<ControlKind, { resolve(body: never): void; reject(error: Error): void }>();
   const bodies = new Map<ControlKind, unknown>();

@@ -4,30 +4,32 @@ import { heartbeat, type JoinToken } from '@circlet/security';
 import { Dealer } from 'zeromq';
 import { joinKeys } from './join-keys.ts';
 
-/** One connection to a coordinator, from dialling to its end. */
+/** One ZeroMQ connection to a coordinator. Disposing of it sends the queued messages first. */
 export interface ControlConnection extends AsyncDisposable {
   send(bytes: Uint8Array): void;
-  /** Without waiting for what is still to be sent. */
+  /** Closes the connection and drops the queued messages. */
   close(): void;
 }
 
 export interface ConnectionHandlers {
-  /** Somebody is there, and lets this worker in. */
+  /** The handshake has succeeded. */
   opened(): void;
-  /** Whoever is there does not; `wasAnswered`: by one that understood. It is tried again. */
+  /**
+   * The handshake has failed, and ZeroMQ will retry. `wasAnswered` means that a coordinator rejected the credentials.
+   */
   turnedAway(wasAnswered: boolean): void;
   message(bytes: Buffer): void;
-  /** It was open, and is not any more. */
+  /** A connection that was open has closed. */
   closed(): void;
   failed(error: unknown): void;
 }
 
 /**
- * Dials until somebody answers.
+ * Connects to the coordinator, and retries until it answers.
  *
- * @param id by which the coordinator knows this worker again, on any connection
+ * @param id - The routing ID, by which the coordinator recognizes this worker after a reconnection.
  * @param peerTimeoutMs - The connection is closed when the coordinator's host answers no heartbeat for this long.
- * @throws WorkerUsageError
+ * @throws WorkerUsageError if the address is malformed.
  */
 export function dial(
   address: string,
@@ -87,7 +89,7 @@ export function dial(
     if (!isClosed) handlers.failed(error);
   });
   return {
-    // A message that cannot be sent has no coordinator to read it, which the end of the connection tells.
+    // A send fails only when the coordinator is gone, which `closed` already reports.
     send: (bytes) => void (tail = tail.then(() => socket.send(bytes)).catch(() => undefined)),
     close() {
       if (isClosed) return;
@@ -102,15 +104,15 @@ export function dial(
 }
 
 function connect(socket: Dealer, address: string): void {
-  const refusal = (cause?: unknown): Error =>
+  const badAddress = (cause?: unknown): Error =>
     new WorkerUsageError(`--coordinator: expected an address as tcp://10.0.0.1:7000, got '${address}'`, { cause });
-  // ZeroMQ itself takes port 99999 for 34463.
+  // ZeroMQ would wrap port 99999 around to 34463.
   const [, port] = /^tcp:\/\/.+:(\d+)$/.exec(address) ?? [];
-  if (port === undefined || Number(port) > 65_535) throw refusal();
+  if (port === undefined || Number(port) > 65_535) throw badAddress();
   try {
     socket.ipv6 = isIPv6Address(address);
     socket.connect(address);
   } catch (cause) {
-    throw refusal(cause);
+    throw badAddress(cause);
   }
 }

@@ -7,24 +7,27 @@ export type MembershipMessage = Extract<
   { kind: 'prepare' | 'commit' | 'abandon' | 'drain' | 'goodbye' }
 >;
 
-/** What the coordinator says to this worker, as those who wait for it hear it. */
+/** The messages that the coordinator sends to this worker, as promises, flags and listeners. */
 export interface ControlInbox {
-  /** The next message of a kind; rejects when the run is aborted, the coordinator is gone, or the signal is aborted. */
+  /**
+   * Waits for the next message of a kind. It rejects when the run is aborted, the coordinator is lost or the signal is
+   * aborted.
+   */
   expect<K extends ControlKind>(kind: K, signal?: AbortSignal): Promise<ControlBodies[K]>;
-  /** Who hears what is said of generations. */
+  /** Sets the listener for the messages that start and end generations. */
   onMembership(listener: (message: MembershipMessage) => void): void;
-  /** Aborted with the reason when the run ends from outside. */
+  /** This signal is aborted when the coordinator ends the run or is lost. */
   readonly ended: AbortSignal;
-  /** True once the coordinator has asked to stop after the step. */
+  /** Whether the coordinator has asked to stop after the current step. */
   readonly stopRequested: boolean;
-  /** True from when the coordinator has asked for a checkpoint until it is granted. */
+  /** Whether the coordinator has asked for a checkpoint. `checkpointGranted` clears the flag. */
   readonly checkpointRequested: boolean;
   checkpointGranted(): void;
-  /** Who hears the coordinator's answers about its clock. */
+  /** Sets the listener for the coordinator's replies to clock queries. */
   onClockAnswer(listener: (answer: ControlBodies['clockAnswer']) => void): void;
-  /** Who answers when the coordinator wants to know what this worker did last. */
+  /** Sets the listener for requests for this worker's flight record, the log of its last operations. */
   onFlightWanted(listener: () => void): void;
-  /** Who tells what this worker does in a step. */
+  /** Sets the listener for requests for the timeline of one step. */
   onTimelineWanted(listener: (step: number) => void): void;
   /** Sets the listener for the coordinator's requests for this worker's metrics. */
   onMetricsWanted(listener: () => void): void;
@@ -32,16 +35,17 @@ export interface ControlInbox {
   onFileAnswer(listener: (answer: ControlBodies['fileAnswer']) => void): void;
 }
 
+/** The side of the inbox that the connection uses. */
 export interface FilledInbox extends ControlInbox {
   receive(message: ControlMessage): void;
-  /** Told up to which of this worker's messages the coordinator has heard: of them in order, or when this worker comes back. */
+  /** Sets the listener for acknowledgements, which cover all of this worker's messages up to `sequence`. */
   onHeard(listener: (sequence: number) => void): void;
   onWelcomeBack(listener: (body: ControlBodies['welcomeBack']) => void): void;
-  /** Nothing comes any more. */
+  /** Aborts `ended`, after which no message arrives. */
   end(reason: Error): void;
 }
 
-/** Pure but for whom it wakes: a connection fills it, a real or a simulated one. */
+/** Creates an inbox. It does no I/O, so a real connection and the cluster simulation can both feed it. */
 export function controlInbox(): FilledInbox {
   const ended = new AbortController();
   const answered = answers(ended.signal);
@@ -53,7 +57,7 @@ export function controlInbox(): FilledInbox {
   let timelineListener: (step: number) => void = () => undefined;
   let fileListener: (answer: ControlBodies['fileAnswer']) => void = () => undefined;
   let metricsListener = (): void => undefined;
-  let heardListener: (sequence: number) => void = () => undefined;
+  let acknowledgedListener: (sequence: number) => void = () => undefined;
   let welcomeBackListener: (body: ControlBodies['welcomeBack']) => void = () => undefined;
   const end = (error: Error): void => ended.abort(error);
   return {
@@ -76,7 +80,7 @@ export function controlInbox(): FilledInbox {
           welcomeBackListener(message.body);
           break;
         case 'heard':
-          heardListener(message.body.sequence);
+          acknowledgedListener(message.body.sequence);
           break;
         case 'prepare':
         case 'commit':
@@ -127,7 +131,7 @@ export function controlInbox(): FilledInbox {
     onTimelineWanted: (listener) => (timelineListener = listener),
     onFileAnswer: (listener) => (fileListener = listener),
     onMetricsWanted: (listener) => (metricsListener = listener),
-    onHeard: (listener) => (heardListener = listener),
+    onHeard: (listener) => (acknowledgedListener = listener),
     onWelcomeBack: (listener) => (welcomeBackListener = listener),
   };
 }

@@ -9,20 +9,23 @@ import { whyTurnedAway } from './join-keys.ts';
 import { type KeptMessage, outbox } from './outbox.ts';
 
 /**
- * This worker's connection to the coordinator. When it breaks off, the worker goes on, and dials until the coordinator is back or
- * another has taken its place: what has to arrive is kept until it was heard.
+ * This worker's link to the coordinator. If the connection drops, the worker keeps training and reconnects to the same
+ * coordinator or its successor. Messages that must arrive are kept until they are acknowledged.
  */
 export interface ControlLink extends ControlInbox, AsyncDisposable {
   send<K extends ControlKind>(kind: K, body: ControlBodies[K]): void;
-  /** How long this worker's sockets wait for a silent peer, as the coordinator last said. */
+  /** How long this worker's sockets wait for a silent peer. The coordinator sets the value. */
   readonly peerTimeoutMs: number;
-  /** What heartbeats say. */
+  /** Sets the step and phase that heartbeats report. */
   setPhase(step: number, phase: string): void;
-  /** How much of that phase is done, 0 to 1. */
+  /** Sets the completed fraction of that phase, from 0 to 1. */
   setShareDone(share: number): void;
-  /** Who says where this worker stands when it comes back to a coordinator. */
+  /** Sets the function that returns this worker's position for the `comeBack` message after a reconnection. */
   onComeBack(listener: () => Omit<ControlBodies['comeBack'], 'job'>): void;
-  /** Sets the listener that is called when a lost connection is open again. Messages that are not kept may have been lost. */
+  /**
+   * Sets the listener that is called when a lost connection is open again. Messages outside `RELIABLE_KINDS` may have
+   * been lost.
+   */
   onReconnected(listener: () => void): void;
 }
 
@@ -31,13 +34,16 @@ const HEARTBEAT_MS = 1_000;
 const PEER_TIMEOUT_MS = 5_000;
 /** Twice this still fits ZeroMQ's options and Node's timers. */
 const MAX_PEER_TIMEOUT_MS = 2 ** 30 - 1;
-/** How long a coordinator that is there, but busy or halted, has to answer a worker's last words. */
+/** A busy or suspended coordinator has this long to acknowledge a worker's final message. */
 const GOODBYE_MS = 30_000;
-/** Between the end of a connection and dialling anew. */
-const REDIAL_MS = 100;
+/** The worker waits this long before it reconnects. */
+const RECONNECT_MS = 100;
 
-/** What must arrive, and once. All else is worth nothing later: the next of its kind says more, and steps are told by where one stands. */
-const KEPT: readonly ControlKind[] = [
+/**
+ * These messages must arrive exactly once. Others need no resending, because the next one of their kind or `comeBack`
+ * replaces them.
+ */
+const RELIABLE_KINDS: readonly ControlKind[] = [
   'available',
   'ready',
   'suspect',
@@ -55,19 +61,22 @@ const KEPT: readonly ControlKind[] = [
 ];
 
 /**
+ * The states of the connection:
+ *
  *     joining ─▶ open ─▶ away ─▶ returning
- *                 ▲                 │        comeBack was said; what is said meanwhile comes after what was kept
- *                 └─────────────────┘        welcomeBack: up to where it was heard
+ *                 ▲                 │        `comeBack` was sent; new messages queue behind the unacknowledged ones
+ *                 └─────────────────┘        `welcomeBack` names the last message that arrived
  */
 type Stage = 'joining' | 'open' | 'away' | 'returning';
 
 /**
- * Says hello to the coordinator and waits until it is answered.
+ * Connects to the coordinator, sends `join` and waits for its `welcome`.
  *
- * @param token null: the coordinator wants none
+ * @param token - The join token, or null if the coordinator needs none.
  * @param expectedPeerTimeoutMs - The run's peer timeout, if it is known before the coordinator has answered.
  * @param cancel - Ends the wait for the coordinator's answer, which then rejects.
- * @throws CoordinatorUnreachableError when nobody answers within `patienceMs`; TurnedAwayError; JoinRefusedError; WorkerUsageError
+ * @throws CoordinatorUnreachableError if no answer arrives within `patienceMs`; TurnedAwayError; JoinRefusedError;
+ * WorkerUsageError
  */
 export async function joinCoordinator(
   address: string,
@@ -80,44 +89,47 @@ export async function joinCoordinator(
   const id = randomBytes(15).toString('base64url');
   const inbox = controlInbox();
   const { ended } = inbox;
-  const box = outbox();
+  const unacknowledged = outbox();
   let stage: Stage = 'joining';
   let incarnation = 0;
   let peerTimeoutMs = expectedPeerTimeoutMs;
   let membership: { readonly job: string; readonly token: JoinToken | null; readonly waitMs: number } | null = null;
-  /** What is to be sent once this worker is welcome back, in order; a number of 0: not kept. */
+  /**
+   * These messages are sent in order after `welcomeBack`. A sequence number of 0 marks one that needs no
+   * acknowledgement.
+   */
   let backlog: KeptMessage[] = [];
   let hasBeenOpen = false;
-  let hasSaidLastWords = false;
+  let hasSentFinalMessage = false;
   let position = { step: 0, phase: 'joining', shareDone: 0 };
-  let whereThisIs = (): Omit<ControlBodies['comeBack'], 'job'> => ({ generation: 0, batches: 0, refused: [] });
+  let trainingPosition = (): Omit<ControlBodies['comeBack'], 'job'> => ({ generation: 0, batches: 0, refused: [] });
   let reconnected = (): void => undefined;
   const end = (error: Error): void => inbox.end(error);
-  ended.addEventListener('abort', () => clearTimeout(impatient), { once: true });
-  inbox.onHeard((sequence) => box.heard(sequence));
-  inbox.onWelcomeBack(({ sequence, peerTimeoutMs: ofRun }) => {
+  ended.addEventListener('abort', () => clearTimeout(deadline), { once: true });
+  inbox.onHeard((sequence) => unacknowledged.heard(sequence));
+  inbox.onWelcomeBack(({ sequence, peerTimeoutMs: runTimeoutMs }) => {
     if (stage !== 'returning') return;
-    clearTimeout(impatient);
+    clearTimeout(deadline);
     stage = 'open';
-    box.heard(sequence);
-    if (adoptPeerTimeout(ofRun)) return;
+    unacknowledged.heard(sequence);
+    if (adoptPeerTimeout(runTimeoutMs)) return;
     backlog
       .filter((message) => message.sequence === 0 || message.sequence > sequence)
       .forEach(({ bytes }) => connection?.send(bytes));
     backlog = [];
     reconnected();
   });
-  const plain = <K extends ControlKind>(kind: K, body: ControlBodies[K]): Uint8Array =>
+  const encodeUnsequenced = <K extends ControlKind>(kind: K, body: ControlBodies[K]): Uint8Array =>
     encodeControl(kind, body, { incarnation, sequence: 0 });
   const link: ControlLink = {
     send(kind, body) {
-      const isKept = KEPT.includes(kind);
+      const isReliable = RELIABLE_KINDS.includes(kind);
       const encode = (sequence: number): Uint8Array => encodeControl(kind, body, { incarnation, sequence });
-      const message = isKept ? box.add(encode) : { sequence: 0, bytes: encode(0) };
+      const message = isReliable ? unacknowledged.add(encode) : { sequence: 0, bytes: encode(0) };
       if (stage === 'open') connection?.send(message.bytes);
       // A file request is repeated by its sender, in order with the earlier ones.
       else if (stage === 'returning' && kind !== 'fileRequest') backlog.push(message);
-      hasSaidLastWords ||= kind === 'failed' || kind === 'finished';
+      hasSentFinalMessage ||= kind === 'failed' || kind === 'finished';
     },
     get peerTimeoutMs() {
       return peerTimeoutMs;
@@ -140,34 +152,35 @@ export async function joinCoordinator(
     checkpointGranted: inbox.checkpointGranted,
     setPhase: (step, phase) => (position = { step, phase, shareDone: 0 }),
     setShareDone: (shareDone) => (position = { ...position, shareDone }),
-    onComeBack: (listener) => (whereThisIs = listener),
+    onComeBack: (listener) => (trainingPosition = listener),
     async [Symbol.asyncDispose]() {
-      // The last words must be read before the process is seen to end. A coordinator that is gone for good ends the wait.
-      if (hasSaidLastWords) {
-        const heard = link.expect('goodbye').catch(() => undefined);
-        await Promise.race([heard, sleep(GOODBYE_MS + (membership?.waitMs ?? 0), undefined, { ref: false })]);
+      // The coordinator must read the final message before it sees this process exit. The wait ends if the coordinator
+      // is lost.
+      if (hasSentFinalMessage) {
+        const goodbye = link.expect('goodbye').catch(() => undefined);
+        await Promise.race([goodbye, sleep(GOODBYE_MS + (membership?.waitMs ?? 0), undefined, { ref: false })]);
       }
-      clearInterval(beating);
-      clearTimeout(impatient);
-      clearTimeout(redialling);
+      clearInterval(heartbeatTimer);
+      clearTimeout(deadline);
+      clearTimeout(reconnectTimer);
       closeReplaced();
       if (stage === 'open') await connection?.[Symbol.asyncDispose]();
       else connection?.close();
     },
   };
   /**
-   * ZeroMQ fixes a connection's heartbeat timeout when it dials, so a new timeout needs a new connection. The old one stays until the
-   * new one is open; otherwise the coordinator could take this worker for lost in between.
+   * ZeroMQ fixes a connection's heartbeat timeout when it connects, so a new timeout needs a new connection. The old
+   * one stays until the new one is open; otherwise the coordinator could declare this worker lost in between.
    *
    * @returns Whether the connection is being replaced.
    */
-  const adoptPeerTimeout = (ofRunMs: number): boolean => {
-    const wantedMs = Math.min(ofRunMs, MAX_PEER_TIMEOUT_MS);
+  const adoptPeerTimeout = (runTimeoutMs: number): boolean => {
+    const wantedMs = Math.min(runTimeoutMs, MAX_PEER_TIMEOUT_MS);
     if (wantedMs === 0 || wantedMs === peerTimeoutMs) return false;
     peerTimeoutMs = wantedMs;
     replaced = connection;
     // No deadline runs until one of the two connections ends.
-    impatient = undefined;
+    deadline = undefined;
     stage = 'away';
     open();
     return true;
@@ -180,29 +193,30 @@ export async function joinCoordinator(
     closeReplaced();
     hasBeenOpen = true;
     if (membership === null) {
-      // The patience keeps running, because a peer may complete the handshake and never answer.
-      connection?.send(plain('join', join));
+      // The deadline keeps running, because a peer may complete the handshake and never answer.
+      connection?.send(encodeUnsequenced('join', join));
       return;
     }
     stage = 'returning';
-    backlog = [...box.kept];
-    connection?.send(plain('comeBack', { job: membership.job, ...whereThisIs() }));
+    backlog = [...unacknowledged.kept];
+    connection?.send(encodeUnsequenced('comeBack', { job: membership.job, ...trainingPosition() }));
   };
   const turnedAway = (wasAnswered: boolean): void => {
-    // Whoever has been let in before has not lost its keys: something else is there for now.
+    // If the token was accepted once, a rejection means that another program has the port for now, so the worker keeps
+    // trying.
     if (!hasBeenOpen) end(new TurnedAwayError(address, whyTurnedAway(token, wasAnswered)));
   };
   const closed = (): void => {
     if (ended.aborted) return;
     connection?.close();
-    // Of a connection that opens and closes again and again, patience counts from the first time.
-    if (membership !== null && (stage === 'open' || impatient === undefined)) beImpatient(membership.waitMs);
+    // If a connection opens and closes repeatedly, the deadline counts from the first loss.
+    if (membership !== null && (stage === 'open' || deadline === undefined)) startDeadline(membership.waitMs);
     closeReplaced();
     if (membership !== null) stage = 'away';
-    if (!ended.aborted) redialling = setTimeout(open, REDIAL_MS);
+    if (!ended.aborted) reconnectTimer = setTimeout(open, RECONNECT_MS);
   };
-  const beImpatient = (forMs: number): void => {
-    clearTimeout(impatient);
+  const startDeadline = (forMs: number): void => {
+    clearTimeout(deadline);
     const seconds = Math.round(forMs / 1000);
     const giveUp = (): void =>
       end(
@@ -211,11 +225,11 @@ export async function joinCoordinator(
           : new CoordinatorUnreachableError(address, `nobody answered within ${seconds} s`),
       );
     if (forMs === 0) giveUp();
-    else impatient = setTimeout(giveUp, forMs);
+    else deadline = setTimeout(giveUp, forMs);
   };
   const message = (bytes: Buffer): void => {
     const { message, head } = decodeEnvelope(bytes);
-    // One that another has taken the place of does not know it yet.
+    // A coordinator that was replaced may still send messages, which are ignored.
     if (head.incarnation < incarnation) return;
     incarnation = head.incarnation;
     inbox.receive(message);
@@ -230,19 +244,19 @@ export async function joinCoordinator(
       failed,
     });
   };
-  let impatient: NodeJS.Timeout | undefined;
-  let redialling: NodeJS.Timeout | undefined;
+  let deadline: NodeJS.Timeout | undefined;
+  let reconnectTimer: NodeJS.Timeout | undefined;
   let connection: ControlConnection | null = null;
   let replaced: ControlConnection | null = null;
-  const beating = setInterval(
+  const heartbeatTimer = setInterval(
     () => link.send('heartbeat', { ...position, residentBytes: process.memoryUsage.rss() }),
     HEARTBEAT_MS,
   );
   try {
     open();
-    beImpatient(patienceMs);
+    startDeadline(patienceMs);
     const welcome = await link.expect('welcome', cancel);
-    clearTimeout(impatient);
+    clearTimeout(deadline);
     const { job, memberToken, coordinatorWaitSeconds } = welcome;
     membership = {
       job,
@@ -253,9 +267,9 @@ export async function joinCoordinator(
     adoptPeerTimeout(welcome.peerTimeoutMs);
     return { link, welcome };
   } catch (error) {
-    clearInterval(beating);
-    clearTimeout(impatient);
-    clearTimeout(redialling);
+    clearInterval(heartbeatTimer);
+    clearTimeout(deadline);
+    clearTimeout(reconnectTimer);
     (connection as ControlConnection | null)?.close();
     throw error;
   }

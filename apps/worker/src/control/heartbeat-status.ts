@@ -1,30 +1,33 @@
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { ControlLink } from './control-link.ts';
 
-/** Often enough for a verdict in seconds. */
+/** This interval lets the coordinator locate a hang within seconds. */
 const INTERVAL_MS = 1_000;
 
 /**
- * Tells the coordinator every second what this worker does and waits for, and of the last that it did when it is asked or when
- * the run is ended from outside, be that between two generations: whoever is stuck has no other moment for it.
+ * Reports this worker's current phase and pending collective ops to the coordinator every second. It also sends the
+ * flight record on request and when the run is aborted, because a hung worker has no other chance to send it.
  */
 export function sendHeartbeatStatus(
   link: Pick<ControlLink, 'send' | 'ended' | 'onFlightWanted'>,
   flight: FlightRecord,
 ): Disposable {
-  const tellFlight = (): void => link.send('flightRecord', flight.entries());
-  link.onFlightWanted(tellFlight);
-  link.ended.addEventListener('abort', tellFlight, { once: true });
-  const telling = setInterval(() => link.send('whereabouts', flight.whereabouts()), INTERVAL_MS);
+  const sendFlightRecord = (): void => link.send('flightRecord', flight.entries());
+  link.onFlightWanted(sendFlightRecord);
+  link.ended.addEventListener('abort', sendFlightRecord, { once: true });
+  const timer = setInterval(() => link.send('whereabouts', flight.whereabouts()), INTERVAL_MS);
   return {
     [Symbol.dispose]() {
-      clearInterval(telling);
-      link.ended.removeEventListener('abort', tellFlight);
+      clearInterval(timer);
+      link.ended.removeEventListener('abort', sendFlightRecord);
     },
   };
 }
 
-/** Tells at once that the event loop is about to stand still, for seconds with a large network: that silence is no hang. */
+/**
+ * Reports that a compilation is about to block the event loop, so that the coordinator does not mistake the silence for
+ * a hang.
+ */
 export function announceCompiling(link: Pick<ControlLink, 'send'>, flight: FlightRecord): Disposable {
   const compiling = flight.meanwhile('compiling');
   link.send('whereabouts', flight.whereabouts());

@@ -4,9 +4,9 @@ import { WorkerUsageError } from '@circlet/inference/errors';
 import { decodeJoinToken, type JoinToken, readPrivateFile } from '@circlet/security';
 
 export interface JoinTokenSources {
-  /** `--token-file`. */
+  /** The value of `--token-file`. */
   readonly file: string | undefined;
-  /** Of this process; the token is taken out of it, so that no child has it. */
+  /** The process's environment. The token is deleted from it, so that child processes do not inherit it. */
   readonly environment: NodeJS.ProcessEnv;
   readonly warn: (text: string) => void;
 }
@@ -19,7 +19,10 @@ export async function waitForFile(path: string, timeoutMs: number, signal: Abort
   while (!existsSync(path) && !signal.aborted && performance.now() < deadlineMs) await sleep(POLL_MS);
 }
 
-/** The token that this worker was given; null: none. @throws WorkerUsageError, JoinTokenError */
+/**
+ * Reads the join token from its file or from `CIRCLET_TOKEN`, and returns null if there is neither. @throws
+ * WorkerUsageError, JoinTokenError
+ */
 export function readJoinToken({ file, environment, warn }: JoinTokenSources): JoinToken | null {
   const fromEnvironment = environment['CIRCLET_TOKEN'];
   delete environment['CIRCLET_TOKEN'];
@@ -34,14 +37,14 @@ export function readJoinToken({ file, environment, warn }: JoinTokenSources): Jo
   }
 }
 
-/** Options of the socket to the coordinator: it takes nobody else for the coordinator, and is let in. */
+/** Returns the CURVE options with which the worker's socket and the coordinator authenticate each other. */
 export function joinKeys(token: JoinToken | null): object {
   if (token === null) return {};
-  const { coordinatorKey, joinKeys: own } = token;
-  return { curveServerKey: coordinatorKey, curvePublicKey: own.publicKey, curveSecretKey: own.secretKey };
+  const { coordinatorKey, joinKeys: keys } = token;
+  return { curveServerKey: coordinatorKey, curvePublicKey: keys.publicKey, curveSecretKey: keys.secretKey };
 }
 
-/** Why a coordinator may have closed a connection that never began. */
+/** Explains a failed handshake to the user. */
 export function whyTurnedAway(token: JoinToken | null, wasAnswered: boolean): string {
   if (token === null) {
     return (

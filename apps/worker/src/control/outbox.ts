@@ -1,15 +1,15 @@
-/** What this worker has said and the coordinator has not answered to have heard: said again to whoever takes that one's place. */
+/** Holds unacknowledged control messages, to resend them after a reconnection or a coordinator failover. */
 export interface Outbox {
-  /** Keeps a message under the next number. */
+  /** Encodes a message with the next sequence number, and keeps it. */
   add(encode: (sequence: number) => Uint8Array): KeptMessage;
-  /** Those up to this number need not be kept any more. */
+  /** Drops the messages up to this sequence number. */
   heard(sequence: number): void;
-  /** In the order in which they were said. */
+  /** The unacknowledged messages, oldest first. */
   readonly kept: readonly KeptMessage[];
 }
 
 export interface KeptMessage {
-  /** From 1. */
+  /** Sequence numbers start at 1. */
   readonly sequence: number;
   readonly bytes: Uint8Array;
 }

@@ -1,9 +1,11 @@
 import { countStrangers, type StrangerReason, strangerSentence } from '@circlet/security';
 
-/** Strangers at this worker's own sockets, from before it has a rank on. */
+/**
+ * Collects the unauthorized connections and frames that this worker's sockets reject, even before it has joined a run.
+ */
 export interface Strangers {
   readonly onStranger: (reason: StrangerReason) => void;
-  /** From now on they are counted and told; those before now as well. */
+  /** Starts to count and log rejections, including those that were buffered so far. */
   reportTo(listeners: StrangerReport): void;
 }
 
@@ -13,13 +15,13 @@ export interface StrangerReport {
 }
 
 export function watchForStrangers(): Strangers {
-  const before: StrangerReason[] = [];
-  let onStranger = (reason: StrangerReason): void => void before.push(reason);
+  const buffered: StrangerReason[] = [];
+  let onStranger = (reason: StrangerReason): void => void buffered.push(reason);
   return {
     onStranger: (reason) => onStranger(reason),
     reportTo({ count, tell }) {
       onStranger = countStrangers({ count, tell: (reason, num) => tell(strangerSentence(reason, num)) });
-      before.splice(0).forEach(onStranger);
+      buffered.splice(0).forEach(onStranger);
     },
   };
 }

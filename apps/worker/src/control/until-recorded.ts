@@ -1,8 +1,8 @@
 import type { ControlLink } from './control-link.ts';
 
 /**
- * Says that this rank has told everything of the batches before `batches`. Resolves when all ranks have, and the ledger has it on the
- * disk.
+ * Reports that this rank has sent all its records of the batches before `batches`. Resolves when every rank has done so
+ * and the coordinator has flushed the ledger to disk.
  */
 export async function untilRecorded(
   link: Pick<ControlLink, 'send' | 'expect'>,
@@ -11,7 +11,7 @@ export async function untilRecorded(
   signal: AbortSignal,
 ): Promise<void> {
   link.send('settled', { batches, generation });
-  // An answer to an earlier question may still lie about, or come once more.
+  // A reply to an earlier request may still be queued or be resent, so such replies are skipped.
   for (;;) {
     const answer = await link.expect('recorded', signal);
     if (answer.generation === generation && answer.batches >= batches) return;

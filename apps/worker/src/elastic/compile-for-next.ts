@@ -1,16 +1,16 @@
 import type { Trainer } from '@circlet/training';
 
-/** A generation's first steps are those that a user waits for. */
+/** Nothing is precompiled during this many first steps of a generation, because the user is waiting for them. */
 const FIRST_STEPS = 3;
-/** After a step's gradients have begun: TensorFlow computes them while programs are traced here. */
-const LET_BEGIN_MS = 20;
+/** Tracing starts this long after the gradient graph, so that TensorFlow computes while JavaScript traces. */
+const TRACE_DELAY_MS = 20;
 
 /**
- * Compiles what the next generation may need, so that a resize costs no compilation: programs for one rank less, then for one more,
- * then for two less, which are lost together with a host. One program a step, while TensorFlow computes.
+ * Compiles the graphs for neighboring world sizes ahead of time, so that a resize does not wait for a compilation. It
+ * tries one rank fewer, then one more, then two fewer (a lost host), and compiles at most one graph in each step.
  *
- * @param announce called some time before each program, and disposed of after it
- * @returns to be called whenever a step's gradients have begun
+ * @param announce - Reports that the event loop is about to block. Its result is disposed of after the compilation.
+ * @returns A function to call whenever a step has started to compute its gradients.
  */
 export function compileForNext(
   trainer: Pick<Trainer, 'compileAhead'>,
@@ -27,6 +27,6 @@ export function compileForNext(
     setTimeout(() => {
       using _untilCompiled = announced;
       if (!signal.aborted) isDone = !sizes.some((count) => trainer.compileAhead(count));
-    }, LET_BEGIN_MS).unref();
+    }, TRACE_DELAY_MS).unref();
   };
 }

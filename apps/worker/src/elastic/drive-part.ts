@@ -5,15 +5,17 @@ import { AbandonedError } from '../errors.ts';
 import { initialPart, type PartEffect, type PartEvent } from './part-state.ts';
 import { step } from './part-step.ts';
 
-/** What a worker does in one generation. */
+/** A worker's tasks in one generation, which is a process group with fixed members. */
 export interface GenerationWork {
-  /** Forms the group and comes to the state in which the generation goes on. */
+  /** Connects the process group and synchronizes the training state. Resolves to the `ready` message. */
   form(): Promise<ControlBodies['ready']>;
-  /** @returns what the worker says at the end of training; null when all left the generation for the next one */
+  /** Trains, and resolves to the `finished` message, or to null if all ranks left for the next generation. */
   train(wishes: () => Wishes): Promise<ControlBodies['finished'] | null>;
-  /** Ends the group's collectives, with the reason, for all of its ranks. */
+  /** Aborts the group's collective ops on all ranks. */
   abort(reason: string): void;
-  /** Nothing is going on any more. @param keepsGroup its peers are to hear nothing from here */
+  /**
+   * Releases the generation once it is idle. With `keepsGroup` the sockets stay open, so that peers notice nothing yet.
+   */
   end(keepsGroup: boolean): Promise<void>;
 }
 
@@ -22,34 +24,39 @@ export interface PartDependencies {
     ControlLink,
     'send' | 'onMembership' | 'onComeBack' | 'ended' | 'stopRequested' | 'checkpointRequested'
   >;
-  /** Makes ready for the next generation. @returns where this worker stands; null when its part has ended meanwhile */
+  /**
+   * Binds sockets for the next generation and returns the `available` message, or null if the worker has ended
+   * meanwhile.
+   */
   readonly stand: () => Promise<Omit<ControlBodies['available'], 'generation'> | null>;
-  /** What this worker has trained of, for a coordinator that it comes back to. */
+  /** Returns this worker's position in the data, which the coordinator needs after a reconnection. */
   readonly whereInBatches: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
-  /** @param signal aborted, with the reason, when the generation is abandoned or the worker ends */
+  /** Creates the tasks of a generation. The signal is aborted when the generation is abandoned or the worker ends. */
   readonly begin: (record: ControlBodies['prepare'], signal: AbortSignal) => GenerationWork;
-  /** Aborted, with the reason, by a signal to this process. */
+  /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;
-  /** Told of a failure of its own before the worker leaves. */
+  /** Is called when this worker fails, before it exits. */
   readonly onFailure: () => void;
 }
 
-interface Current {
+interface ActiveGeneration {
   readonly controller: AbortController;
   readonly work: GenerationWork;
-  /** What is going on in it; never rejects. */
+  /** This promise resolves when the generation's running task ends. It never rejects. */
   activity: Promise<void>;
 }
 
 /**
- * Holds the state of a worker's part and performs what its pure decisions ask for, until training has ended or this worker is let go.
+ * Runs the worker's membership state machine: it feeds events to the pure `step` function and performs the effects that
+ * it returns, until training has finished or the coordinator dismisses this worker.
  *
- * @throws what ends the connection (`link.ended`), and any failure but those of a group, which end a generation only
+ * @throws The reason why the control connection ended, or any failure of a task. A failed collective op ends only the
+ * generation.
  */
 export async function drivePart(dependencies: PartDependencies): Promise<void> {
   const { link, stand, whereInBatches, begin, leave, onFailure } = dependencies;
   let state = initialPart();
-  let current: Current | null = null;
+  let current: ActiveGeneration | null = null;
   let wantsToRegroup = false;
   let isOver = false;
   let end: (error?: unknown) => void = () => undefined;
@@ -67,11 +74,11 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
       case 'say':
         return link.send(effect.message, effect.body);
       case 'stand':
-        return void sayWhereItStands(effect.generation).catch(end);
+        return void reportAvailable(effect.generation).catch(end);
       case 'form':
         return form(effect.record);
       case 'train':
-        return carryOn(train);
+        return startTask(train);
       case 'cancel':
         current?.controller.abort(new AbandonedError(state.generation, effect.reason));
         current?.work.abort(effect.reason);
@@ -86,17 +93,17 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
     }
   };
 
-  async function sayWhereItStands(generation: number): Promise<void> {
+  async function reportAvailable(generation: number): Promise<void> {
     if (isOver) return;
-    const where = await stand();
-    if (where !== null) link.send('available', { generation, ...where });
+    const status = await stand();
+    if (status !== null) link.send('available', { generation, ...status });
   }
 
   function form(record: ControlBodies['prepare']): void {
     const controller = new AbortController();
     current = { controller, work: begin(record, controller.signal), activity: Promise.resolve() };
     wantsToRegroup = false;
-    carryOn(async (work) => dispatch({ kind: 'formed', ready: await work.form() }));
+    startTask(async (work) => dispatch({ kind: 'formed', ready: await work.form() }));
   }
 
   async function train(work: GenerationWork): Promise<void> {
@@ -108,11 +115,14 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
     dispatch(finished === null ? { kind: 'drained' } : { kind: 'finished', finished });
   }
 
-  /** Does something in the generation; how it fails decides whether the generation ends with it, or the worker. */
-  function carryOn(doWork: (work: GenerationWork) => Promise<void>): void {
-    const generation = current as Current;
+  /**
+   * Starts a task of the current generation. A failed collective op ends the generation, and any other error ends the
+   * worker.
+   */
+  function startTask(task: (work: GenerationWork) => Promise<void>): void {
+    const generation = current as ActiveGeneration;
     const { signal } = generation.controller;
-    generation.activity = doWork(generation.work).catch((error: unknown) => {
+    generation.activity = task(generation.work).catch((error: unknown) => {
       if (signal.aborted || link.ended.aborted) return;
       const { code = '', message, peer = -1 } = error as Error & { code?: string; peer?: number };
       if (code.startsWith('CIRCLET_COLLECTIVE_')) dispatch({ kind: 'broken', rank: peer, reason: message });
@@ -121,7 +131,7 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
   }
 
   async function unwind(): Promise<void> {
-    const generation = current as Current;
+    const generation = current as ActiveGeneration;
     await generation.activity;
     await generation.work.end(false);
     current = null;
@@ -154,10 +164,11 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
     leave.removeEventListener('abort', askToLeave);
     link.ended.removeEventListener('abort', onEnded);
     if (current !== null) {
-      const { controller, activity, work } = current as Current;
+      const { controller, activity, work } = current as ActiveGeneration;
       controller.abort(new AbandonedError(state.generation, 'this worker is exiting'));
       await activity;
-      // Of a worker that fails, its peers hear only when the coordinator has read why: with the end of the process.
+      // A failing worker keeps its sockets until it exits, so that the coordinator learns the cause before the peers
+      // report a lost rank.
       await work.end(!link.ended.aborted);
     }
   }

@@ -7,9 +7,10 @@ import type { StepObservers } from '../telemetry/step-reports.ts';
 const CONNECT_TIMEOUT_FACTOR = 2;
 
 /**
- * Forms the group of a generation from the sockets bound for it, which it takes over.
+ * Connects the process group of a generation, like `init_process_group` in PyTorch. The group takes over the bound
+ * sockets in `lanes`.
  *
- * @throws CollectiveError when a member does not appear; the signal's reason when it is aborted meanwhile
+ * @throws CollectiveError if a member does not connect, or the signal's reason if it is aborted first.
  */
 export async function formGroup(
   lanes: BoundLanes,
@@ -41,7 +42,7 @@ export async function formGroup(
   });
   return await new Promise<Group>((resolve, reject) => {
     const abort = (): void => {
-      // Its peers may never come: nobody waits for that. A group that is formed even so is no one's.
+      // The peers may never connect, so the abort does not wait for them. A group that still forms is closed.
       connecting.then((group) => group[Symbol.asyncDispose]()).catch(() => undefined);
       lanes[Symbol.dispose]();
       reject(signal.reason as Error);

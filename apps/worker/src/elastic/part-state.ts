@@ -7,34 +7,37 @@ import type { ControlBodies } from '@circlet/protocol';
  */
 export type Stage = 'building' | 'waiting' | 'forming' | 'ready' | 'training' | 'unwinding' | 'finished' | 'gone';
 
-/** A worker's part in a run, from one Join to the end of its connection. Plain data: what follows from an event is `step`. */
+/**
+ * The state of a worker's membership in a run, from its join to the end of its connection. The `step` function changes
+ * it.
+ */
 export interface PartState {
   readonly stage: Stage;
-  /** The one it is in, or was in last; 0: none. */
+  /** This is the current or most recent generation, or 0 before the first. */
   readonly generation: number;
 }
 
 export type PartEvent =
-  /** Data is open, programs are there. */
+  /** The worker has opened the data and compiled its graphs. */
   | { readonly kind: 'built' }
   | { readonly kind: 'prepare'; readonly record: ControlBodies['prepare'] }
-  /** The group is formed and the state taken over. */
+  /** The process group is connected and the training state is synchronized. */
   | { readonly kind: 'formed'; readonly ready: ControlBodies['ready'] }
   | { readonly kind: 'commit'; readonly generation: number }
   | { readonly kind: 'abandon'; readonly generation: number; readonly reason: string }
   | { readonly kind: 'drain'; readonly generation: number }
-  /** The group failed here, before anybody said so. `rank`: whom that was about; −1: nobody. */
+  /** A collective op failed on this worker. `rank` is the suspected peer, or −1 if there is none. */
   | { readonly kind: 'broken'; readonly rank: number; readonly reason: string }
   /** All ranks agreed to leave the generation after the step. */
   | { readonly kind: 'drained' }
-  /** What was going on in the generation has ended, and its group is gone. */
+  /** The generation's task has ended and its process group is closed. */
   | { readonly kind: 'unwound' }
   | { readonly kind: 'finished'; readonly finished: ControlBodies['finished'] }
-  /** A signal to this process. */
+  /** The process received a signal that asks it to leave. */
   | { readonly kind: 'leave'; readonly reason: string }
   | { readonly kind: 'goodbye' };
 
-type Say = {
+type SendEffect = {
   [K in 'ready' | 'suspect' | 'leaving' | 'finished']: {
     readonly kind: 'say';
     readonly message: K;
@@ -43,18 +46,18 @@ type Say = {
 }['ready' | 'suspect' | 'leaving' | 'finished'];
 
 export type PartEffect =
-  | Say
-  /** Say where this worker stands, as Available, after the generation. */
+  | SendEffect
+  /** Sends `available`, with this worker's training position after the given generation. */
   | { readonly kind: 'stand'; readonly generation: number }
   | { readonly kind: 'form'; readonly record: ControlBodies['prepare'] }
   | { readonly kind: 'train' }
-  /** End what is going on in the generation, now; then it is unwound. */
+  /** Aborts the generation's running task. An `unwound` event follows. */
   | { readonly kind: 'cancel'; readonly reason: string }
-  /** Dispose of the generation, in which nothing is going on any more; then it is unwound. */
+  /** Closes a generation that is already idle. An `unwound` event follows. */
   | { readonly kind: 'dissolve' }
-  /** Vote for leaving the generation after the step. */
+  /** Sets the commit flag that makes all ranks leave the generation after the step. */
   | { readonly kind: 'askToRegroup' }
-  /** The worker's part is over: it may go. */
+  /** Ends the state machine, so that the worker can exit. */
   | { readonly kind: 'go' };
 
 export interface PartDecision {

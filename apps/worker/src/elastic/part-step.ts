@@ -1,11 +1,12 @@
 import type { PartDecision, PartEvent, PartState } from './part-state.ts';
 
 /**
- * The worker's side of membership. Pure, as the coordinator's is; what is of another generation changes nothing, whenever it comes.
+ * Returns a worker's next membership state and the effects to perform. The function is pure, like the coordinator's,
+ * and ignores events of other generations whenever they arrive.
  */
 export function step(state: PartState, event: PartEvent): PartDecision {
   const { stage, generation } = state;
-  const isIn = stage === 'forming' || stage === 'ready' || stage === 'training';
+  const isMember = stage === 'forming' || stage === 'ready' || stage === 'training';
   switch (event.kind) {
     case 'built':
       return stage === 'building'
@@ -26,10 +27,10 @@ export function step(state: PartState, event: PartEvent): PartDecision {
       if (stage !== 'training' || event.generation !== generation) return unchanged(state);
       return { state, effects: [{ kind: 'askToRegroup' }] };
     case 'abandon':
-      if (!isIn || event.generation !== generation) return unchanged(state);
+      if (!isMember || event.generation !== generation) return unchanged(state);
       return { state: { ...state, stage: 'unwinding' }, effects: [{ kind: 'cancel', reason: event.reason }] };
     case 'broken': {
-      if (!isIn) return unchanged(state);
+      if (!isMember) return unchanged(state);
       const { rank, reason } = event;
       return {
         state: { ...state, stage: 'unwinding' },
@@ -55,8 +56,8 @@ export function step(state: PartState, event: PartEvent): PartDecision {
       if (stage === 'finished' || stage === 'gone') return unchanged(state);
       return { state, effects: [{ kind: 'say', message: 'leaving', body: { reason: event.reason } }] };
     case 'goodbye':
-      // Whoever asked to go is let go between two generations only.
-      if (isIn || stage === 'finished' || stage === 'gone') return unchanged(state);
+      // The coordinator dismisses a worker only between two generations.
+      if (isMember || stage === 'finished' || stage === 'gone') return unchanged(state);
       return { state: { ...state, stage: 'gone' }, effects: [{ kind: 'go' }] };
   }
 }

@@ -6,14 +6,14 @@ import type { RefusedBatch } from '../loop/step-facts.ts';
 
 type Prepare = ControlBodies['prepare'];
 
-/** Where this worker stands in the training, beside its weights. */
+/** A worker's training state apart from its tensors. It outlives each generation. */
 export interface RankState {
-  /** Whether the trainer has the run's state: it was in a generation, and has done nothing to it since. */
+  /** Whether the trainer holds the run's current weights and optimizer state, and so can pass them to other ranks. */
   hasState: boolean;
   readonly progress: Progress;
-  /** The step at which its replica was last healed; −∞: never. */
+  /** The step at which this rank's diverged weights were last overwritten with the majority's, or −∞. */
   healedAt: number;
-  /** Of the last generation. */
+  /** The batches that the last generation skipped because their loss or gradient was not finite. */
   refused: ControlBodies['available']['refused'][number][];
 }
 
@@ -21,12 +21,15 @@ export function noStanding(): RankState {
   return { hasState: false, progress: freshProgress(), healedAt: -Infinity, refused: [] };
 }
 
-/** Whoever is left tells of it when the generation ends: rank 0 may be lost with its word. */
+/**
+ * Records a skipped batch. Every rank reports these when the generation ends, because rank 0's report may be lost with
+ * it.
+ */
 export function noteRefused({ refused }: RankState, { step, batch, pending }: RefusedBatch): void {
   refused.push({ step, batch, loss: pending.loss, gradientNorm: pending.gradientNorm });
 }
 
-/** What a worker says of itself between two generations, but for its host. */
+/** Returns the training position that a worker reports between two generations. */
 export function whereItStands(
   { hasState, progress, refused }: RankState,
   { step }: Pick<Trainer, 'step'>,
@@ -34,30 +37,30 @@ export function whereItStands(
   return { hasState, step, batches: progress.position, refused };
 }
 
-/** How all ranks of a generation come to the same state. */
+/** The operations with which all ranks of a generation reach the same state. */
 export interface StandingDependencies {
-  /** Makes the replicas of all but these ranks equal. @throws where that cannot be */
-  readonly settle: (receivers: readonly number[]) => Promise<void>;
   /**
-   * Puts all ranks where a checkpoint was written, when nobody has the state. @returns the progress that it says, or null where
-   * there is none to go back to
+   * Compares the replicas of all ranks except `receivers`, and repairs those that differ. It throws if no majority
+   * agrees.
    */
+  readonly settle: (receivers: readonly number[]) => Promise<void>;
+  /** Restores a checkpoint on all ranks and returns its progress, or null if the run has no checkpoint. */
   readonly goBack: () => Promise<{ readonly progress: JsonValue } | null>;
-  /** Gives all ranks the weights that a training begins with, where they are not those of its seed. */
+  /** Gives all ranks the initial weights that do not follow from the seed, such as pretrained ones. */
   readonly begin: () => Promise<void>;
-  /** Told how much of the source's state has come, 0 to 1. */
+  /** Receives the fraction of the state that has been copied, from 0 to 1. */
   readonly onShare: (share: number) => void;
 }
 
 /**
- * Puts this rank where its generation goes on from. Every member calls it with the same record; afterwards all have the same state.
+ * Gives all members of a generation the same training state. Every member must call it with the same `prepare` message.
  *
- * Whoever is new receives it, and so does a rank that is behind: the last bucket of a step may have come through on others alone.
- *
- * Before that, those that have it make sure that it is the same on all of them: a copy of a wrong one would be one more voice for it.
+ * The source rank sends its state to new ranks, and to any rank that is a step behind because its last all-reduce was
+ * cut off. Before that, the ranks that have a state check that it is equal, since a copy of diverged weights could give
+ * them the majority. If no rank has a state, all restore a checkpoint or start from the initial weights.
  */
 export async function syncRankState(
-  standing: RankState,
+  rankState: RankState,
   trainer: Trainer,
   group: Group,
   record: Prepare,
@@ -65,24 +68,25 @@ export async function syncRankState(
 ): Promise<void> {
   const { source, receivers } = record;
   if (source >= 0) {
-    // Heard before the copy and taken with it: a rank whose copy breaks off still stands where its weights do.
-    const progress = await broadcastJson(group, source, standing.progress, 'progress');
+    // The progress is adopted only after the copy, so a rank whose copy is interrupted keeps the position of its old
+    // weights.
+    const progress = await broadcastJson(group, source, rankState.progress, 'progress');
     if (receivers.length > 0) {
       await settle(receivers);
       await copyState(trainer, group, source, receivers, onShare);
     }
-    Object.assign(standing.progress, progress);
+    Object.assign(rankState.progress, progress);
   } else {
     const restored = await goBack();
     if (restored !== null) {
-      Object.assign(standing.progress, decodeProgress(restored.progress, trainer.step));
+      Object.assign(rankState.progress, decodeProgress(restored.progress, trainer.step));
     } else {
-      // Of a training that nobody can go on with.
+      // No checkpoint exists, so the steps so far are lost.
       if (trainer.step > 0) trainer.startOver();
       await begin();
-      Object.assign(standing.progress, freshProgress());
+      Object.assign(rankState.progress, freshProgress());
     }
   }
-  standing.hasState = true;
-  standing.refused = [];
+  rankState.hasState = true;
+  rankState.refused = [];
 }

@@ -35,27 +35,31 @@ import { type ReplicaCheck, replicaCheck } from './replica-check.ts';
 import { replicaEvidence } from './replica-evidence.ts';
 
 export interface TakePartOptions {
-  /** Address of this host for its peers; absent: all peers are on this host. */
+  /** The address at which peers reach this host, or undefined if all peers are on this host. */
   readonly host: string | undefined;
-  /** How the members of a group know each other. */
+  /** How the members of a process group authenticate each other. */
   readonly mode: SecurityMode;
   readonly strangers: Pick<Strangers, 'onStranger'>;
-  /** Aborted, with the reason, by a signal to this process. */
+  /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;
-  /** For whoever started this worker by hand. */
+  /** Prints a message in the terminal of a worker that was started by hand. */
   readonly complain: (text: string) => void;
 }
 
-/** Often enough to tell busy from idle in some seconds; a look costs 0.1 ms. */
-const QUEUE_LOOK_MS = 100;
-/** As often as a heartbeat. */
-const PACE_MS = 1_000;
+/**
+ * The TCP send queues are sampled at this interval, which tells busy from idle within seconds. A sample costs 0.1 ms.
+ */
+const QUEUE_SAMPLE_MS = 100;
+/** Step timings are reported as often as heartbeats. */
+const STEP_TIMING_MS = 1_000;
 
 /**
- * Takes part in generations one after the other, as the coordinator says, until the training has ended or this worker is let go.
- * What follows from what is decided in `part/step.ts`; here is what it is done with.
+ * Trains in one generation after another, as the coordinator directs, until training has finished or this worker is
+ * dismissed. `state-machine.ts` makes the decisions, and this function connects them to the real trainer, sockets and
+ * checkpoints.
  *
- * @throws what ends the connection (`link.ended`), and any failure but those of a group, which end a generation only
+ * @throws The reason why the control connection ended, or any failure of a task. A failed collective op ends only the
+ * generation.
  */
 export async function takePart(
   worker: BuiltWorker,
@@ -66,7 +70,7 @@ export async function takePart(
 ): Promise<void> {
   const { metrics, data, recipe } = worker;
   const security = { mode, onStranger: strangers.onStranger };
-  const standing = noStanding();
+  const rankState = noStanding();
   const nowMs = (): number => performance.now();
   const flight = flightRecord(nowMs);
   // A worker that waits for the coordinator's disk or network is not hung.
@@ -77,12 +81,12 @@ export async function takePart(
   const saves = checkpointSaves({
     recipe,
     stepsPerEpoch: data.sampler.stepsPerEpoch,
-    progress: standing.progress,
+    progress: rankState.progress,
     runFolder,
     nowMs,
     tell: checkpointEvents(link, metrics),
   });
-  const tell: TellOfRestoring = (level, text) => link.send('note', { level, text });
+  const log: TellOfRestoring = (level, text) => link.send('note', { level, text });
   const sampled = timeline === null ? sampledTimeline(link) : null;
   let lanes: BoundLanes | null = null;
   let trainer: Trainer | null = null;
@@ -90,7 +94,7 @@ export async function takePart(
   using selfCheck = allReduceCheck(worker.engine);
 
   async function stand(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
-    // Once it has gone, another writes into the same folder.
+    // After this worker has left, another rank writes checkpoints into the same folder.
     if (leave.aborted) await saves.settled();
     const bound = await bindLanes({
       ...(host === undefined ? {} : { host }),
@@ -98,15 +102,15 @@ export async function takePart(
       peerTimeoutMs: link.peerTimeoutMs,
     });
     if (isOver) {
-      // The connection has ended meanwhile: nobody else would close them.
+      // The control connection ended during the bind, so no generation will close these sockets.
       bound[Symbol.dispose]();
       return null;
     }
     lanes = bound;
-    link.setPhase(here().step, 'waiting for the next generation');
+    link.setPhase(currentTrainer().step, 'waiting for the next generation');
     const { endpoints } = bound;
     return {
-      ...whereItStands(standing, here()),
+      ...whereItStands(rankState, currentTrainer()),
       endpoints: [...endpoints],
       arithmetic: [...worker.arithmetic],
       shardedHead: recipe.head.sharded,
@@ -118,16 +122,16 @@ export async function takePart(
     const { rank, members, generation } = record;
     flight.begin(generation);
     const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
-    const queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_LOOK_MS });
-    const send: Parameters<typeof tellPace>[0]['send'] = (said) => link.send('pace', said);
-    const pace = tellPace({ send, load: hostLoad(), queues, nowMs, intervalMs: PACE_MS });
+    const queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
+    const send: Parameters<typeof tellPace>[0]['send'] = (timing) => link.send('pace', timing);
+    const stepTiming = tellPace({ send, load: hostLoad(), queues, nowMs, intervalMs: STEP_TIMING_MS });
     const bound = lanes as BoundLanes;
     lanes = null;
     let group: Group | null = null;
     let replicas: ReplicaCheck | null = null;
     return {
       async form() {
-        link.setPhase(here().step, 'forming the group');
+        link.setPhase(currentTrainer().step, 'forming the group');
         metrics.takePlace(rank, generation);
         const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
         group = formed;
@@ -135,50 +139,50 @@ export async function takePart(
         if (recipe.head.sharded && record.source < 0) {
           // Re-sharding replaces the trainer, whose tensors a checkpoint in progress still reads.
           await unlessEnded(saves.settled(), signal);
-          standing.hasState = false;
+          rankState.hasState = false;
         }
-        const own = await worker.trainerAt({ rank, size: members.length });
-        trainer = own;
-        own.regroup(formed);
+        const rankTrainer = await worker.trainerAt({ rank, size: members.length });
+        trainer = rankTrainer;
+        rankTrainer.regroup(formed);
         const goBack = async (): Promise<RestoredState | null> => {
-          // What this rank still writes is the newest.
+          // A checkpoint that this rank is still writing is the newest one.
           await unlessEnded(saves.settled(), signal);
-          if (record.resumePath !== '') link.setPhase(own.step, 'restoring');
+          if (record.resumePath !== '') link.setPhase(rankTrainer.step, 'restoring');
           const download = { signal, onProgress: link.setShareDone };
-          await using checkpoint = rank === 0 ? await runFolder.checkpointToResume(tell, download) : null;
+          await using checkpoint = rank === 0 ? await runFolder.checkpointToResume(log, download) : null;
           if ((await ofRankZero(formed, 'resume', checkpoint === null ? 0 : 1)) === 0) return null;
-          link.setPhase(own.step, 'restoring');
-          const restored = await restoreAll(own, formed, checkpoint, link.setShareDone);
+          link.setPhase(rankTrainer.step, 'restoring');
+          const restored = await restoreAll(rankTrainer, formed, checkpoint, link.setShareDone);
           data.mustBeThatOf(restored.sampler);
           mustComputeAlike(restored, worker.arithmetic, recipe.precision === 'bf16');
-          mustGoFurther(own.step, data.totalSteps, (text) => rank === 0 && tell('note', text));
+          mustGoFurther(rankTrainer.step, data.totalSteps, (text) => rank === 0 && log('note', text));
           return restored;
         };
         if (record.receivers.length > 0) {
           const isReceiver = record.receivers.includes(rank);
-          link.setPhase(here().step, isReceiver ? 'receiving the state' : 'passing the state on');
+          link.setPhase(currentTrainer().step, isReceiver ? 'receiving the state' : 'passing the state on');
         }
-        const care = replicaCheck({
-          trainer: own,
+        const check = replicaCheck({
+          trainer: rankTrainer,
           group: formed,
-          standing,
+          standing: rankState,
           ended: signal,
           onDifference: (difference) => link.send('replicasDiffered', difference),
           keepEvidence: replicaEvidence(runFolder),
         });
-        replicas = care;
-        if (rank === 0 && record.source < 0) data.warnings.forEach((text) => tell('warn', text));
-        await syncRankState(standing, own, formed, record, {
-          settle: care.settle,
+        replicas = check;
+        if (rank === 0 && record.source < 0) data.warnings.forEach((text) => log('warn', text));
+        await syncRankState(rankState, rankTrainer, formed, record, {
+          settle: check.settle,
           goBack,
           async begin() {
-            await takeInitialWeights(own, formed, recipe, tell);
-            await initializeHead(own, formed, data, recipe, {
+            await takeInitialWeights(rankTrainer, formed, recipe, log);
+            await initializeHead(rankTrainer, formed, data, recipe, {
               signal,
               onBegin(numImages) {
                 link.setPhase(0, 'initializing the class weights');
                 if (rank === 0)
-                  tell('note', `The class weights are initialized from the embeddings of ${numImages} images.`);
+                  log('note', `The class weights are initialized from the embeddings of ${numImages} images.`);
               },
               onShare: link.setShareDone,
             });
@@ -187,17 +191,17 @@ export async function takePart(
         });
         return {
           generation,
-          planHash: own.planHash,
+          planHash: rankTrainer.planHash,
           dataFingerprint: data.fingerprint,
           engine: worker.engine.description,
           compute: worker.compute,
           metricsAddress: `${worker.page.origin}/metrics`,
           stepsPerEpoch: data.sampler.stepsPerEpoch,
           totalSteps: data.totalSteps,
-          firstStep: own.step,
+          firstStep: rankTrainer.step,
           numClasses: data.split.train.classes.length,
           numImages: data.split.train.items.length,
-          numParameters: own.numParameters,
+          numParameters: rankTrainer.numParameters,
           notes: [
             ...worker.notes,
             ...connectionNotes(formed, members),
@@ -205,17 +209,17 @@ export async function takePart(
             ...data.split.train.caveats,
             ...data.sampler.notes,
           ],
-          firstBatch: standing.progress.position,
+          firstBatch: rankState.progress.position,
         };
       },
       train: (wishes) =>
         trainGeneration({
           worker,
-          trainer: here(),
+          trainer: currentTrainer(),
           welcome,
           link,
-          observers: { metrics, timeline: timeline ?? sampled, flight, pace },
-          standing,
+          observers: { metrics, timeline: timeline ?? sampled, flight, pace: stepTiming },
+          standing: rankState,
           saves,
           runFolder,
           group: group as Group,
@@ -233,26 +237,31 @@ export async function takePart(
 
   const onEnded = (): void => {
     const { reason } = link.ended as { readonly reason: unknown };
-    // Nobody else is there to ask all workers and to write.
+    // The coordinator normally collects the flight records. Without it, each worker writes its own.
     if (!(reason instanceof CoordinatorGoneError)) return;
     const { runDirectory } = welcome;
-    const place = { runDirectory, ownFolder: join(homedir(), '.circlet'), cause: reason.message, rank: metrics.rank };
-    const file = writeLoneFlightRecord(place, flight);
+    const destination = {
+      runDirectory,
+      ownFolder: join(homedir(), '.circlet'),
+      cause: reason.message,
+      rank: metrics.rank,
+    };
+    const file = writeLoneFlightRecord(destination, flight);
     if (file !== null) complain(`This worker's last operations are recorded in ${file}`);
   };
   link.ended.addEventListener('abort', onEnded, { once: true });
 
-  /** Built before anything is said. */
-  const here = (): Trainer => trainer as Trainer;
+  /** The trainer is built before the state machine starts, so it is never null in these callbacks. */
+  const currentTrainer = (): Trainer => trainer as Trainer;
   link.setPhase(0, 'building');
   trainer = await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize });
   while (trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
-  using _telling = sendHeartbeatStatus(link, flight);
+  using _heartbeats = sendHeartbeatStatus(link, flight);
   try {
     await drivePart({
       link,
       stand,
-      whereInBatches: () => ({ batches: standing.progress.position, refused: standing.refused }),
+      whereInBatches: () => ({ batches: rankState.progress.position, refused: rankState.refused }),
       begin,
       leave,
       onFailure: () => link.send('flightRecord', flight.entries()),

@@ -17,7 +17,10 @@ import { type ControlBodies, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/proto
 import type { Trainer } from '@circlet/training';
 
 interface HeldOutOptions extends Required<EmbeddingOptions> {
-  /** Whether the ranks divide blocks instead of images. Then the images that are embedded together do not depend on the ranks. */
+  /**
+   * Whether the ranks divide whole batches instead of single images, so that the batches do not depend on the world
+   * size.
+   */
   readonly inBlocks: boolean;
   /** Called on a rank whose images or embeddings cannot be evaluated. All ranks then skip this evaluation. */
   readonly onSkipped: (error: Error) => void;
@@ -32,10 +35,11 @@ export interface HeldOutScores extends RetrievalScores {
 const FAILED = -1;
 
 /**
- * Embeds all unseen images, shared out over the ranks, and scores them on rank 0.
+ * Embeds the held-out images, divided among the ranks, and computes the retrieval metrics on rank 0.
  *
- * @param onEmbedded told of all embeddings on rank 0, once they are scored
- * @returns the scores on rank 0, null elsewhere, without held-out classes, and if the evaluation was skipped
+ * @param onEmbedded - Receives all embeddings on rank 0, after they were scored.
+ * @returns The metrics on rank 0. It is null on other ranks, without held-out classes, and if the evaluation was
+ * skipped.
  */
 export async function evaluateUnseen(
   trainer: Trainer,
@@ -52,19 +56,20 @@ export async function evaluateUnseen(
   const numUnits = Math.ceil(numImages / unit);
   const bound = (rank: number): number => Math.min(numImages, unit * Math.floor((rank * numUnits) / group.size));
   const first = bound(group.rank);
-  const share = Int32Array.from({ length: bound(group.rank + 1) - first }, (_, index) => first + index);
-  const own = await embedItems(trainer, (wanted) => heldOut.load(wanted), share, dimension, {
+  const localItems = Int32Array.from({ length: bound(group.rank + 1) - first }, (_, index) => first + index);
+  const local = await embedItems(trainer, (wanted) => heldOut.load(wanted), localItems, dimension, {
     signal,
     onShare,
   }).catch(skipEvaluation(onSkipped));
   const options = { name: 'evaluation', signal };
   const ones = Array.from({ length: group.size }, () => 1);
-  const counts = [...(await group.allGather(Int32Array.of(own?.items_N.length ?? FAILED), ones, options))];
-  if (own === null || counts.includes(FAILED)) return null;
-  const items_N = await group.allGather(own.items_N, counts, options);
+  const counts = [...(await group.allGather(Int32Array.of(local?.items_N.length ?? FAILED), ones, options))];
+  if (local === null || counts.includes(FAILED)) return null;
+  const items_N = await group.allGather(local.items_N, counts, options);
   const lengths = counts.map((count) => count * dimension);
   // A gather would make a copy even for one rank.
-  const embeddings = group.size === 1 ? own.embeddings_ND : await group.allGather(own.embeddings_ND, lengths, options);
+  const embeddings =
+    group.size === 1 ? local.embeddings_ND : await group.allGather(local.embeddings_ND, lengths, options);
   if (group.rank !== 0) return null;
   const all = { embeddings_ND: embeddings, items_N };
   const scores = await scoreUnseen(unseen, all, dimension).catch(skipEvaluation(onSkipped));
@@ -82,7 +87,10 @@ export function skipEvaluation(onSkipped: (error: Error) => void): (error: unkno
   };
 }
 
-/** The same retrieval by bare pixels; null where they would not fit into memory. */
+/**
+ * Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if the pixels do not fit in
+ * memory.
+ */
 export async function evaluateRawPixels(data: TrainingData, unseen: ImageDataset): Promise<RetrievalScores | null> {
   const { height, width, channels } = data.shape;
   const numValues = height * width * channels;

@@ -26,29 +26,29 @@ export interface Finish {
     options?: { readonly isBaseline?: boolean },
   ) => Promise<HeldOutScores | null>;
   readonly runFolder: RunFolder;
-  /** False when training was stopped: then only the weights are kept. */
+  /** This is false if the run was stopped early. The model is then saved but not evaluated. */
   readonly complete: boolean;
   readonly recipe: Pick<Recipe, 'model' | 'seed' | 'validation'>;
   readonly tell: TellOfRestoring;
   /** Is called before earlier weights are restored, because training cannot continue from those. */
   readonly onGoingBack: () => void;
-  /** Aborted when the generation is abandoned. */
+  /** This signal is aborted when the generation is abandoned. */
   readonly signal: AbortSignal;
 }
 
-/** Until a model that could not be written is tried again; doubled each time. */
+/** A failed write of the model is retried after this delay, which doubles each time. */
 const FIRST_RETRY_MS = 1_000;
 const LONGEST_RETRY_MS = 60_000;
-/** How soon a wish to stop is seen meanwhile. */
-const LOOK_MS = 200;
+/** While it waits to retry, the worker checks for a stop request at this interval. */
+const STOP_POLL_MS = 200;
 
 /**
- * Writes the model, then evaluates it on the held-out classes beside a raw-pixel baseline. The model is written first, so that
- * no failure of the evaluation can cost it. It is replaced by the weights of the best validation if those score higher, and with
- * `validation.keepPretrained` by the pretrained weights if those do.
+ * Saves the model, then evaluates it on the held-out classes beside a raw-pixel baseline. Saving comes first, so that a
+ * failed evaluation cannot lose the model. The weights of the best validation replace it if they score higher, and with
+ * `validation.keepPretrained` so do the pretrained weights.
  *
- * @returns the model's path, which rank 0 has written
- * @throws CheckpointWriteError on rank 0, when somebody stops the run before it could
+ * @returns The path of the model, which rank 0 has written.
+ * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
 export async function finishTraining(finish: Finish): Promise<string> {
   const { trainer, data, group, link, recipe } = finish;
@@ -95,13 +95,13 @@ async function evaluateBest(finish: Finish): Promise<HeldOutScores | null> {
   const last = await evaluate(validation ?? data.test);
   const isBetter = last !== null && best !== null && best.score > Math.fround(last[metricOf(recipe.validation)]);
   await using checkpoint = isBetter ? await openBest(finish, best) : null;
-  const goesBack = (await ofRankZero(group, 'best', checkpoint === null ? 0 : 1)) === 1;
-  if (goesBack) {
+  const restoresBest = (await ofRankZero(group, 'best', checkpoint === null ? 0 : 1)) === 1;
+  if (restoresBest) {
     finish.onGoingBack();
     await restoreAll(trainer, group, checkpoint);
     await writeModel(finish);
   }
-  return goesBack || validation !== null ? await evaluateTest(finish) : last;
+  return restoresBest || validation !== null ? await evaluateTest(finish) : last;
 }
 
 /** Puts the initial weights back and evaluates them. Weights that cannot be read any more cost a warning, not the trained model. */
@@ -145,30 +145,30 @@ async function writeModel(finish: Finish): Promise<string> {
       group.rank === 0
         ? runFolder.saveFile('model.safetensors', write, signal).then((saved) => (model = saved))
         : write(model);
-    const failure = await saving.then(() => null, unlessOfDisk);
-    if (failure !== null) await untilRetried(finish, failure, retryMs);
+    const failure = await saving.then(() => null, catchWriteError);
+    if (failure !== null) await waitForRetry(finish, failure, retryMs);
     if ((await ofRankZero(group, 'model', failure === null ? 1 : 0)) === 1) return model;
   }
 }
 
-/** @throws what no waiting helps against */
-function unlessOfDisk(error: unknown): CheckpointWriteError {
+/** Returns a write error, which a retry may cure, and rethrows any other error. */
+function catchWriteError(error: unknown): CheckpointWriteError {
   if (error instanceof CheckpointWriteError) return error;
   throw error;
 }
 
-/** @throws the failure, when somebody wants the run to stop */
-async function untilRetried(
+/** Waits for the next attempt, and throws `failure` if the run is asked to stop meanwhile. */
+async function waitForRetry(
   { link, trainer, tell, signal }: Finish,
   failure: CheckpointWriteError,
   retryMs: number,
 ): Promise<void> {
   const { step } = trainer;
   link.setPhase(step, 'waiting until the model can be written');
-  const hasTime = `The weights stay in memory, and the write is retried in ${retryMs / 1000} s`;
+  const retryNote = `The weights stay in memory, and the write is retried in ${retryMs / 1000} s`;
   if (!link.stopRequested)
-    tell('warn', `${failure.message}. ${hasTime}. If you stop the run before it succeeds, they are lost.`);
-  for (let waitedMs = 0; waitedMs < retryMs; waitedMs += LOOK_MS) {
+    tell('warn', `${failure.message}. ${retryNote}. If you stop the run before it succeeds, they are lost.`);
+  for (let waitedMs = 0; waitedMs < retryMs; waitedMs += STOP_POLL_MS) {
     if (link.stopRequested) {
       tell(
         'warn',
@@ -176,11 +176,14 @@ async function untilRetried(
       );
       throw failure;
     }
-    await sleep(LOOK_MS, undefined, { signal });
+    await sleep(STOP_POLL_MS, undefined, { signal });
   }
 }
 
-/** Its checkpoint may lie in the folder of the run before a resume, and be gone; it may have failed to be written; or be damaged. */
+/**
+ * Opens the checkpoint of the best validation, or warns and returns null. It may be corrupt, never written, or deleted
+ * with the folder of the run that this one resumed.
+ */
 async function openBest(
   { runFolder, signal, tell }: Finish,
   { step }: NonNullable<Progress['best']>,

@@ -1,6 +1,6 @@
 import type { Group } from '@circlet/collective';
 
-/** Rank 0's number, rounded to fp32, on every rank: what one of them knows and all must decide alike by. */
+/** Broadcasts one number from rank 0, rounded to fp32, so that all ranks base a decision on the same value. */
 export async function ofRankZero(group: Group, name: string, value: number): Promise<number> {
   const shared = Float32Array.of(value);
   await group.broadcast(shared, 0, { name, lane: 'urgent' });

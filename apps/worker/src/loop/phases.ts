@@ -1,14 +1,14 @@
 import type { StepPhase } from '@circlet/protocol';
 import type { PhaseTimes } from '../telemetry/step-timeline.ts';
 
-/** Times the phases of a step and says which one this worker is in. */
+/** Times the phases of a step, such as waiting for data, and reports the current one. */
 export interface Phases {
   run<T>(phase: StepPhase, step: number, body: () => Promise<T>): Promise<T>;
-  /** Seconds by phase since the last call. */
+  /** Returns the seconds spent in each phase since the last call. */
   take(): Record<string, number>;
 }
 
-/** @param onPhase told of every one that has ended */
+/** Creates the timer. `announce` is called when a phase starts, and `onPhase` when it ends. */
 export function stepPhases(
   announce: (step: number, phase: string) => void,
   onPhase: (times: PhaseTimes) => void = () => undefined,

@@ -5,18 +5,18 @@ import { copyState, type Trainer } from '@circlet/training';
 import type { TellOfRestoring } from '../checkpoint/restore.ts';
 
 /**
- * Gives all ranks the weights of the recipe's file, where it names one. Rank 0 alone looks there; the others receive. Every rank
- * must call it.
+ * Loads the recipe's initial weights, if it names a file, on rank 0 and broadcasts them. Every rank must call it.
  *
- * @throws WeightsError on rank 0 when the file is not that of the network; the others then wait until the group ends
+ * @throws WeightsError on rank 0 if the file does not match the network. The other ranks then wait until the group is
+ * aborted.
  */
 export async function takeInitialWeights(
   trainer: Trainer,
   group: Group,
   recipe: Pick<Recipe, 'model' | 'seed'>,
-  tell: TellOfRestoring,
+  log: TellOfRestoring,
 ): Promise<void> {
   if (recipe.model.initialWeights === null) return;
-  if (group.rank === 0) await putInitialWeights(trainer, recipe, tell);
+  if (group.rank === 0) await putInitialWeights(trainer, recipe, log);
   await copyState(trainer, group, 0);
 }

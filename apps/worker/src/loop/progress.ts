@@ -2,19 +2,19 @@ import { isCount } from '@circlet/common';
 import type { JsonValue } from '@circlet/training';
 import { TrainedFurtherError } from '../errors.ts';
 
-/** Where training stands beside the weights: saved with every checkpoint, the same on all ranks. */
+/** The training loop's counters. They are equal on all ranks, and every checkpoint stores them. */
 export interface Progress {
-  /** Batches taken from the global order since the start of training: applied steps and refused batches. */
+  /** The number of batches drawn since training began, whether they were applied or skipped. */
   position: number;
-  /** Of these, batches refused since the last applied step. */
+  /** The number of batches skipped since the last applied step, because their loss or gradient was not finite. */
   refusedInRow: number;
-  /** The best validation so far, and where its weights are. */
+  /** The best validation so far, with the path of its checkpoint. */
   best: { readonly step: number; readonly score: number; path: string } | null;
-  /** Validations since then. */
+  /** The number of validations since the best one, for early stopping. */
   validationsSinceBest: number;
-  /** Steps up to which validation was run, where it was due. */
+  /** The last step that was validated. */
   validated: number;
-  /** Steps up to which validation and checkpoint are done, where they were due. */
+  /** The last step whose validation and checkpoint, if any were due, are both done. */
   followed: number;
 }
 
@@ -27,16 +27,16 @@ export function encodeProgress({ position, best, validationsSinceBest }: Progres
 }
 
 /**
- * Of a checkpoint's metadata; what is not as it was written counts as not there.
+ * Reads the progress from a checkpoint's metadata. A missing or malformed field gets its initial value.
  *
- * @param step where it was written: whatever is done after a step was done
+ * @param step - The checkpoint's step, whose validation and checkpoint count as done.
  */
 export function decodeProgress(value: JsonValue | undefined, step: number): Progress {
   const { position, best, validationsSinceBest } = fieldsOf(value);
   return {
     ...freshProgress(),
     position: isCount(position) ? position : 0,
-    best: bestOf(best),
+    best: decodeBest(best),
     validationsSinceBest: isCount(validationsSinceBest) ? validationsSinceBest : 0,
     validated: step,
     followed: step,
@@ -44,7 +44,7 @@ export function decodeProgress(value: JsonValue | undefined, step: number): Prog
 }
 
 /**
- * A run that begins behind its last step would never come to it. One that begins at it has only its model to score and to write.
+ * Checks that a resumed checkpoint is not past the run's last step, and logs a note if nothing is left to train.
  *
  * @throws TrainedFurtherError
  */
@@ -57,7 +57,7 @@ export function mustGoFurther(step: number, totalSteps: number, note: (text: str
   );
 }
 
-function bestOf(value: JsonValue | undefined): Progress['best'] {
+function decodeBest(value: JsonValue | undefined): Progress['best'] {
   const { step, score, path } = fieldsOf(value);
   return isCount(step) && typeof score === 'number' && typeof path === 'string' ? { step, score, path } : null;
 }

@@ -1,16 +1,17 @@
 import type { Trainer, TrainingBatch } from '@circlet/training';
 
+/** The result of one applied optimizer step, for logs and metrics. */
 export interface StepFacts {
-  /** Its number, from 0. */
+  /** Steps are numbered from 0. */
   readonly step: number;
-  /** The number of its batch in the global order: larger once a batch was refused. */
+  /** The batch's index in the global order. It exceeds `step` once a batch has been skipped. */
   readonly batch: number;
   readonly pending: Awaited<ReturnType<Trainer['gradients']>>;
   readonly seconds: Readonly<Record<string, number>>;
 }
 
-/** A batch that no rank applied. */
+/** A batch that all ranks skipped, because its loss or gradient was not finite. */
 export interface RefusedBatch extends Pick<StepFacts, 'step' | 'batch' | 'pending'> {
-  /** This rank's. */
+  /** This rank's micro-batches. */
   readonly shards: readonly TrainingBatch[];
 }

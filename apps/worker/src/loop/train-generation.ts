@@ -38,33 +38,46 @@ export interface GenerationOptions {
   readonly group: Group;
   readonly replicas: ReplicaCheck;
   readonly wishes: () => Wishes;
-  /** Aborted when the generation is abandoned. */
+  /** This signal is aborted when the generation is abandoned. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Trains with one group until the training ends or another generation forms.
+ * Sets up the training loop for one process group (a generation) and runs it, until training ends or the members
+ * change.
  *
- * @returns what the worker says at the end of training; null when the generation was left for the next one
+ * @returns The `finished` message for the coordinator, or null if the ranks left for the next generation.
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
-  const { worker, trainer, welcome, link, observers, standing, saves, runFolder, group, replicas, wishes, signal } =
-    options;
+  const {
+    worker,
+    trainer,
+    welcome,
+    link,
+    observers,
+    standing: rankState,
+    saves,
+    runFolder,
+    group,
+    replicas,
+    wishes,
+    signal,
+  } = options;
   const { data, recipe, threads, engine } = worker;
-  const { progress } = standing;
+  const { progress } = rankState;
   const { rank, size, generation } = group;
   const dimension = recipe.model.embeddingDimension;
-  const own = planShards(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
-  data.deal(own);
+  const localMicroBatches = planShards(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
+  data.deal(localMicroBatches);
   const begin = performance.now();
-  const images = own.count * (recipe.batch.global / welcome.numShards);
+  const images = localMicroBatches.count * (recipe.batch.global / welcome.numShards);
   const { onLoaded, onStep, onRefused, onValidated } = stepReporting(link, observers, data, recipe, {
     images,
     rank,
     flops: trainer.flopsPerStep ?? 0,
   });
   const density = densityTeller({
-    send: (told) => link.send('density', told),
+    send: (message) => link.send('density', message),
     nowMs: () => performance.now(),
     isSpeaker: rank === 0,
     betweenImages: recipe.losses.some(isPairLevel),
@@ -79,8 +92,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     engine: engine.description,
     now: () => new Date(),
   });
-  const onShare = (share: number): void => {
-    link.setShareDone(share);
+  const onShare = (fraction: number): void => {
+    link.setShareDone(fraction);
     observers.flight.moved();
   };
   const evaluate: Finish['evaluate'] = (heldOut, { isBaseline = false } = {}) =>
@@ -99,7 +112,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       },
       heldOut === data.test && !isBaseline ? showRetrievals : undefined,
     );
-  // Pictures for the live page: that they cannot be made ends nothing.
+  // The dashboard's example retrievals are optional, so a failure here is only a warning.
   const showRetrievals = async (all: Embedded): Promise<void> => {
     const { unseen } = data.split;
     if (unseen === null) return;
@@ -141,13 +154,13 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     data,
     progress,
     onLoaded,
-    onStep(facts) {
-      onStep(facts);
-      record.add(facts);
-      density.step(facts.step, facts.pending);
+    onStep(result) {
+      onStep(result);
+      record.add(result);
+      density.step(result.step, result.pending);
     },
     onRefused(refused) {
-      noteRefused(standing, refused);
+      noteRefused(rankState, refused);
       onRefused(refused);
     },
     maxRefused: recipe.optimizer.maxRefused,
@@ -196,11 +209,11 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     complete,
     runFolder,
     recipe,
-    onGoingBack: () => (standing.hasState = false),
+    onGoingBack: () => (rankState.hasState = false),
     tell: (level, text) => link.send('note', { level, text }),
     signal,
   });
-  // Nobody leaves while another may still need it.
+  // No rank may exit while another still needs it for a collective op.
   await group.barrier({ name: 'end', signal });
   const skippedImages = data.skipped.map(({ id, reason }) => `${id}: ${reason}`);
   observers.timeline?.flush();

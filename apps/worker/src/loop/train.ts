@@ -9,103 +9,109 @@ import type { RefusedBatch, StepFacts } from './step-facts.ts';
 import { unlessEnded } from './unless-ended.ts';
 import type { Validation } from './validation.ts';
 
+/** The collaborators of the training loop. Tests and the cluster simulation pass their own. */
 export interface TrainingLoop {
   readonly trainer: Trainer;
   readonly data: TrainingData;
   readonly progress: Progress;
   readonly phases: Phases;
+  /** Returns this rank's flags (stop, save, a hash of its weights), which are all-reduced with the step's last gradient bucket. */
   readonly nextBallot: () => Promise<StepBallot>;
   /** Resolves when all ranks have called it. */
   readonly meet: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
   readonly replicas: ReplicaCheck;
-  /** Whenever the gradients of a step have begun. */
+  /** Compiles graphs for neighboring world sizes while the step runs. */
   readonly meanwhile: () => void;
   readonly ended: AbortSignal;
-  /** All save after this step because somebody asked for it. */
+  /** Is called when the ranks have agreed on a checkpoint that the user requested. */
   readonly onSaveVoted: () => void;
-  /** This rank has its images of a batch. From here on the step may count, whatever becomes of the rank. */
+  /** Is called when this rank's batch is loaded. From then on the step may be applied, even if this rank is lost. */
   readonly onLoaded: () => void;
-  /** One applied step. */
+  /** Is called after each applied step. */
   readonly onStep: (step: StepFacts) => void;
   readonly onRefused: (refused: RefusedBatch) => void;
-  /** Batches refused in a row before the run ends. */
+  /** The run fails after this many batches in a row whose loss or gradient is not finite. */
   readonly maxRefused: number;
-  /** Resolves when all that was said of refused batches is on the disk, with the file that has it. */
+  /** Waits until the skipped batches are recorded on disk, and returns the file that lists them. */
   readonly evidence: () => Promise<string>;
 }
 
-/** Votes in a row at which replicas differed that are equal when all of them is compared. */
-const MAX_DIFFERED = 5;
+/**
+ * The run fails if the weights' hashes differ this many times in a row although a full comparison finds no difference.
+ */
+const MAX_HASH_MISMATCHES = 5;
 
-/** How training ends, in this generation or for good. */
+/** The reason why the loop returned. */
 export type Ending =
   /** All steps were trained. */
   | 'complete'
-  /** Somebody asked to stop. */
+  /** The user or the scheduler stopped the run. */
   | 'stopped'
-  /** The generation ends: the next one goes on from here. */
+  /** The workers change, and the next generation continues from this step. */
   | 'drained';
 
 /**
- * The loop: data → gradients and vote → apply. Every rank decides the same, because votes are summed over all ranks and
- * validation scores are shared. What is due after the last step of another generation is done first.
+ * Runs the training loop: load a batch, compute and all-reduce the gradients, and apply them. All ranks take the same
+ * branches, because the commit flags are summed over the ranks and validation scores are broadcast. The loop starts
+ * with any validation or checkpoint that the previous generation left undone.
  */
 export async function train(loop: TrainingLoop): Promise<Ending> {
   const { trainer, data, progress, phases, nextBallot, checkpoints, replicas, ended } = loop;
-  let differedInRow = 0;
-  let vote: Pick<Vote, 'stop' | 'regroup'> = { stop: false, regroup: false };
+  let mismatchesInRow = 0;
+  let lastFlags: Pick<Vote, 'stop' | 'regroup'> = { stop: false, regroup: false };
   let wantsSave = false;
   for (;;) {
-    const isDone = await followUp(loop, { stop: vote.stop, save: wantsSave });
+    const isDone = await validateAndSave(loop, { stop: lastFlags.stop, save: wantsSave });
     if (isDone) return 'complete';
-    if (vote.stop) return 'stopped';
-    if (vote.regroup) {
-      // Who leaves ends the group: a rank whose last bucket is still on its way would be left a step behind.
+    if (lastFlags.stop) return 'stopped';
+    if (lastFlags.regroup) {
+      // A rank that leaves closes the group, which would leave a peer that still receives its last bucket a step
+      // behind.
       await loop.meet();
       return 'drained';
     }
     const { step } = trainer;
     const batch = progress.position;
-    const shards = await phases.run('waiting for data', step, () => unlessEnded(data.batches(batch), ended));
+    const microBatches = await phases.run('waiting for data', step, () => unlessEnded(data.batches(batch), ended));
     loop.onLoaded();
-    const { pending, decided } = await phases.run('gradients', step, async () => {
-      const ballot = await nextBallot();
-      const computing = trainer.gradients(shards, ended, ballot);
+    const { pending, decided: agreed } = await phases.run('gradients', step, async () => {
+      const commitFlags = await nextBallot();
+      const computing = trainer.gradients(microBatches, ended, commitFlags);
       loop.meanwhile();
-      return { pending: await computing, decided: ballot.outcome() };
+      return { pending: await computing, decided: commitFlags.outcome() };
     });
-    if (decided.differ) {
+    if (agreed.differ) {
       trainer.discard(pending);
-      if (++differedInRow >= MAX_DIFFERED) throw new ReplicasUnsteadyError(step, differedInRow);
+      if (++mismatchesInRow >= MAX_HASH_MISMATCHES) throw new ReplicasUnsteadyError(step, mismatchesInRow);
       await phases.run('replica audit', step, () => replicas.settle());
-      // Once more, the same batch: what was discarded came from unequal weights.
+      // The discarded gradients came from unequal weights, so the same batch is repeated.
       continue;
     }
-    differedInRow = 0;
-    vote = decided;
+    mismatchesInRow = 0;
+    lastFlags = agreed;
     progress.position++;
     if (!pending.finite) {
       trainer.discard(pending);
-      loop.onRefused({ step, batch, pending, shards });
+      loop.onRefused({ step, batch, pending, shards: microBatches });
       if (++progress.refusedInRow >= loop.maxRefused) {
         await checkpoints.finish();
         throw new NotFiniteError(step, progress.refusedInRow, await loop.evidence());
       }
-      // The same batch would give the same again: the next one is tried.
+      // The same batch would fail again, so it is skipped.
       continue;
     }
     progress.refusedInRow = 0;
     await phases.run('apply', step, () => trainer.apply(pending));
-    wantsSave = decided.save;
+    wantsSave = agreed.save;
     if (wantsSave) loop.onSaveVoted();
     loop.onStep({ step, batch, pending, seconds: phases.take() });
   }
 }
 
-/** Validation and checkpoint, where they are due after the steps so far. @returns whether training is done */
-async function followUp(
+/** Runs the validation and saves the checkpoint if they are due at this step. Returns whether training is complete. */
+async function validateAndSave(
   { trainer, data, progress, phases, validation, checkpoints, replicas }: TrainingLoop,
   { stop, save }: { readonly stop: boolean; readonly save: boolean },
 ): Promise<boolean> {
@@ -118,7 +124,7 @@ async function followUp(
   const isDone = validation.hasStalled || step === data.totalSteps;
   const isBest = validation.isBestAt(step);
   if (stop || (isNew && (isDone || isBest || save || checkpoints.isDue(step)))) {
-    // No replica that differs from the others is written to the disk.
+    // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
     const occasion = isDone ? 'complete' : stop ? 'stopped' : isBest ? 'best' : save ? 'asked' : 'due';
     await phases.run('checkpoint', step - 1, () => checkpoints.save(occasion));

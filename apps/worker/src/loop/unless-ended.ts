@@ -1,17 +1,17 @@
 /**
- * Waits for what cannot be told to stop, such as a decoder or a disk, until nobody wants it any more.
- * @throws the signal's reason
+ * Waits for a promise that cannot be cancelled, such as a decoder's or a disk's, but rejects as soon as the signal is
+ * aborted.
  */
-export async function unlessEnded<T>(promise: Promise<T>, ended: AbortSignal): Promise<T> {
-  ended.throwIfAborted();
+export async function unlessEnded<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  signal.throwIfAborted();
   let abort: () => void = () => undefined;
   const aborted = new Promise<never>((_resolve, reject) => {
-    abort = () => reject(ended.reason as Error);
-    ended.addEventListener('abort', abort, { once: true });
+    abort = () => reject(signal.reason as Error);
+    signal.addEventListener('abort', abort, { once: true });
   });
   try {
     return await Promise.race([promise, aborted]);
   } finally {
-    ended.removeEventListener('abort', abort);
+    signal.removeEventListener('abort', abort);
   }
 }

@@ -8,11 +8,11 @@ const RECALL_TOLERANCE = 0.01;
 
 export interface Validation {
   isDue(step: number): boolean;
-  /** Scores the weights as they are. */
+  /** Evaluates the current weights and updates the best score. */
   run(): Promise<void>;
-  /** Whether those of this step are the best so far and to be kept. */
+  /** Returns whether this step has the best score so far, and the recipe keeps the best checkpoint. */
   isBestAt(step: number): boolean;
-  /** Whether the best is so many validations back that the recipe ends training. */
+  /** Whether early stopping has run out of patience. */
   readonly hasStalled: boolean;
 }
 
@@ -22,11 +22,13 @@ export interface ValidationDependencies {
   readonly group: Group;
   readonly progress: Progress;
   readonly step: () => number;
-  /** Scores on rank 0, null elsewhere and where nothing is unseen. */
+  /** Returns the metrics on rank 0, and null on other ranks or without held-out classes. */
   readonly evaluate: () => Promise<RetrievalScores | null>;
 }
 
-/** Validation on unseen classes every so many steps, with the best one and early stop. */
+/**
+ * Validates on held-out classes at the recipe's interval, and tracks the best score for checkpoints and early stopping.
+ */
 export function periodicValidation(dependencies: ValidationDependencies): Validation {
   const { settings, stepsPerEpoch, group, progress, step, evaluate } = dependencies;
   const interval = settings.everySteps > 0 ? settings.everySteps : Math.round(settings.everyEpochs * stepsPerEpoch);
@@ -67,7 +69,7 @@ export function isWorseThan(
   return trained[metric] < pretrained[metric] || (recallLost > RECALL_TOLERANCE && numQueriesLost > 1);
 }
 
-/** Never for an interval of 0. */
+/** Returns whether a step is a multiple of the interval. An interval of 0 means never. */
 export function isMultiple(step: number, interval: number): boolean {
   return interval > 0 && step % interval === 0;
 }

@@ -1,19 +1,20 @@
 import { probeGroup, type Rendezvous } from './group.ts';
 
-/** What two workers of one host can do for each other. */
+/** The result of `circlet doctor`'s test of an all-reduce between two workers on one host. */
 export interface MemoryProbe {
-  /** Whether they map each other's memory. */
+  /** Whether the two workers can use shared memory. */
   readonly sharesMemory: boolean;
-  /** Of the buffer, in an all-reduce of two. */
+  /** The buffer's size divided by the duration of the all-reduce. */
   readonly bytesPerSecond: number;
 }
 
-/** 16 MB: some dozen buckets. */
+/** The buffer has 16 MB, as much as about a dozen gradient buckets. */
 const ELEMENTS = 4_000_000;
 const ROUNDS = 5;
 
 /**
- * Forms a group with another such process and sums a buffer: the fastest of some rounds, because whatever else runs only adds.
+ * Times an all-reduce with one other probe process. It keeps the fastest round, because other load can only slow a
+ * round down.
  *
  * @throws ConnectError, PeerLostError
  */

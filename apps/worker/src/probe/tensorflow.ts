@@ -23,23 +23,23 @@ export function factsOf(runtime: Runtime): RuntimeFacts {
   return { version: runtime.version, gpus, cuda: gpus > 0 ? cudaFacts() : null };
 }
 
-/** What `circlet doctor` asks of TensorFlow, in a process of its own. */
+/** The result of `circlet doctor`'s test of TensorFlow, which runs in a separate process. */
 export interface TensorflowProbe extends RuntimeFacts {
   readonly directory: string;
   readonly source: string;
   /** Whether bf16 programs are computed in bf16. */
   readonly isBf16Native: boolean;
-  /** From the start of the libraries to the first product. */
+  /** The time from loading the libraries to the first matrix product. */
   readonly seconds: number;
 }
 
-/** Of a product whose sums are exact in fp32. */
+/** The test multiplies square matrices of this size, whose sums are exact in fp32. */
 const SIDE = 256;
 
 /**
- * Loads TensorFlow and computes a product on the device that it prefers: a GPU may be listed and fail.
+ * Loads TensorFlow and checks a matrix product on its default device, because a GPU can be listed and still fail.
  *
- * @throws RuntimeMissingError, RuntimeLoadError, Error where the product is wrong
+ * @throws RuntimeMissingError, RuntimeLoadError, or an Error if the product is wrong.
  */
 export async function probeTensorflow(): Promise<TensorflowProbe> {
   const begin = performance.now();

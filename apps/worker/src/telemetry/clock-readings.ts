@@ -1,10 +1,13 @@
 import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
 
-/** This worker's clock, read beside the coordinator's again and again. */
+/**
+ * Measures the offset between this worker's clock and the coordinator's, so that the timelines of all ranks can be
+ * aligned.
+ */
 export interface ClockReadings extends Disposable {
-  /** What the coordinator said to a question. */
+  /** Records the coordinator's reply to a clock query. */
   answered(answer: ControlBodies['clockAnswer']): void;
-  /** Those since the last call. */
+  /** Returns the readings since the last call. */
   take(): readonly ClockReading[];
 }
 
@@ -14,12 +17,12 @@ export interface ClockReadingsDependencies {
   readonly intervalMs: number;
 }
 
-/** Asks the coordinator for its time at once and at every interval from then on. */
+/** Queries the coordinator's clock now and then at every interval. */
 export function readClocks({ ask, nowMs, intervalMs }: ClockReadingsDependencies): ClockReadings {
   let readings: ClockReading[] = [];
   const question = (): void => ask({ askedMs: nowMs() });
   question();
-  const asking = setInterval(question, intervalMs);
+  const timer = setInterval(question, intervalMs);
   return {
     answered({ askedMs, coordinatorMs }) {
       readings.push(clockReading(askedMs, coordinatorMs, nowMs()));
@@ -29,6 +32,6 @@ export function readClocks({ ask, nowMs, intervalMs }: ClockReadingsDependencies
       readings = [];
       return taken;
     },
-    [Symbol.dispose]: () => clearInterval(asking),
+    [Symbol.dispose]: () => clearInterval(timer),
   };
 }

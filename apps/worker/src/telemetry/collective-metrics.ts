@@ -1,7 +1,10 @@
 import type { CollectiveReport, Wait } from '@circlet/collective';
 import { Counter, Histogram, type Registry } from 'prom-client';
 
-/** What a worker's collectives take, and whom they wait for. */
+/**
+ * The Prometheus metrics of a worker's collective ops: their durations, their bytes, and the time spent waiting for
+ * each peer.
+ */
 export interface CollectiveMetrics {
   collective(report: CollectiveReport): void;
   wait(wait: Wait): void;
@@ -10,13 +13,16 @@ export interface CollectiveMetrics {
   readonly waiting: Counter;
 }
 
-/** From 0.1 ms (a barrier within a host) to 13 s (a large gradient over a slow network), factor 4. */
+/**
+ * The buckets grow by a factor of 4, from 0.1 ms (a barrier within a host) to 13 s (a large gradient over a slow
+ * network).
+ */
 const BUCKETS = [0.0001, 0.0004, 0.0016, 0.0064, 0.0256, 0.1024, 0.4096, 1.6384, 6.5536, 13.1072];
 
-/** @param rank this worker's, now: in another generation the same two may have other ranks */
+/** Registers the metrics. `rank` returns the worker's current rank, which can change between generations. */
 export function collectiveMetrics(registry: Registry, rank: () => number): CollectiveMetrics {
   const registers = [registry];
-  // Names are few: one for each bucket and port that the recipe fixes.
+  // The label has few values, because the recipe fixes the gradient buckets and the other ops.
   const durations = new Histogram({
     name: 'circlet_collective_duration_seconds',
     help: 'Duration of one collective op by bucket or op name, including the wait for peers.',
@@ -42,7 +48,7 @@ export function collectiveMetrics(registry: Registry, rank: () => number): Colle
     labelNames: ['algorithm'],
     registers,
   });
-  // Peers are a rank's neighbours: two in a ring, some log N where buffers are halved; "all" at a barrier in shared memory.
+  // A rank waits for two peers in a ring, about log N in halving-doubling, and "all" at a shared-memory barrier.
   const waiting = new Counter({
     name: 'circlet_collective_waiting_seconds_total',
     help: 'Time spent in collective ops waiting to "receive" from a peer, to "send" to one, or for "everybody".',
@@ -54,10 +60,10 @@ export function collectiveMetrics(registry: Registry, rank: () => number): Colle
     busBytes,
     waiting,
     collective({ name, lane, algorithm, bytes: numBytes, busBytes: numBusBytes, beginMs, endMs }) {
-      const took = (endMs - beginMs) / 1000;
-      durations.observe({ bucket: name, lane }, took);
+      const durationSeconds = (endMs - beginMs) / 1000;
+      durations.observe({ bucket: name, lane }, durationSeconds);
       bytes.inc({ bucket: name, lane }, numBytes);
-      seconds.inc({ algorithm }, took);
+      seconds.inc({ algorithm }, durationSeconds);
       busBytes.inc({ algorithm }, numBusBytes);
     },
     wait({ kind, peer, beginMs, endMs }) {

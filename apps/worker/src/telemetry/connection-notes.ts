@@ -1,6 +1,6 @@
 import { describePlan, type Group } from '@circlet/collective';
 
-/** What a user should know about how the workers are connected. */
+/** Returns log lines that name the all-reduce algorithm, with a warning if workers on one host cannot share memory. */
 export function connectionNotes(
   group: Pick<Group, 'size' | 'sharesMemory' | 'plan'>,
   members: readonly { readonly host: string }[],

@@ -5,22 +5,27 @@ type Entry = ControlBodies['flightRecord']['entries'][number];
 type Waiting = ControlBodies['whereabouts']['waiting'][number];
 
 /**
- * The last that this worker did, always kept: phases of steps, and collectives with what they wait for. An entry is a reference to
- * what is being done, not a copy, so that keeping it costs next to nothing and it is as new as can be when it is read.
+ * A ring buffer of this worker's last step phases and collective ops, like PyTorch's NCCL flight recorder. It explains
+ * hangs. An entry refers to the live operation instead of copying it, so recording is nearly free and an entry is
+ * current when it is read.
  */
 export interface FlightRecord {
-  /** What follows is of this generation. */
+  /** Starts a generation, to which the following entries belong. */
   begin(generation: number): void;
-  /** A phase of a step has begun, and the one before it ended. */
+  /** Ends the current phase of a step and starts the next. */
   phase(step: number, phase: string): void;
-  /** The phase has come on by itself, without a collective: another block of images, say. */
+  /**
+   * Records progress that involves no collective op, such as another batch of an evaluation, so that the phase does not
+   * look hung.
+   */
   moved(): void;
-  /** Until it is disposed of, the whereabouts name this in the place of the phase, which goes on. */
-  meanwhile(what: string): Disposable;
-  /** A collective's turn has come. */
+  /** Reports `label` instead of the current phase until the result is disposed of. */
+  meanwhile(label: string): Disposable;
+  /** Records a collective op that has started. */
   collective(activity: Readonly<CollectiveActivity>): void;
+  /** Returns the current phase, its idle time and the pending waits, for the coordinator's hang detection. */
   whereabouts(): ControlBodies['whereabouts'];
-  /** Oldest first. */
+  /** Returns all entries, oldest first. */
   entries(): ControlBodies['flightRecord'];
 }
 
@@ -31,57 +36,62 @@ interface PhaseActivity {
   endMs: number | null;
 }
 
-interface Kept {
+interface RingEntry {
   readonly generation: number;
   readonly step: number;
   readonly activity: PhaseActivity | Readonly<CollectiveActivity>;
 }
 
-/** Some ten steps of a network with ten buckets. In a message some 30 kB. */
+/** This holds about ten steps of a network with ten gradient buckets, and makes a message of about 30 kB. */
 const CAPACITY = 256;
 
 export function flightRecord(nowMs: () => number): FlightRecord {
-  const ring: Kept[] = [];
+  const ring: RingEntry[] = [];
   let next = 0;
   let [generation, step] = [0, 0];
-  const begun = (phase: string, beginMs: number): PhaseActivity => ({ phase, beginMs, movedMs: beginMs, endMs: null });
-  let current = begun('building', nowMs());
-  let beside: string | null = null;
-  const keep = (activity: Kept['activity']): void => {
+  const newPhase = (phase: string, beginMs: number): PhaseActivity => ({
+    phase,
+    beginMs,
+    movedMs: beginMs,
+    endMs: null,
+  });
+  let current = newPhase('building', nowMs());
+  let phaseOverride: string | null = null;
+  const append = (activity: RingEntry['activity']): void => {
     ring[next] = { generation, step, activity };
     next = (next + 1) % CAPACITY;
   };
-  const inOrder = (): Kept[] => [...ring.slice(next), ...ring.slice(0, next)];
-  const change = (phase: string): void => {
+  const inOrder = (): RingEntry[] => [...ring.slice(next), ...ring.slice(0, next)];
+  const switchPhase = (phase: string): void => {
     const at = nowMs();
     current.endMs = at;
-    current = begun(phase, at);
+    current = newPhase(phase, at);
   };
   return {
     begin(next) {
       generation = next;
-      change('building');
+      switchPhase('building');
     },
-    phase(of, phase) {
-      change(phase);
-      step = of;
-      keep(current);
+    phase(nextStep, phase) {
+      switchPhase(phase);
+      step = nextStep;
+      append(current);
     },
     moved: () => void (current.movedMs = nowMs()),
-    meanwhile(what) {
-      beside = what;
+    meanwhile(label) {
+      phaseOverride = label;
       return {
         [Symbol.dispose]() {
-          beside = null;
+          phaseOverride = null;
           current.movedMs = nowMs();
         },
       };
     },
-    collective: keep,
+    collective: append,
     whereabouts() {
       const at = nowMs();
-      const collectives = ring.flatMap(({ generation: of, activity }) =>
-        of === generation && 'lane' in activity ? [activity] : [],
+      const collectives = ring.flatMap(({ generation: entryGeneration, activity }) =>
+        entryGeneration === generation && 'lane' in activity ? [activity] : [],
       );
       const moved = collectives.map(({ movedMs, endMs }) => Math.max(movedMs, endMs ?? 0));
       const waiting = collectives
@@ -90,14 +100,14 @@ export function flightRecord(nowMs: () => number): FlightRecord {
       return {
         generation,
         step,
-        phase: beside ?? current.phase,
+        phase: phaseOverride ?? current.phase,
         idleSeconds: (at - Math.max(current.movedMs, ...moved)) / 1000,
         waiting,
       };
     },
     entries() {
       const at = nowMs();
-      return { entries: inOrder().map((kept) => entryOf(kept, at)) };
+      return { entries: inOrder().map((entry) => entryOf(entry, at)) };
     },
   };
 }
@@ -119,7 +129,7 @@ function waitingOf(
   return { name, lane, sequence, phase, chunk, kind, peer: peer ?? -1, seconds: (atMs - sinceMs) / 1000 };
 }
 
-function entryOf({ generation, step, activity }: Kept, atMs: number): Entry {
+function entryOf({ generation, step, activity }: RingEntry, atMs: number): Entry {
   const { beginMs, endMs } = activity;
   const times = { beganAgo: (atMs - beginMs) / 1000, endedAgo: endMs === null ? -1 : (atMs - endMs) / 1000 };
   if (!('lane' in activity)) {

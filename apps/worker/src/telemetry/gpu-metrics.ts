@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { Gauge, type Registry } from 'prom-client';
 
-/** What the driver says of one GPU; null: it does not tell. */
+/** One GPU's row in the output of `nvidia-smi`. A value is null if the driver does not report it. */
 export interface GpuReading {
   readonly index: string;
-  /** Share of the last sampling period in which some kernel ran. */
+  /** The fraction of the last sampling period in which a kernel ran. */
   readonly utilization: number | null;
   readonly usedBytes: number | null;
   readonly totalBytes: number | null;
@@ -20,11 +20,11 @@ export interface GpuMetrics {
   readonly power: Gauge;
 }
 
-/** Asking takes the driver some 50 ms in a process of its own. */
+/** Each query starts a process and takes about 50 ms. */
 const INTERVAL_MS = 5_000;
-const ASK_MS = 4_000;
+const QUERY_TIMEOUT_MS = 4_000;
 
-/** The columns of `readings`, in order. */
+/** `parseGpuReadings` expects these columns in this order. */
 const QUERY = 'index,utilization.gpu,memory.used,memory.total,temperature.gpu,power.draw';
 
 export function gpuMetrics(registry: Registry): GpuMetrics {
@@ -59,8 +59,8 @@ export function gpuMetrics(registry: Registry): GpuMetrics {
     temperature,
     power,
     read(gpus) {
-      for (const { index: gpu, utilization: share, usedBytes, totalBytes, celsius, watts } of gpus) {
-        if (share !== null) utilization.set({ gpu }, share);
+      for (const { index: gpu, utilization: fraction, usedBytes, totalBytes, celsius, watts } of gpus) {
+        if (fraction !== null) utilization.set({ gpu }, fraction);
         if (usedBytes !== null) memory.set({ gpu, state: 'used' }, usedBytes);
         if (totalBytes !== null) memory.set({ gpu, state: 'total' }, totalBytes);
         if (celsius !== null) temperature.set({ gpu }, celsius);
@@ -70,28 +70,28 @@ export function gpuMetrics(registry: Registry): GpuMetrics {
   };
 }
 
-/** Asks the driver now and then about the GPUs that this process may see. Where it does not answer, nothing is told. */
-export function watchGpus(visible: string | undefined, tell: (gpus: readonly GpuReading[]) => void): Disposable {
+/** Polls `nvidia-smi` for the given GPU, or for all of them. A query that fails reports nothing. */
+export function watchGpus(visible: string | undefined, onReadings: (gpus: readonly GpuReading[]) => void): Disposable {
   const ids = visible === undefined || visible === '' ? [] : [`--id=${visible}`];
-  const ask = (): void => {
+  const query = (): void => {
     const args = [...ids, `--query-gpu=${QUERY}`, '--format=csv,noheader,nounits'];
-    execFile('nvidia-smi', args, { timeout: ASK_MS }, (error, text) => {
-      if (error === null) tell(readings(text));
+    execFile('nvidia-smi', args, { timeout: QUERY_TIMEOUT_MS }, (error, text) => {
+      if (error === null) onReadings(readings(text));
     });
   };
-  ask();
-  const asking = setInterval(ask, INTERVAL_MS);
-  asking.unref();
-  return { [Symbol.dispose]: () => clearInterval(asking) };
+  query();
+  const timer = setInterval(query, INTERVAL_MS);
+  timer.unref();
+  return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
-/** `0, 97, 40536, 81559, 61, 412.10`; MiB, %, °C, W. What a GPU does not tell is `[N/A]`. */
+/** Parses rows such as `0, 97, 40536, 81559, 61, 412.10`, in %, MiB, °C and W. An unsupported value is `[N/A]`. */
 export function readings(text: string): GpuReading[] {
   const rows = text.split('\n').map((line) => line.split(',').map((cell) => cell.trim()));
   return rows
     .filter(([index = '']) => /^\d+$/.test(index))
     .map(([index = '', ...cells]) => {
-      const [percent = null, used = null, total = null, celsius = null, watts = null] = cells.map(numberOf);
+      const [percent = null, used = null, total = null, celsius = null, watts = null] = cells.map(parseCell);
       const [utilization, usedBytes, totalBytes] = [
         scaled(percent, 0.01),
         scaled(used, 2 ** 20),
@@ -101,7 +101,7 @@ export function readings(text: string): GpuReading[] {
     });
 }
 
-function numberOf(cell: string): number | null {
+function parseCell(cell: string): number | null {
   return /^-?\d+(\.\d+)?$/.test(cell) ? Number(cell) : null;
 }
 

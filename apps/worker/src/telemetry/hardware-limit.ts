@@ -2,20 +2,20 @@ import { type Engine, productRate, type ProgramDefinition } from '@circlet/tenso
 import * as tf from '@tensorflow/tfjs-core';
 
 interface Size {
-  /** Of the square matrices. */
+  /** The size of the square matrices. */
   readonly side: number;
-  /** Products in a run. */
+  /** The number of products in one run. */
   readonly chain: number;
 }
 
-/** 1 GFLOP a run, some 10 ms of a core. */
+/** A run has 1 GFLOP, which takes a CPU core about 10 ms. */
 const ON_CPU: Size = { side: 512, chain: 4 };
-/** 2 TFLOP a run, some 10 ms. */
+/** A run has 2 TFLOP, which takes a GPU about 10 ms. */
 const ON_GPU: Size = { side: 4096, chain: 16 };
 
 /**
- * What the hardware of this worker can do at most: the fastest of a few runs of large matrix products, on the engine that trains, in its
- * precision, on its threads. In floating-point operations a second.
+ * Measures this worker's peak FLOP/s, against which its utilization is reported. It takes the fastest of a few runs of
+ * large matrix products, with the engine, precision and threads that training uses.
  */
 export function hardwareLimit(
   engine: Engine,

@@ -5,18 +5,19 @@ import { formatFlightRecordFile, tellsOfTraining } from '@circlet/protocol';
 import type { FlightRecord } from './flight-record.ts';
 
 export interface LoneFlightRecordOptions {
-  /** The run's, where this host has it. */
+  /** The record goes to the run folder if this host can write there. */
   readonly runDirectory: string;
-  /** A folder of this host for where it has not; made if need be. */
+  /** Otherwise it goes to this local folder, which is created if needed. */
   readonly ownFolder: string;
-  /** Why the worker ends, in a sentence. */
+  /** A sentence that says why the worker ends. */
   readonly cause: string;
   readonly rank: number;
 }
 
 /**
- * Writes what this worker did last, as the coordinator does for all of them where it still can. Nothing before the first step.
- * @returns the file; null where there is none
+ * Writes this worker's flight record to a file, for when the coordinator is lost and cannot collect it.
+ *
+ * @returns The path, or null if no step has begun or neither folder can be written.
  */
 export function writeLoneFlightRecord(options: LoneFlightRecordOptions, flight: FlightRecord): string | null {
   const { runDirectory, ownFolder, cause, rank } = options;
@@ -25,20 +26,21 @@ export function writeLoneFlightRecord(options: LoneFlightRecordOptions, flight: 
   const whereabouts = { secondsAgo: 0, ...flight.whereabouts() };
   const worker = { rank, host: hostname(), pid: process.pid, whereabouts, record: { secondsAgo: 0, ...record } };
   const text = formatFlightRecordFile(cause, [worker], new Date());
-  const places = [
+  const candidates = [
     () => join(runDirectory, `flight-record-rank-${rank}.json`),
     () => {
       mkdirSync(ownFolder, { recursive: true });
       return join(ownFolder, `flight-record-${basename(runDirectory)}-rank-${rank}.json`);
     },
   ];
-  for (const place of places) {
+  for (const candidate of candidates) {
     try {
-      const path = place();
+      const path = candidate();
       writeFileSync(path, text);
       return path;
     } catch {
-      // The next one. The worker's reason to end is said anyway, and is not this.
+      // The next folder is tried. This error is not logged, because it would distract from the reason why the worker
+      // ends.
     }
   }
   return null;

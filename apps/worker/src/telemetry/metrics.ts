@@ -3,12 +3,12 @@ import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom
 import { type CollectiveMetrics, collectiveMetrics } from './collective-metrics.ts';
 import { type GpuMetrics, gpuMetrics } from './gpu-metrics.ts';
 
-/** One worker's view of the training, for Prometheus. */
+/** A worker's Prometheus metrics. */
 export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'wait'> {
   readonly registry: Registry;
-  /** In the last generation; −1: in none so far. */
+  /** The rank in the most recent generation, or −1 before the first. */
   readonly rank: number;
-  /** What the coordinator adds up over all workers. */
+  /** The coordinator sums these metrics over all workers. */
   readonly parts: {
     readonly phases: Histogram;
     readonly waiting: Counter;
@@ -20,44 +20,47 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
     readonly collectives: CollectiveMetrics;
     readonly gpus: GpuMetrics;
   };
-  /** The run that this worker has joined, by the name of its folder. */
+  /** Labels all metrics with the name of the run's folder. */
   belongTo(run: string): void;
-  /** What the hardware can do at most, in floating-point operations a second. */
+  /** Records the device's measured peak FLOP/s. */
   limit(flopsPerSecond: number): void;
-  /** In another generation. */
+  /** Labels all metrics with the rank that this worker has in a new generation. */
   takePlace(rank: number, generation: number): void;
-  step(facts: StepMetrics): void;
+  step(step: StepMetrics): void;
   refused(): void;
   stranger(reason: StrangerReason): void;
-  /** One that was due; `seconds` from its beginning to its name, where it was saved. */
+  /** Counts a checkpoint's outcome. For a saved one, `seconds` is the time from its start to its final rename. */
   checkpoint(outcome: 'saved' | 'failed' | 'left out', seconds?: number): void;
 }
 
 export interface StepMetrics {
   readonly seconds: Readonly<Record<string, number>>;
-  /** In which gradients were summed over ranks; of these, behind the backward pass. */
+  /** The total time of the gradient all-reduce. `hiddenSeconds` of it overlapped the backward pass. */
   readonly allReduceSeconds: number;
   readonly hiddenSeconds: number;
-  /** For other ranks, with nothing to compute: before, in and behind the passes. */
+  /** The time in which this rank was idle and waited for other ranks. */
   readonly waitedSeconds: number;
   readonly loss: number;
   readonly learningRate: number;
-  /** Trained by this worker in the step. */
+  /** The number of images that this worker trained on in the step. */
   readonly images: number;
-  /** Broken images so far. */
+  /** The number of corrupt images so far. */
   readonly skipped: number;
-  /** Of this worker's convolutions and matrix products in the step. */
+  /** The floating-point operations of this worker's convolutions and matrix products in the step. */
   readonly flops: number;
 }
 
-/** From 10 ms (small nets on a GPU) to 40 s (ResNet100 on few cores), factor 2. */
+/** The buckets double from 10 ms (a small network on a GPU) to 40 s (ResNet100 on a few cores). */
 const STEP_BUCKETS = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12, 10.24, 20.48, 40.96];
-/** From 50 ms (small nets, a fast disk) to 14 min (large heads, a slow one), factor 4. */
+/**
+ * The buckets grow by a factor of 4, from 50 ms (a small network on a fast disk) to 14 minutes (a large head on a slow
+ * one).
+ */
 const WRITE_BUCKETS = [0.05, 0.2, 0.8, 3.2, 12.8, 51.2, 204.8, 819.2];
 
 export function workerMetrics(): WorkerMetrics {
   const registry = new Registry();
-  let place = -1;
+  let currentRank = -1;
   const registers = [registry];
   collectDefaultMetrics({ register: registry });
   const phases = new Histogram({
@@ -121,7 +124,7 @@ export function workerMetrics(): WorkerMetrics {
     help: 'Peak FLOP/s of large matrix products on this worker in the precision of the recipe, measured at startup.',
     registers,
   });
-  const collectives = collectiveMetrics(registry, () => place);
+  const collectives = collectiveMetrics(registry, () => currentRank);
   const gpus = gpuMetrics(registry);
   const checkpoints = new Counter({
     name: 'circlet_worker_checkpoints_total',
@@ -141,8 +144,11 @@ export function workerMetrics(): WorkerMetrics {
     registers,
   });
   let run = '';
-  const label = (): void =>
-    registry.setDefaultLabels({ ...(run === '' ? {} : { run }), ...(place < 0 ? {} : { rank: String(place) }) });
+  const updateLabels = (): void =>
+    registry.setDefaultLabels({
+      ...(run === '' ? {} : { run }),
+      ...(currentRank < 0 ? {} : { rank: String(currentRank) }),
+    });
   return {
     registry,
     parts: { phases, waiting, allReduce, flops, hardwareLimit, brokenImages: skipped, strangers, collectives, gpus },
@@ -151,34 +157,34 @@ export function workerMetrics(): WorkerMetrics {
     limit: (flopsPerSecond) => hardwareLimit.set(flopsPerSecond),
     belongTo(name) {
       run = name;
-      label();
+      updateLabels();
     },
     get rank() {
-      return place;
+      return currentRank;
     },
     takePlace(rank, generation) {
-      place = rank;
-      label();
+      currentRank = rank;
+      updateLabels();
       generations.set(generation);
     },
-    step(facts) {
-      Object.entries(facts.seconds).forEach(([phase, value]) => phases.observe({ phase }, value));
-      waiting.inc({ for: 'data' }, facts.seconds['waiting for data'] ?? 0);
-      waiting.inc({ for: 'workers' }, facts.waitedSeconds);
-      allReduce.inc({ part: 'hidden' }, facts.hiddenSeconds);
-      allReduce.inc({ part: 'exposed' }, facts.allReduceSeconds - facts.hiddenSeconds);
-      loss.set(facts.loss);
-      rate.set(facts.learningRate);
-      skipped.set(facts.skipped);
-      flops.inc(facts.flops);
-      images.inc(facts.images);
+    step(step) {
+      Object.entries(step.seconds).forEach(([phase, value]) => phases.observe({ phase }, value));
+      waiting.inc({ for: 'data' }, step.seconds['waiting for data'] ?? 0);
+      waiting.inc({ for: 'workers' }, step.waitedSeconds);
+      allReduce.inc({ part: 'hidden' }, step.hiddenSeconds);
+      allReduce.inc({ part: 'exposed' }, step.allReduceSeconds - step.hiddenSeconds);
+      loss.set(step.loss);
+      rate.set(step.learningRate);
+      skipped.set(step.skipped);
+      flops.inc(step.flops);
+      images.inc(step.images);
       steps.inc();
     },
     refused: () => refused.inc(),
     stranger: (reason) => strangers.inc({ reason }),
-    checkpoint(outcome, took) {
+    checkpoint(outcome, seconds) {
       checkpoints.inc({ outcome });
-      if (took !== undefined) writing.observe(took);
+      if (seconds !== undefined) writing.observe(seconds);
     },
   };
 }

@@ -7,12 +7,16 @@ import type { ControlBodies } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { StepFacts } from '../loop/step-facts.ts';
 
-/** What `circlet predict` starts from: written beside the report, by the rank that writes. */
+/**
+ * Collects step timings for profile.json, from which `circlet predict` estimates how training scales. Rank 0 writes the
+ * file.
+ */
 export interface StepRecord {
-  add(facts: StepFacts): void;
+  add(result: StepFacts): void;
   /**
-   * Writes profile.json, unless the run was too short or of one worker, which has no sums to speak of.
-   * @param warn told where it cannot: no reason to lose a worker that has the trained weights
+   * Writes profile.json, unless the run was too short or had one worker and so no all-reduce.
+   *
+   * @param warn - Receives a failed write, which must not end a worker that holds the trained weights.
    */
   write(warn: (text: string) => void): Promise<void>;
 }
@@ -21,7 +25,7 @@ export interface StepRecordOptions {
   readonly recipe: Recipe;
   readonly welcome: Pick<ControlBodies['welcome'], 'worldSize'>;
   readonly runFolder: RunFolder;
-  /** Of this worker in a step. */
+  /** The number of images that this worker trains on in a step. */
   readonly images: number;
   /** The shapes of the gradients that are all-reduced. */
   readonly gradientShapes?: readonly (readonly number[])[];
@@ -52,7 +56,7 @@ export function recordSteps({
     },
     async write(warn) {
       const { backbone, depth, inputShape } = recipe.model;
-      const [processor] = cpus();
+      const [cpu] = cpus();
       const profile: StepProfile | null = recorder.profile({
         name: `${recipe.name}: ${backbone} ${depth}, ${inputShape.slice(0, 2).join('×')}, ${images} images, ${recipe.precision}`,
         images,
@@ -62,7 +66,7 @@ export function recordSteps({
           when: now().toISOString(),
           command: 'coordinator:launch',
           engine,
-          machine: `${availableParallelism()} × ${processor?.model ?? process.arch}`,
+          machine: `${availableParallelism()} × ${cpu?.model ?? process.arch}`,
           workers: welcome.worldSize,
           threads: threads ?? null,
         },

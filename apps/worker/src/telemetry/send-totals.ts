@@ -4,24 +4,24 @@ import type { WorkerMetrics } from './metrics.ts';
 
 type Total = ControlBodies['totals']['totals'][number];
 
-/** A metric that can be read. */
+/** The part of a prom-client metric that returns its values. */
 interface Readable {
   get(): Promise<MetricObjectWithValues<MetricValue<string>>>;
 }
 
-/** One metric of the coordinator, and where this worker has its part of it. */
+/** Maps one of the coordinator's cluster-wide metrics to this worker's metric that contributes to it. */
 interface Source {
   readonly metric: string;
   readonly labels: readonly string[];
   readonly of: Readable;
-  /** Of a histogram: which of its series. */
+  /** For a histogram, this suffix selects the series. */
   readonly series?: string;
 }
 
-/** As often as a heartbeat. Reading takes 0.15 ms. */
+/** Totals are sent as often as heartbeats. Reading them takes 0.15 ms. */
 const INTERVAL_MS = 1_000;
 
-/** What the coordinator is told, so that one scrape of it has the totals of all workers: the metrics of its `worker-totals.ts`. */
+/** Lists the metrics that the coordinator sums over the workers, so that one scrape of it covers the whole cluster. */
 function sourcesOf({ parts }: WorkerMetrics): Source[] {
   const { collectives, gpus } = parts;
   return [
@@ -46,7 +46,7 @@ function sourcesOf({ parts }: WorkerMetrics): Source[] {
   ];
 }
 
-/** Waits to receive, as edges of the ring. */
+/** Relabels the time spent waiting to receive with the ranks at both ends of the link. */
 function edges(waiting: Readable): Readable {
   return {
     async get() {
@@ -82,18 +82,18 @@ async function read({ metric, labels, of, series }: Source): Promise<Total[]> {
   }));
 }
 
-/** Tells the totals now and then. */
+/** Sends this worker's totals to the coordinator every second, until the result is disposed of. */
 export function sendTotals(metrics: WorkerMetrics, send: (totals: ControlBodies['totals']) => void): Disposable {
   let isOver = false;
-  const tell = async (): Promise<void> => {
+  const report = async (): Promise<void> => {
     const totals = await totalsOf(metrics);
     if (!isOver) send({ totals });
   };
-  const telling = setInterval(() => void tell(), INTERVAL_MS);
+  const timer = setInterval(() => void report(), INTERVAL_MS);
   return {
     [Symbol.dispose]() {
       isOver = true;
-      clearInterval(telling);
+      clearInterval(timer);
     },
   };
 }

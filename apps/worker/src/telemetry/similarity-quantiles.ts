@@ -1,7 +1,10 @@
 import { SIMILARITY_QUANTILES } from '@circlet/protocol';
 import type { AnchorSimilarities } from '@circlet/training';
 
-/** Of the pairs of all anchors in a sample, at SIMILARITY_QUANTILES, between neighbours linearly; empty where there is none. */
+/**
+ * Returns the `SIMILARITY_QUANTILES` of a sample's positive or negative similarities, linearly interpolated, or none
+ * for an empty sample.
+ */
 export function quantilesOf(
   sample: readonly AnchorSimilarities[] | null,
   kind: keyof AnchorSimilarities,

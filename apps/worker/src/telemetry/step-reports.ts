@@ -13,48 +13,48 @@ import type { StepTimeline } from './step-timeline.ts';
 import type { PaceTeller } from './step-timing/tell-pace.ts';
 
 export interface StepReporting extends Pick<TrainingLoop, 'onLoaded' | 'onStep' | 'onRefused'> {
-  /** Hands the scores through. */
+  /** Reports a validation's metrics and returns them. */
   onValidated(step: number, scores: RetrievalScores | null): RetrievalScores | null;
 }
 
-/** Who is told of steps on this host. */
+/** The recorders on this worker that observe each step. */
 export interface StepObservers {
   readonly metrics: WorkerMetrics;
-  /** Null: nobody asked for one. */
+  /** This is null if no timeline was requested. */
   readonly timeline: StepTimeline | null;
   readonly flight: FlightRecord;
   readonly pace: PaceTeller;
 }
 
-/** In one message: some 100 kB at usual lengths of names, of 1 MiB that a message may have. */
-const MOST_IMAGES = 512;
+/** A message lists at most this many images, which is about 100 kB of its 1 MiB limit for usual file names. */
+const MAX_IMAGES_PER_MESSAGE = 512;
 
 /**
- * Tells metrics, timeline and, on rank 0, which speaks for all, the coordinator what a step has done. Of broken images and of
- * refused batches every rank tells, because each has those of its own shards.
+ * Returns the training loop's callbacks, which report each step to the metrics, the timeline and, on rank 0, the
+ * coordinator. Every rank reports corrupt images and skipped batches, because each knows only its own micro-batches.
  *
- * @param own this rank, and its images of a global batch and operations for them
+ * @param local - This rank, with its number of images and floating-point operations in a step.
  */
 export function stepReporting(
   link: ControlLink,
   { metrics, timeline, pace }: StepObservers,
   data: TrainingData,
   recipe: Recipe,
-  own: { readonly images: number; readonly rank: number; readonly flops: number },
+  local: { readonly images: number; readonly rank: number; readonly flops: number },
 ): StepReporting {
-  const { images, rank, flops } = own;
-  const isSpeaker = rank === 0;
+  const { images, rank, flops } = local;
+  const isRankZero = rank === 0;
   return {
     onLoaded() {
       const replaced = data.takeReplaced();
-      for (let first = 0; first < replaced.length; first += MOST_IMAGES) {
-        link.send('imagesReplaced', { images: replaced.slice(first, first + MOST_IMAGES) });
+      for (let first = 0; first < replaced.length; first += MAX_IMAGES_PER_MESSAGE) {
+        link.send('imagesReplaced', { images: replaced.slice(first, first + MAX_IMAGES_PER_MESSAGE) });
       }
     },
     onStep({ step, batch, pending, seconds }: StepFacts) {
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
       metrics.step({
-        ...timeWithOthers(pending),
+        ...communicationTimes(pending),
         seconds,
         loss,
         learningRate,
@@ -64,7 +64,7 @@ export function stepReporting(
       });
       timeline?.applied(step, pending);
       pace.step(step, seconds, pending);
-      if (!isSpeaker) return;
+      if (!isRankZero) return;
       link.send('progress', {
         step,
         epoch: (step + 1) / data.sampler.stepsPerEpoch,
@@ -84,8 +84,8 @@ export function stepReporting(
       metrics.refused();
       const { items } = data.split.train;
       const trained = shards.flatMap((shard) => [...shard.items].map((item) => items.at(item)?.id ?? ''));
-      for (let first = 0; first < Math.max(1, trained.length); first += MOST_IMAGES) {
-        const part = trained.slice(first, first + MOST_IMAGES);
+      for (let first = 0; first < Math.max(1, trained.length); first += MAX_IMAGES_PER_MESSAGE) {
+        const part = trained.slice(first, first + MAX_IMAGES_PER_MESSAGE);
         link.send('batchRefused', { step, batch, rank, loss, gradientNorm, images: part });
       }
     },
@@ -102,7 +102,7 @@ export function stepReporting(
   };
 }
 
-function timeWithOthers({ seconds, exchanges }: StepFacts['pending']) {
+function communicationTimes({ seconds, exchanges }: StepFacts['pending']) {
   return {
     allReduceSeconds: seconds.allReduce,
     hiddenSeconds: seconds.allReduceHidden,

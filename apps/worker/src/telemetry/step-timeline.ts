@@ -6,14 +6,17 @@ import type { ClockReadings } from './clock-readings.ts';
 type Trace = ControlBodies['trace'];
 type Span = Trace['spans'][number];
 
-/** Collects what this worker does and when, and sends it to the coordinator step by step, which draws all workers together. */
+/**
+ * Records this worker's phases and collective ops as timed spans, and sends them after each step. The coordinator
+ * merges the ranks into one trace.
+ */
 export interface StepTimeline {
   phase(phase: PhaseTimes): void;
   collective(report: Pick<CollectiveReport, 'name' | 'lane' | 'bytes' | 'beginMs' | 'endMs'>): void;
   wait(wait: Wait): void;
-  /** A step was applied. */
+  /** Adds the spans of an applied step and sends them. */
   applied(step: number, pending: Pick<PendingStep, 'beginMs' | 'passes' | 'exchanges'>): void;
-  /** Sends what has not been sent yet: before the last words. */
+  /** Sends the remaining spans. The worker calls it before its final message. */
   flush(): void;
 }
 
@@ -24,12 +27,12 @@ export interface PhaseTimes {
   readonly endMs: number;
 }
 
-/** A shorter wait is not worth its place: what a barrier in shared memory takes when all come at the same time. */
+/** Shorter waits are dropped. A shared-memory barrier takes this long when all ranks arrive together. */
 const MIN_WAIT_MS = 0.1;
-/** A message of so many spans has some 300 kB, a third of what a control message may have. */
+/** A message with this many spans has about 300 kB, a third of the limit of a control message. */
 const MAX_SPANS = 4_000;
 
-/** @param send a part of the timeline; nothing is kept of it here */
+/** Creates a timeline that passes its spans to `send` and then forgets them. */
 export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockReadings, 'take'>): StepTimeline {
   let spans: Span[] = [];
   let phases: PhaseTimes[] = [];
@@ -59,15 +62,15 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
     },
     applied(applied, { beginMs, passes, exchanges }) {
       step = applied;
-      const own = phases.filter((times) => times.step === applied);
-      const [first, last] = [own.at(0), own.at(-1)];
+      const stepPhases = phases.filter((times) => times.step === applied);
+      const [first, last] = [stepPhases.at(0), stepPhases.at(-1)];
       if (first !== undefined && last !== undefined) add('step', `step ${applied}`, first.beginMs, last.endMs);
       const at = (secondsIn: number): number => beginMs + 1_000 * secondsIn;
       for (const { name, readySeconds, endSeconds } of exchanges) {
         add('ports', name, at(readySeconds), at(endSeconds), true);
       }
       for (const { name, beginSeconds, endSeconds } of passes) add('step', name, at(beginSeconds), at(endSeconds));
-      const gradients = own.findLast(({ phase }) => phase === 'gradients');
+      const gradients = stepPhases.findLast(({ phase }) => phase === 'gradients');
       const backward = passes.at(-1);
       if (gradients !== undefined && backward !== undefined && exchanges.some(({ lane }) => lane === 'bulk')) {
         add('step', 'sums not hidden', at(backward.endSeconds), gradients.endMs);

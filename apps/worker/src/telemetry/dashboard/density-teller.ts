@@ -2,18 +2,21 @@ import type { ControlBodies } from '@circlet/protocol';
 import type { PendingStep } from '@circlet/training';
 import { pairDensity } from './pair-density.ts';
 
-/** Tells the coordinator now and then how the similarities of a batch are distributed: the circle of the live page. */
+/**
+ * Sends the distribution of a batch's similarities to the coordinator every two seconds, for the dashboard's (s_n, s_p)
+ * plot.
+ */
 export interface DensityTeller {
-  /** A step was applied. */
+  /** Is called after each applied step. */
   step(step: number, pending: Pick<PendingStep, 'similarities'>): void;
 }
 
 export interface DensityTellerDependencies {
   readonly send: (density: ControlBodies['density']) => void;
   readonly nowMs: () => number;
-  /** Rank 0 speaks for all. */
+  /** Only rank 0 reports. */
   readonly isSpeaker: boolean;
-  /** Whether the loss compares images with each other, else with class weights. */
+  /** Whether the loss compares images with each other rather than with class weights. */
   readonly betweenImages: boolean;
 }
 

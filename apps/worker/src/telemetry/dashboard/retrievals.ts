@@ -5,18 +5,18 @@ import type { ControlBodies } from '@circlet/protocol';
 
 // Shapes: N = images with an embedding; D = dimension; Q = queries.
 
-/** Rows and columns of the live page's pictures: 8 × 6 of at most 96 × 96 pixels are some 60 kB as JPEG. */
+/** The dashboard shows a grid of 8 × 6 thumbnails of at most 96 × 96 pixels, which is about 60 kB as a JPEG. */
 const QUERIES = 8;
 const NEIGHBOURS = 5;
-const MOST_TILE_PIXELS = 96;
-/** Of a control message 1 MiB are left for the rest. */
-const MOST_SHEET_BYTES = 512 * 1024;
+const MAX_TILE_PIXELS = 96;
+/** The encoded grid must fit in a control message, which has at most 1 MiB. */
+const MAX_SHEET_BYTES = 512 * 1024;
 
 /**
- * Some images of unseen classes with their nearest neighbours, as pictures. Queries are spread evenly over the images, the same ones at
- * every evaluation, so that it can be seen how they are learned.
+ * Finds the nearest neighbors of a few held-out images and draws them as a grid for the dashboard. The queries are
+ * evenly spaced and are the same at every evaluation, so the user can watch them improve.
  *
- * @returns null where there are too few images
+ * @returns The `retrievals` message, or null if there are too few images.
  */
 export async function retrievals(
   step: number,
@@ -39,18 +39,18 @@ export async function retrievals(
   const found = queries.map((query, index) => {
     const cosine = (row: number): number =>
       (products_QN[index * numImages + row] as number) / ((norms[query] as number) * (norms[row] as number));
-    return { query, cosine, nearest: nearestOf(numImages, query, cosine) };
+    return { query, cosine, nearest: nearestRows(numImages, query, cosine) };
   });
   const rows = found.flatMap(({ query, nearest }) => [query, ...nearest]);
   const wanted = [...new Set(rows)].map((row) => items_N[row] as number);
   const batch = await data.evaluation(Int32Array.from(wanted));
-  const place = new Map(wanted.map((item, index) => [item, index]));
+  const positionInBatch = new Map(wanted.map((item, index) => [item, index]));
   const sheet = await pictureSheet(batch.images, data.shape, {
-    pictures: rows.map((row) => place.get(items_N[row] as number) as number),
+    pictures: rows.map((row) => positionInBatch.get(items_N[row] as number) as number),
     columns: 1 + NEIGHBOURS,
-    mostPixels: MOST_TILE_PIXELS,
+    mostPixels: MAX_TILE_PIXELS,
   });
-  if (sheet.jpeg.length > MOST_SHEET_BYTES) return null;
+  if (sheet.jpeg.length > MAX_SHEET_BYTES) return null;
   const classOf = (row: number): number => unseen.items.at(items_N[row] as number)?.classIndex ?? -1;
   const nameOf = (row: number): string => unseen.classes[classOf(row)] ?? '';
   return {
@@ -72,8 +72,8 @@ function rowOf(values: Float32Array, row: number, dimension: number): Float32Arr
   return values.subarray(row * dimension, (row + 1) * dimension);
 }
 
-/** The rows with the largest cosines, the query itself left out. */
-function nearestOf(numImages: number, query: number, cosine: (row: number) => number): number[] {
+/** Returns the rows with the largest cosine similarity, without the query itself. */
+function nearestRows(numImages: number, query: number, cosine: (row: number) => number): number[] {
   let best: { readonly row: number; readonly value: number }[] = [];
   for (let row = 0; row < numImages; row++) {
     const value = cosine(row);

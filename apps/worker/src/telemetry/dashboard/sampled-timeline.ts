@@ -2,14 +2,17 @@ import { type ClockReading, clockReading } from '@circlet/protocol';
 import type { ControlLink } from '../../control/control-link.ts';
 import { type StepTimeline, stepTimeline } from '../step-timeline.ts';
 
-/** Of readings, which come one for each timeline that was asked for. */
-const MOST_READINGS = 32;
-/** Two clocks drift apart by a third of a second an hour; that of a coordinator which took over begins anew. */
+/** Each requested timeline adds one clock reading, and only this many are kept. */
+const MAX_READINGS = 32;
+/**
+ * A reading whose offset differs by more than this comes from a new coordinator's clock. Drift is only about 0.3 s an
+ * hour.
+ */
 const OTHER_CLOCK_MS = 1_000;
 
 /**
- * The timeline of single steps, when the coordinator asks for one: the live page draws it. Nothing is sent otherwise, and neither
- * collectives nor waits inside them are drawn.
+ * Returns a timeline that sends only the single steps that the coordinator requests for the dashboard. It leaves out
+ * collective ops and their waits.
  */
 export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWanted' | 'onClockAnswer'>): StepTimeline {
   let wanted = -1;
@@ -20,7 +23,7 @@ export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWant
   });
   link.onClockAnswer(({ askedMs, coordinatorMs }) => {
     const next = clockReading(askedMs, coordinatorMs, performance.now());
-    readings = [...readings.filter((reading) => isOfOneClock(reading, next)), next].slice(-MOST_READINGS);
+    readings = [...readings.filter((reading) => isSameClock(reading, next)), next].slice(-MAX_READINGS);
   });
   return stepTimeline(
     (trace) => {
@@ -32,7 +35,7 @@ export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWant
   );
 }
 
-function isOfOneClock(a: ClockReading, b: ClockReading): boolean {
+function isSameClock(a: ClockReading, b: ClockReading): boolean {
   const apartMs = a.coordinatorMs - a.workerMs - (b.coordinatorMs - b.workerMs);
   return Math.abs(apartMs) < OTHER_CLOCK_MS + a.uncertaintyMs + b.uncertaintyMs;
 }

@@ -1,22 +1,24 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 
-/** What this host has to do beside this worker. Shares of the time; −1: not known. */
+/** The load on this worker's host, which helps to explain a straggler. A fraction is −1 if it is unknown. */
 export interface HostLoad {
-  /** Runnable processes, mean of a minute. */
+  /** The one-minute load average. */
   readonly load: number;
   readonly cores: number;
-  /** Some process waited for a processor (Linux's pressure stall information, mean of ten seconds). */
+  /**
+   * The fraction of time in which a process waited for a CPU, from Linux's pressure stall information over ten seconds.
+   */
   readonly cpuPressure: number;
-  /** A virtual processor waited for a real one. */
+  /** The fraction of time that the hypervisor gave to other virtual machines. */
   readonly cpuSteal: number;
 }
 
-/** Reads it again and again: steal is that since the last call. */
+/** Returns a function that reads the load. Its steal time covers the interval since the previous call. */
 export function hostLoad(): () => HostLoad {
-  let last = processorTimes();
+  let last = cpuTimes();
   return () => {
-    const now = processorTimes();
+    const now = cpuTimes();
     const elapsed = now === null || last === null ? 0 : now.total - last.total;
     const cpuSteal = elapsed > 0 ? ((now?.steal ?? 0) - (last?.steal ?? 0)) / elapsed : -1;
     last = now;
@@ -24,21 +26,24 @@ export function hostLoad(): () => HostLoad {
   };
 }
 
-/** `some avg10=1.52 avg60=…` in percent. */
+/** Parses the percentage in a line such as `some avg10=1.52 avg60=…`. */
 function cpuPressure(): number {
-  const [, percent] = /^some avg10=([\d.]+)/.exec(textOf('/proc/pressure/cpu')) ?? [];
+  const [, percent] = /^some avg10=([\d.]+)/.exec(readOrEmpty('/proc/pressure/cpu')) ?? [];
   return percent === undefined ? -1 : Number(percent) / 100;
 }
 
-/** In ticks of the kernel's clock: `cpu user nice system idle iowait irq softirq steal guest guest_nice`, guest within user. */
-function processorTimes(): { readonly total: number; readonly steal: number } | null {
-  const [, ticks] = /^cpu +(.*)$/m.exec(textOf('/proc/stat')) ?? [];
+/**
+ * Parses the clock ticks in `cpu user nice system idle iowait irq softirq steal guest guest_nice`. Guest time is part
+ * of user time.
+ */
+function cpuTimes(): { readonly total: number; readonly steal: number } | null {
+  const [, ticks] = /^cpu +(.*)$/m.exec(readOrEmpty('/proc/stat')) ?? [];
   if (ticks === undefined) return null;
   const values = ticks.split(' ').slice(0, 8).map(Number);
   return { total: values.reduce((sum, value) => sum + value, 0), steal: values[7] ?? 0 };
 }
 
-function textOf(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

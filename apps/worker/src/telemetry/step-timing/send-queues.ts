@@ -2,51 +2,53 @@ import { readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { endianness } from 'node:os';
 
-/** How often something that was sent to a rank had not arrived yet. */
+/** Samples how often the TCP connection to each rank has unacknowledged bytes. */
 export interface SendQueues extends Disposable {
-  /** Share of the looks since the last call, by rank; those that were never seen busy are left out. */
+  /**
+   * Returns the fraction of busy samples for each rank since the last call. Ranks that were never busy are left out.
+   */
   take(): { readonly to: number; readonly share: number }[];
 }
 
 export interface SendQueuesOptions {
-  /** By rank, as in the Members message; those of this host are no TCP connections. */
+  /** The endpoints of each rank. Only TCP endpoints with IPv4 addresses are watched. */
   readonly endpoints: readonly (readonly string[])[];
   readonly rank: number;
   readonly intervalMs: number;
-  /** The kernel's tables of connections. Default: those of this process's network. */
+  /** Returns the kernel's table of TCP connections. The default reads it from /proc. */
   readonly tables?: () => string;
 }
 
 /**
- * Looks into the kernel's send queues: bytes that a TCP connection has taken and its other end has not acknowledged. In a ring all
- * ranks wait alike for a slow edge; the queue of its sender alone is never empty. Linux; elsewhere nothing is ever seen.
+ * Samples the kernel's TCP send queues to locate a slow network link. In a ring all ranks wait equally long for that
+ * link, but only its sender's queue is never empty. This works on Linux, and reports nothing elsewhere.
  */
-export function watchSendQueues({ endpoints, rank, intervalMs, tables = ownTables }: SendQueuesOptions): SendQueues {
+export function watchSendQueues({ endpoints, rank, intervalMs, tables = readTcpTable }: SendQueuesOptions): SendQueues {
   const rankAt = new Map<string, number>();
-  endpoints.forEach((ofRank, other) => {
-    if (other !== rank) ofRank.forEach((endpoint) => rankAt.set(connectionKey(endpoint), other));
+  endpoints.forEach((rankEndpoints, other) => {
+    if (other !== rank) rankEndpoints.forEach((endpoint) => rankAt.set(connectionKey(endpoint), other));
   });
   rankAt.delete('');
   let busy = new Map<number, number>();
-  let looks = 0;
-  const look = (): void => {
-    looks++;
+  let numSamples = 0;
+  const sample = (): void => {
+    numSamples++;
     for (const to of busyRanks(tables(), rankAt)) busy.set(to, (busy.get(to) ?? 0) + 1);
   };
-  const looking = rankAt.size === 0 ? undefined : setInterval(look, intervalMs);
-  looking?.unref();
+  const timer = rankAt.size === 0 ? undefined : setInterval(sample, intervalMs);
+  timer?.unref();
   return {
     take() {
-      const shares = [...busy].map(([to, count]) => ({ to, share: count / looks }));
+      const fractions = [...busy].map(([to, count]) => ({ to, share: count / numSamples }));
       busy = new Map();
-      looks = 0;
-      return shares;
+      numSamples = 0;
+      return fractions;
     },
-    [Symbol.dispose]: () => clearInterval(looking),
+    [Symbol.dispose]: () => clearInterval(timer),
   };
 }
 
-/** Ranks to which a connection has something on its way. */
+/** Returns the ranks whose connection has unacknowledged bytes. */
 function busyRanks(table: string, rankAt: ReadonlyMap<string, number>): Set<number> {
   const ranks = new Set<number>();
   // `0: 0100007F:1F90 0200000A:C350 01 00000400:00000000 …`: number, local, remote, state, send queue and receive queue.
@@ -57,18 +59,21 @@ function busyRanks(table: string, rankAt: ReadonlyMap<string, number>): Set<numb
   return ranks;
 }
 
-/** `tcp://10.0.0.2:50000` as the kernel's table has it: `0200000A:C350`; empty for what is no IPv4 address. */
+/**
+ * Formats `tcp://10.0.0.2:50000` as the kernel's table does, `0200000A:C350`. Other kinds of endpoints give an empty
+ * string.
+ */
 export function connectionKey(endpoint: string): string {
   const [, host = '', port = ''] = /^tcp:\/\/(.+):(\d+)$/.exec(endpoint) ?? [];
   if (!isIPv4(host)) return '';
   const bytes = host.split('.').map(Number);
-  // A word in the order of this machine's own bytes.
+  // The kernel prints the address as one word in the host's byte order.
   const word = endianness() === 'LE' ? bytes.toReversed() : bytes;
   const hex = (value: number, digits: number): string => value.toString(16).toUpperCase().padStart(digits, '0');
   return `${word.map((byte) => hex(byte, 2)).join('')}:${hex(Number(port), 4)}`;
 }
 
-function ownTables(): string {
+function readTcpTable(): string {
   try {
     return readFileSync('/proc/self/net/tcp', 'utf8');
   } catch {

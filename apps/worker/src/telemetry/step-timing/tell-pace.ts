@@ -6,9 +6,9 @@ import type { SendQueues } from './send-queues.ts';
 
 type Pace = ControlBodies['pace'];
 
-/** Tells the coordinator every second what steps take of this rank, so that it can say who holds the others up and why. */
+/** Reports this rank's step timings every second, from which the coordinator finds stragglers and their causes. */
 export interface PaceTeller {
-  /** A step was applied. */
+  /** Adds the timings of an applied step. */
   step(
     step: number,
     seconds: Readonly<Record<string, number>>,
@@ -21,35 +21,36 @@ export interface PaceTellerDependencies {
   readonly load: () => HostLoad;
   readonly queues: Pick<SendQueues, 'take'>;
   readonly nowMs: () => number;
-  /** At least so long between two. */
+  /** The minimum time between two reports. */
   readonly intervalMs: number;
 }
 
-const NOTHING = { steps: 0, seconds: 0, dataSeconds: 0, computeSeconds: 0, exchangedBytes: 0 };
+const ZERO_SUMS = { steps: 0, seconds: 0, dataSeconds: 0, computeSeconds: 0, exchangedBytes: 0 };
 
 export function tellPace({ send, load, queues, nowMs, intervalMs }: PaceTellerDependencies): PaceTeller {
-  let sums = NOTHING;
+  let sums = ZERO_SUMS;
   let lastMs = nowMs();
   return {
     step(step, seconds, pending) {
       const { exchanges } = pending;
       const { forwardBackward, gatherWait } = pending.seconds;
       const bulk = exchanges.filter(({ lane }) => lane === 'bulk');
-      const own = Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (seconds['apply'] ?? 0);
+      const computeSeconds =
+        Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (seconds['apply'] ?? 0);
       sums = {
         steps: sums.steps + 1,
-        seconds: sums.seconds + PHASES.reduce((sum, phase) => sum + (seconds[phase] ?? 0), 0),
+        seconds: sums.seconds + STEP_PHASES.reduce((sum, phase) => sum + (seconds[phase] ?? 0), 0),
         dataSeconds: sums.dataSeconds + (seconds['waiting for data'] ?? 0),
-        computeSeconds: sums.computeSeconds + own,
+        computeSeconds: sums.computeSeconds + computeSeconds,
         exchangedBytes: sums.exchangedBytes + bulk.reduce((sum, { bytes }) => sum + bytes, 0),
       };
       if (nowMs() - lastMs < intervalMs) return;
       lastMs = nowMs();
       send({ ...sums, ...load(), lastStep: step, edges: queues.take() });
-      sums = NOTHING;
+      sums = ZERO_SUMS;
     },
   };
 }
 
-/** Of a step; validation and checkpoints come between steps. */
-const PHASES = ['waiting for data', 'gradients', 'apply'];
+/** A step consists of these phases. Validation and checkpoints happen between steps. */
+const STEP_PHASES = ['waiting for data', 'gradients', 'apply'];
