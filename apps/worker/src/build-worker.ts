@@ -31,7 +31,7 @@ import {
 import { createTrainer, type Trainer } from '@circlet/training';
 import type { ControlLink } from './control/control-link.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
-import { hardwareLimit } from './telemetry/hardware-limit.ts';
+import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
 import { serveMetrics } from './telemetry/metrics-page.ts';
 
@@ -84,7 +84,7 @@ export async function buildWorker(
   let recipe = parseStoredRecipe(welcome.recipe);
   mustMatchPlugins(activePlugins(), recipe);
   const metrics = workerMetrics();
-  metrics.belongTo(basename(welcome.runDirectory));
+  metrics.setRun(basename(welcome.runDirectory));
   const { directory } = locateTensorflow();
   const { deterministic, tf32 } = recipe;
   const device = selectedDevice();
@@ -107,7 +107,7 @@ export async function buildWorker(
   const runtime = gpuRuntime ?? startTensorflow(settings);
   const engine = tensorflowEngine(runtime);
   const isGpu = gpusOf(runtime).length > 0;
-  metrics.limit(await hardwareLimit(engine, recipe.precision, isGpu));
+  metrics.setPeakFlops(await measurePeakFlops(engine, recipe.precision, isGpu));
   const gpus = isGpu ? watchGpus(device?.gpu?.board.index, metrics.parts.gpus.read) : null;
   let trainer: Trainer | undefined;
   let of: Place = { rank: -1, size: 0 };

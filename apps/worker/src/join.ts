@@ -8,15 +8,15 @@ import { type BuildOptions, type BuiltWorker, buildWorker } from './build-worker
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
 import { failureOf } from './control/failure.ts';
 import { hostForPeers } from './control/host-for-peers.ts';
-import { type Strangers, watchForStrangers } from './control/unauthorized-peers.ts';
-import { takePart, type TakePartOptions } from './elastic/take-part.ts';
-import { endAtOnce } from './end-at-once.ts';
+import { type RejectionLog, rejectionLog } from './control/unauthorized-peers.ts';
+import { participate, type ParticipateOptions } from './elastic/participate.ts';
+import { killSelf } from './kill-self.ts';
 import { CoordinatorGoneError, CoordinatorUnreachableError, LeftBehindError, RunAbortedError } from './errors.ts';
 import { type ClockReadings, readClocks } from './telemetry/clock-readings.ts';
 import { sendTotals } from './telemetry/send-totals.ts';
 import { stepTimeline } from './telemetry/step-timeline.ts';
 
-export interface JoinOptions extends Omit<TakePartOptions, 'strangers' | 'mode'>, BuildOptions {
+export interface JoinOptions extends Omit<ParticipateOptions, 'rejections' | 'mode'>, BuildOptions {
   readonly coordinator: string;
   /** What the coordinator gave a worker it started itself; −1 for one that came on its own. */
   readonly slot: number;
@@ -47,7 +47,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   let wasIn = false;
   let { token } = options;
   const instance = randomUUID();
-  const strangers = watchForStrangers();
+  const rejections = rejectionLog();
   const mode = token?.mode ?? 'plain';
   try {
     for (;;) {
@@ -67,7 +67,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
           builtFor = welcome.recipe;
         }
         worker ??= await buildWorker(options, welcome, link);
-        report(strangers, worker, link);
+        report(rejections, worker, link);
         relayMetrics(worker, link);
         using _totals = sendTotals(worker.metrics, (totals) => link.send('totals', totals));
         options.say('joined');
@@ -75,7 +75,12 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         if (gpuName !== '') options.say(`computing on GPU ${gpuId} (${gpuName})`);
         // The way there is known to exist now.
         const host = options.host ?? (await hostForPeers(options.coordinator));
-        await takePart(worker, link, welcome, timeline(welcome.trace), { ...options, host, mode, strangers });
+        await participate(worker, link, welcome, timeline(welcome.trace), {
+          ...options,
+          host,
+          mode,
+          rejections,
+        });
       });
       if (typeof isOver === 'number') return isOver;
       // The others have gone on without it, which is what it wanted.
@@ -97,10 +102,10 @@ function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
   });
 }
 
-function report(strangers: Strangers, { metrics }: BuiltWorker, link: ControlLink): void {
-  strangers.reportTo({
+function report(rejections: RejectionLog, { metrics }: BuiltWorker, link: ControlLink): void {
+  rejections.reportTo({
     count: metrics.stranger,
-    tell: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
+    log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
   });
 }
 
@@ -131,14 +136,14 @@ async function join(
  * would hold on to all that the connection had
  */
 async function stay(
-  { complain }: JoinOptions,
+  { printWarning }: JoinOptions,
   link: ControlLink,
   work: (timeline: (isWanted: boolean) => ReturnType<typeof stepTimeline> | null) => Promise<void>,
 ): Promise<number | string> {
   using clock = { readings: null as ClockReadings | null, [Symbol.dispose]: () => clock.readings?.[Symbol.dispose]() };
   let timeline: ReturnType<typeof stepTimeline> | null = null;
   link.ended.addEventListener('abort', () => {
-    if (!(link.ended.reason instanceof LeftBehindError)) setTimeout(() => endAtOnce('SIGKILL'), LEAVE_MS).unref();
+    if (!(link.ended.reason instanceof LeftBehindError)) setTimeout(() => killSelf('SIGKILL'), LEAVE_MS).unref();
   });
   try {
     await work((isWanted) => {
@@ -152,13 +157,13 @@ async function stay(
     if (link.ended.aborted) {
       const reason = link.ended.reason as Error;
       if (reason instanceof LeftBehindError) return reason.message;
-      complain(reason.message);
+      printWarning(reason.message);
       return 1;
     }
     const failure = failureOf(error);
     (timeline as ReturnType<typeof stepTimeline> | null)?.flush();
     link.send('failed', { ...failure, step: 0 });
-    complain(failure.message);
+    printWarning(failure.message);
     return failure.userError ? 2 : 1;
   } finally {
     await link[Symbol.asyncDispose]();

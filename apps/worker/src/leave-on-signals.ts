@@ -1,4 +1,4 @@
-import { endAtOnce } from './end-at-once.ts';
+import { killSelf } from './kill-self.ts';
 
 /**
  * Who started a worker, which decides what a signal means to it.
@@ -19,7 +19,7 @@ export function leaveOnSignals(starter: Starter): AbortSignal {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
       if (starter === 'task' || (starter === 'coordinator' && signal !== 'SIGTERM')) return;
-      if (signal === 'SIGINT' && performance.now() - askedAtMs > SAME_PRESS_MS) endAtOnce(signal);
+      if (signal === 'SIGINT' && performance.now() - askedAtMs > SAME_PRESS_MS) killSelf(signal);
       askedAtMs = Math.min(askedAtMs, performance.now());
       leave.abort(`received ${signal}`);
     });

@@ -9,7 +9,7 @@ import { pageAccess, pageWarning, type PageFlags } from '@circlet/security';
 import { Command, CommanderError } from 'commander';
 import type { ApiFlags } from './api/serve-api.ts';
 import { readJoinToken, waitForFile } from './control/join-keys.ts';
-import { endAtOnce } from './end-at-once.ts';
+import { killSelf } from './kill-self.ts';
 import { isUserError } from './errors.ts';
 import { leaveOnSignals } from './leave-on-signals.ts';
 import { hasLargePool, runWithLargePool } from './thread-pool.ts';
@@ -52,7 +52,7 @@ interface EvaluateFlags extends LabelFlags {
 
 // Whoever started this process and talks to it over IPC is gone, however it ended: nobody is left to work for. Only a worker that
 // a coordinator started stays, and looks for that coordinator's successor.
-const endWithStarter = (): void => endAtOnce('SIGKILL');
+const endWithStarter = (): void => killSelf('SIGKILL');
 process.on('disconnect', endWithStarter);
 process.stdout.on('error', () => undefined);
 process.stderr.on('error', () => undefined);
@@ -129,7 +129,7 @@ program
       say: (text) => {
         if (isByHand) process.stdout.write(`${text}\n`);
       },
-      complain,
+      printWarning: complain,
     });
   });
 program

@@ -1,10 +1,16 @@
 // The cluster simulation in tools/campaign runs this worker logic without sockets or TensorFlow.
-export { controlInbox, type FilledInbox } from './control/control-inbox.ts';
+export { controlInbox, type WritableInbox } from './control/control-inbox.ts';
 export { LeftBehindError } from './errors.ts';
-export { ofRankZero } from './loop/from-rank-zero.ts';
-export { drivePart, type GenerationWork } from './elastic/drive-part.ts';
+export { broadcastScalar } from './loop/broadcast-scalar.ts';
+export { runMembership, type GenerationWork } from './elastic/run-membership.ts';
 export { encodeProgress, type Progress } from './loop/progress.ts';
-export { noStanding, noteRefused, type RankState, syncRankState, whereItStands } from './elastic/rank-state.ts';
+export {
+  initialRankState,
+  recordSkippedBatch,
+  type RankState,
+  syncRankState,
+  trainingPosition,
+} from './elastic/rank-state.ts';
 export { train, type TrainingLoop } from './loop/train.ts';
-export { unlessEnded } from './loop/unless-ended.ts';
+export { unlessAborted } from './loop/unless-aborted.ts';
 export { untilRecorded } from './control/until-recorded.ts';

@@ -12,11 +12,11 @@ import { naming } from '../../../vitest.matchers.ts';
 import {
   type CheckpointDependencies,
   checkpointSaves,
-  checkpointsOf,
+  generationCheckpoints,
   type SavesDependencies,
 } from '../src/checkpoint/checkpoints.ts';
 import { isUserError } from '../src/errors.ts';
-import { decodeProgress, freshProgress, type Progress } from '../src/loop/progress.ts';
+import { decodeProgress, initialProgress, type Progress } from '../src/loop/progress.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
@@ -32,7 +32,7 @@ const STEPS_PER_EPOCH = 4;
 
 function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {}) {
   const trainer = fakeTrainer();
-  const progress: Progress = freshProgress();
+  const progress: Progress = initialProgress();
   const saved: string[] = [];
   const missed: { step: number; hasFailed: boolean; reason: string }[] = [];
   const warnings: string[] = [];
@@ -49,8 +49,8 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
     ended: new AbortController().signal,
     runFolder: sharedRunFolder(folder),
     nowMs: () => clock.nowMs,
-    recorded: () => Promise.resolve(),
-    tell: {
+    flushLedger: () => Promise.resolve(),
+    events: {
       saved: (_step: number, path: string) => saved.push(path),
       missed: (step: number, hasFailed: boolean, reason: string) => missed.push({ step, hasFailed, reason }),
       warn: (text: string) => warnings.push(text),
@@ -59,7 +59,7 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
   };
   const saves = checkpointSaves(whole);
   /** Of another generation of the same worker. */
-  const inGeneration = (ended: AbortSignal) => checkpointsOf({ ...whole, saves, ended });
+  const inGeneration = (ended: AbortSignal) => generationCheckpoints({ ...whole, saves, ended });
   const checkpoints = inGeneration(whole.ended);
   const advance = async (steps: number): Promise<void> => {
     for (let i = 0; i < steps; i++) await trainer.apply(await trainer.gradients([]));
@@ -149,7 +149,7 @@ describe('checkpointsOf', () => {
       ask();
       return new Promise((resolve) => (answer = resolve));
     };
-    const { checkpoints, saved, advance, progress } = writer({ recorded });
+    const { checkpoints, saved, advance, progress } = writer({ flushLedger: recorded });
     await advance(2);
     progress.position++; // one was refused
     const saving = checkpoints.save('due');
@@ -246,12 +246,12 @@ describe('checkpointsOf', () => {
 
   it('tells every rank where the best one lies and whether one begins, and writes on one alone', async () => {
     const groups = memoryGroups(2, { generation: 1 });
-    const recorded: number[] = [];
+    const flushLedger: number[] = [];
     const ranks = groups.map((group, rank) =>
       writer({
         group,
         patienceMs: 0,
-        recorded: () => Promise.resolve(void recorded.push(rank)),
+        flushLedger: () => Promise.resolve(void recorded.push(rank)),
         runFolder: sharedRunFolder(join(folder, String(rank))),
       }),
     );

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { announceCompiling } from '../src/control/heartbeat-status.ts';
-import { compileForNext } from '../src/elastic/compile-for-next.ts';
+import { precompileForResize } from '../src/elastic/precompile.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -17,7 +17,7 @@ function compiled(size: number, isFixed = false, signal = new AbortController().
     if (isMissing) sizes.push(numRanks);
     return isMissing;
   };
-  const stepBegan = compileForNext({ compileAhead }, { size, numShards: 4, isFixed }, signal, () =>
+  const stepBegan = precompileForResize({ compileAhead }, { size, numShards: 4, isFixed }, signal, () =>
     announceCompiling({ send }, flight),
   );
   for (let step = 0; step < 12; step++) {

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { type Finish, finishTraining } from '../src/loop/finish.ts';
+import { type FinishContext, finishTraining } from '../src/loop/finish.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
 /** A run of one worker with 12 steps, whose folder is not there. */
-function finishing(runDirectory: string, tell: Finish['tell'], wantsToStop: () => boolean): Finish {
+function finishing(runDirectory: string, tell: FinishContext['log'], wantsToStop: () => boolean): FinishContext {
   const held = { step: 12, tensors: new Map(), [Symbol.dispose]: () => undefined };
   const link = {
     setPhase: () => undefined,
@@ -27,7 +27,7 @@ function finishing(runDirectory: string, tell: Finish['tell'], wantsToStop: () =
       recipe: { validation: { bestCheckpoint: false } },
       signal: new AbortController().signal,
     },
-  } as unknown as Finish;
+  } as unknown as FinishContext;
 }
 
 let root = '';
@@ -67,7 +67,7 @@ it('has written the model when the closing evaluation fails', async () => {
     ),
     data: { split: { unseen: {} } },
     evaluate: () => Promise.reject(fault),
-  } as unknown as Finish;
+  } as unknown as FinishContext;
   await expect(finishTraining(finish)).rejects.toBe(fault);
   expect(readdirSync(root)).toEqual(['model.safetensors']);
 });

@@ -50,7 +50,7 @@ describe('the flight record', () => {
     expect(flight.whereabouts()).toMatchObject({ idleSeconds: 0.05, waiting: [] });
     flight.phase(8, 'evaluation');
     nowMs = 200_000;
-    flight.moved();
+    flight.markProgress();
     nowMs = 201_000;
     expect(flight.whereabouts()).toMatchObject({ phase: 'evaluation', idleSeconds: 1 });
   });

@@ -7,7 +7,7 @@ import { buildNetwork, type StateTensor, type Trainer } from '@circlet/training'
 import { exportNetwork, writeWeights } from '@circlet/weights';
 import { afterAll, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { takeInitialWeights } from '../src/loop/pretrained-weights.ts';
+import { loadInitialWeights } from '../src/loop/pretrained-weights.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-initial-'));
@@ -58,7 +58,7 @@ it('gives all ranks the weights of a file that rank 0 alone reads, and leaves th
   const told: string[] = [];
   await Promise.all(
     ranks.map((trainer, index) =>
-      takeInitialWeights(trainer, groups[index] as Group, recipe, (level, text) => told.push(`${level}: ${text}`)),
+      loadInitialWeights(trainer, groups[index] as Group, recipe, (level, text) => told.push(`${level}: ${text}`)),
     ),
   );
   expect(told).toEqual([naming(/^note: /, specs.length, path, 'insightface')]);
@@ -79,14 +79,14 @@ it('warns where norms were merged into other layers: training could not go on fr
   const [group] = memoryGroups(1, { generation: 1 }) as [Group];
   const told: string[] = [];
   const merged = { ...recipe, model: { ...recipe.model, initialWeights: file } };
-  await takeInitialWeights(rank(), group, merged, (level, text) => told.push(`${level}: ${text}`));
+  await loadInitialWeights(rank(), group, merged, (level, text) => told.push(`${level}: ${text}`));
   expect(told).toEqual([naming(/^warn: /, file)]);
 });
 
 it('says on rank 0 what does not fit', async () => {
   const [group] = memoryGroups(1, { generation: 1 }) as [Group];
   const other = { ...recipe, model: { ...recipe.model, embeddingDimension: 16 } };
-  await expect(takeInitialWeights(rank(), group, other, () => undefined)).rejects.toMatchObject({
+  await expect(loadInitialWeights(rank(), group, other, () => undefined)).rejects.toMatchObject({
     code: 'CIRCLET_WEIGHTS_MISMATCH',
   });
 });

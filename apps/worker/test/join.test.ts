@@ -36,7 +36,7 @@ describe('a worker that fails', () => {
       token: null,
       leave: new AbortController().signal,
       say: () => undefined,
-      complain: (text) => complaints.push(text),
+      printWarning: (text) => complaints.push(text),
     }).then((exitCode) => (code = exitCode));
     const [worker] = await heard('join');
     const answer = <K extends ControlKind>(kind: K, body: ControlBodies[K]): Promise<void> =>

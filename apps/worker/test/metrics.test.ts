@@ -1,6 +1,6 @@
 import { SIMILARITY_QUANTILES } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { readings } from '../src/telemetry/gpu-metrics.ts';
+import { parseGpuReadings } from '../src/telemetry/gpu-metrics.ts';
 import { workerMetrics } from '../src/telemetry/metrics.ts';
 import { totalsOf } from '../src/telemetry/send-totals.ts';
 import { quantilesOf } from '../src/telemetry/similarity-quantiles.ts';
@@ -26,7 +26,7 @@ describe('quantiles of similarities', () => {
 
 describe('what the driver says of GPUs', () => {
   it('is in base units, and null where it does not tell', () => {
-    expect(readings('0, 97, 40536, 81559, 61, 412.10\n1, [N/A], 3, 81559, [Not Supported], [N/A]\n')).toEqual([
+    expect(parseGpuReadings('0, 97, 40536, 81559, 61, 412.10\n1, [N/A], 3, 81559, [Not Supported], [N/A]\n')).toEqual([
       {
         index: '0',
         utilization: 0.97,
@@ -44,15 +44,15 @@ describe('what the driver says of GPUs', () => {
         watts: null,
       },
     ]);
-    expect(readings('No devices were found\n')).toEqual([]);
+    expect(parseGpuReadings('No devices were found\n')).toEqual([]);
   });
 });
 
 describe('what a worker tells the coordinator', () => {
   it('is its metrics by the coordinator’s names, waits to receive as edges to its rank', async () => {
     const metrics = workerMetrics();
-    metrics.belongTo('run-1');
-    metrics.takePlace(2, 1);
+    metrics.setRun('run-1');
+    metrics.setRank(2, 1);
     metrics.step({
       seconds: { 'waiting for data': 0.5, gradients: 2 },
       waitedSeconds: 0.375,
@@ -70,8 +70,8 @@ describe('what a worker tells the coordinator', () => {
     metrics.wait({ ...wait, kind: 'receive', peer: 1, endMs: 250 });
     metrics.wait({ ...wait, kind: 'send', peer: 0, endMs: 125 });
     // Once another has gone, it has the rank of the one that it waited for.
-    metrics.takePlace(1, 2);
-    metrics.parts.gpus.read(readings('0, 50, 1, 2, 60, 100\n'));
+    metrics.setRank(1, 2);
+    metrics.parts.gpus.read(parseGpuReadings('0, 50, 1, 2, 60, 100\n'));
 
     const told = new Map(
       (await totalsOf(metrics)).map(({ metric, labels, value }) => [`${metric} ${labels.join(' ')}`, value]),

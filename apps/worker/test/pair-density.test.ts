@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { densityTeller } from '../src/telemetry/dashboard/density-teller.ts';
+import { densityReporter } from '../src/telemetry/dashboard/density-reporter.ts';
 import { pairDensity } from '../src/telemetry/dashboard/pair-density.ts';
 
 const cell = (negative: number, positive: number): number =>
@@ -41,10 +41,10 @@ describe('the density of pairs', () => {
     const stepsTold = (isSpeaker: boolean): number[] => {
       let nowMs = 0;
       const told: number[] = [];
-      const teller = densityTeller({
+      const teller = densityReporter({
         send: ({ step }) => void told.push(step),
         nowMs: () => nowMs,
-        isSpeaker,
+        isRankZero: isSpeaker,
         betweenImages: true,
       });
       for (let step = 0; step < 10; step++, nowMs += 500) {

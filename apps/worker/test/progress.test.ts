@@ -1,14 +1,14 @@
 import type { JsonValue } from '@circlet/training';
 import { describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { decodeProgress, encodeProgress, freshProgress, mustGoFurther } from '../src/loop/progress.ts';
+import { decodeProgress, encodeProgress, initialProgress, checkStepsRemain } from '../src/loop/progress.ts';
 
 describe('decodeProgress', () => {
   it('gives back what was encoded', () => {
     const best = { step: 3, score: 0.5, path: '/x' };
     const progress = { position: 9, refusedInRow: 0, best, validationsSinceBest: 2, validated: 8, followed: 8 };
     expect(decodeProgress(encodeProgress(progress), 8)).toEqual(progress);
-    expect(decodeProgress(encodeProgress(freshProgress()), 0)).toEqual(freshProgress());
+    expect(decodeProgress(encodeProgress(initialProgress()), 0)).toEqual(initialProgress());
   });
 
   it.each<JsonValue | undefined>([
@@ -20,14 +20,14 @@ describe('decodeProgress', () => {
     { position: -1, best: [], validationsSinceBest: 0.5 },
     { position: '9', best: { step: 3, score: 'high', path: 7 }, validationsSinceBest: null },
   ])('counts what is not as it was written as not there: %j', (value) => {
-    expect(decodeProgress(value, 0)).toEqual(freshProgress());
+    expect(decodeProgress(value, 0)).toEqual(initialProgress());
   });
 });
 
 it('a run that is shorter than its checkpoint is refused, and one that is as long has nothing left to train', () => {
   const notes: string[] = [];
   const goOn = (step: number, totalSteps: number): void =>
-    mustGoFurther(step, totalSteps, (text) => void notes.push(text));
+    checkStepsRemain(step, totalSteps, (text) => void notes.push(text));
   goOn(10, 20);
   expect(notes).toEqual([]);
   goOn(20, 20);

@@ -11,12 +11,12 @@ import { createTrainer, stepBallot, type Trainer, type TrainerOptions } from '@c
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
-import { noStanding } from '../src/elastic/rank-state.ts';
+import { initialRankState } from '../src/elastic/rank-state.ts';
 import { replicaCheck, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { replicaEvidence } from '../src/elastic/replica-evidence.ts';
 import { stepPhases } from '../src/loop/phases.ts';
-import { freshProgress } from '../src/loop/progress.ts';
-import { type Ending, train } from '../src/loop/train.ts';
+import { initialProgress } from '../src/loop/progress.ts';
+import { type LoopExit, train } from '../src/loop/train.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
@@ -65,7 +65,7 @@ interface Flip {
 }
 
 interface Training {
-  readonly outcomes: readonly PromiseSettledResult<Ending>[];
+  readonly outcomes: readonly PromiseSettledResult<LoopExit>[];
   readonly differences: readonly ControlBodies['replicasDiffered'][];
   /** Hashes of the final weights by rank. */
   readonly weights: readonly string[];
@@ -122,17 +122,17 @@ async function training(
               return [batchOf(position, rank, RECIPE.batch.global / numWorkers)];
             },
           } as unknown as TrainingData,
-          progress: freshProgress(),
+          progress: initialProgress(),
           phases: stepPhases(() => undefined),
-          meet: () => Promise.resolve(),
+          barrier: () => Promise.resolve(),
           onLoaded: () => undefined,
-          meanwhile: () => undefined,
-          onSaveVoted: () => undefined,
-          nextBallot: () => stepBallot(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),
+          precompileForResize: () => undefined,
+          onCheckpointAgreed: () => undefined,
+          nextCommitFlags: () => stepBallot(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),
           replicas: replicaCheck({
             trainer,
             group,
-            standing: noStanding(),
+            standing: initialRankState(),
             ended: ended.signal,
             onDifference: (difference) => differences.push(difference),
             keepEvidence: replicaEvidence(sharedRunFolder(folder)),
@@ -150,11 +150,11 @@ async function training(
             },
             finish: () => Promise.resolve(),
           },
-          ended: ended.signal,
+          signal: ended.signal,
           onStep: () => undefined,
-          onRefused: () => undefined,
-          maxRefused: 5,
-          evidence: () => Promise.resolve(''),
+          onSkipped: () => undefined,
+          maxSkipped: 5,
+          flushSkippedBatches: () => Promise.resolve(''),
         });
       } finally {
         // As a worker that ends; the others see it go.

@@ -14,7 +14,7 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import { beginCheckpoint, saveCheckpoint } from '@circlet/training';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { mustComputeAlike, restoreAll } from '../src/checkpoint/restore.ts';
+import { assertSameArithmetic, restoreAll } from '../src/checkpoint/restore.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
@@ -53,14 +53,14 @@ describe('mustComputeAlike', () => {
     ['a run that is not', written, []],
     ['a checkpoint that does not name its cuDNN', written, [...written, 'cuDNN: 9.10.2']],
   ])('takes %s', (_what, arithmetic, own) => {
-    expect(() => mustComputeAlike({ arithmetic }, own)).not.toThrow();
+    expect(() => assertSameArithmetic({ arithmetic }, own)).not.toThrow();
   });
 
   it('refuses another cuDNN, and another way to compute bf16 only in a bf16 run', () => {
     const refused = failure('CIRCLET_WORKER_OTHER_ARITHMETIC');
-    expect(() => mustComputeAlike({ arithmetic: ['cuDNN: 9.3.0'] }, ['cuDNN: 9.10.2'])).toThrow(refused);
-    expect(() => mustComputeAlike({ arithmetic: ['bf16: a'] }, ['bf16: b'], true)).toThrow(refused);
-    expect(() => mustComputeAlike({ arithmetic: ['bf16: a'] }, ['bf16: b'], false)).not.toThrow();
+    expect(() => assertSameArithmetic({ arithmetic: ['cuDNN: 9.3.0'] }, ['cuDNN: 9.10.2'])).toThrow(refused);
+    expect(() => assertSameArithmetic({ arithmetic: ['bf16: a'] }, ['bf16: b'], true)).toThrow(refused);
+    expect(() => assertSameArithmetic({ arithmetic: ['bf16: a'] }, ['bf16: b'], false)).not.toThrow();
   });
 
   it.each([
@@ -71,7 +71,7 @@ describe('mustComputeAlike', () => {
       ['processor', 'x64'],
     ],
   ])('refuses others than %j and names what differs', (arithmetic, named) => {
-    expect(() => mustComputeAlike({ arithmetic }, ['processor: x64', 'threads: 2'])).toThrow(
+    expect(() => assertSameArithmetic({ arithmetic }, ['processor: x64', 'threads: 2'])).toThrow(
       failure('CIRCLET_WORKER_OTHER_ARITHMETIC', ...named),
     );
   });

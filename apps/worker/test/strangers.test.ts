@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { watchForStrangers } from '../src/control/unauthorized-peers.ts';
+import { rejectionLog } from '../src/control/unauthorized-peers.ts';
 
 it('strangers from before there is anybody to tell are counted as well, each once', () => {
-  const strangers = watchForStrangers();
+  const strangers = rejectionLog();
   strangers.onStranger('no-keys');
   strangers.onStranger('junk');
   const counted: string[] = [];
   const told: string[] = [];
-  strangers.reportTo({ count: (reason) => counted.push(reason), tell: (text) => told.push(text) });
+  strangers.reportTo({ count: (reason) => counted.push(reason), log: (text) => told.push(text) });
   strangers.onStranger('junk');
   expect(counted).toEqual(['no-keys', 'junk', 'junk']);
   // One line for each reason, however often it occurs.

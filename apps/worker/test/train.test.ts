@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { NotFiniteError } from '../src/errors.ts';
 import { stepPhases } from '../src/loop/phases.ts';
-import { freshProgress } from '../src/loop/progress.ts';
+import { initialProgress } from '../src/loop/progress.ts';
 import { train, type TrainingLoop } from '../src/loop/train.ts';
 import { fakeTrainer, type FakeTrainer } from './support/fake-trainer.ts';
 
@@ -78,9 +78,9 @@ function rehearse(script: Script): Rehearsal {
   const loop: TrainingLoop = {
     trainer,
     data,
-    progress: freshProgress(),
+    progress: initialProgress(),
     phases: stepPhases(() => undefined),
-    nextBallot: () =>
+    nextCommitFlags: () =>
       Promise.resolve({
         marks: new Float32Array(),
         mark() {
@@ -116,15 +116,15 @@ function rehearse(script: Script): Rehearsal {
         return Promise.resolve();
       },
     },
-    meet: () => Promise.resolve(),
+    barrier: () => Promise.resolve(),
     onLoaded: () => undefined,
-    meanwhile: () => undefined,
-    onSaveVoted: () => void occasions.push('granted'),
-    ended: new AbortController().signal,
+    precompileForResize: () => undefined,
+    onCheckpointAgreed: () => void occasions.push('granted'),
+    signal: new AbortController().signal,
     onStep: ({ step, batch }) => void applied.push([step, batch]),
-    onRefused: ({ step, batch }) => void refused.push([step, batch]),
-    maxRefused,
-    evidence: () => Promise.resolve('runs/1/refused.jsonl'),
+    onSkipped: ({ step, batch }) => void refused.push([step, batch]),
+    maxSkipped: maxRefused,
+    flushSkippedBatches: () => Promise.resolve('runs/1/refused.jsonl'),
   };
   return { trainer, loop, saved, occasions, positions, refused, applied, settled };
 }
@@ -253,7 +253,7 @@ describe('the loop', () => {
   it('does not leave it before all have applied that step', async () => {
     const { trainer, loop } = rehearse({ totalSteps: 4, regroupsAfter: 2 });
     const meet = () => Promise.reject(new Error(`waited after ${trainer.step} steps`));
-    await expect(train({ ...loop, meet })).rejects.toThrow('waited after 2 steps');
+    await expect(train({ ...loop, barrier: meet })).rejects.toThrow('waited after 2 steps');
   });
 
   it('tells of its images in a step that it does not see the end of: others may', async () => {

@@ -1,7 +1,7 @@
 import { memoryGroups } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import { describe, expect, it } from 'vitest';
-import { freshProgress } from '../src/loop/progress.ts';
+import { initialProgress } from '../src/loop/progress.ts';
 import { periodicValidation } from '../src/loop/validation.ts';
 
 describe('validation', () => {
@@ -11,7 +11,7 @@ describe('validation', () => {
   /** Two ranks that validate these scores one after the other; only rank 0 knows them. */
   function validations(scores: readonly number[], changed: Partial<Settings> = {}) {
     return memoryGroups(2, { generation: 1 }).map((group) => {
-      const progress = freshProgress();
+      const progress = initialProgress();
       let index = 0;
       const validation = periodicValidation({
         settings: { ...settings, ...changed },

@@ -10,17 +10,19 @@ import type { Group } from '@circlet/collective';
 import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
 import { beginCheckpoint, type Trainer } from '@circlet/training';
-import { ofRankZero } from '../loop/from-rank-zero.ts';
+import type { ControlLink } from '../control/control-link.ts';
+import { broadcastScalar } from '../loop/broadcast-scalar.ts';
 import { encodeProgress, type Progress } from '../loop/progress.ts';
-import { unlessEnded } from '../loop/unless-ended.ts';
+import { unlessAborted } from '../loop/unless-aborted.ts';
 import { isMultiple } from '../loop/validation.ts';
+import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
 
 /**
  * Why a checkpoint is saved: the recipe's interval (`due`), a new best validation, a request by the user, or the end of
  * the run.
  */
-export type Occasion = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
+export type SaveReason = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
 
 export interface Checkpoints {
   isDue(step: number): boolean;
@@ -31,7 +33,7 @@ export interface Checkpoints {
    * @throws CheckpointWriteError on rank 0 if the last checkpoint of a stopped run fails, or the abort reason as soon
    * as the generation ends.
    */
-  save(occasion: Occasion): Promise<void>;
+  save(occasion: SaveReason): Promise<void>;
   /** Waits until no checkpoint is being written. */
   finish(): Promise<void>;
 }
@@ -50,7 +52,7 @@ export interface CheckpointDependencies {
   readonly runFolder: RunFolder;
   readonly saves: BackgroundSaves;
   /** Resolves when the ledger on disk records all batches before the given one. */
-  readonly recorded: (batches: number) => Promise<void>;
+  readonly flushLedger: (batches: number) => Promise<void>;
 }
 
 export interface SavesDependencies {
@@ -61,7 +63,7 @@ export interface SavesDependencies {
   readonly nowMs: () => number;
   /** A periodic checkpoint waits this long for the previous one. The default is a second. */
   readonly patienceMs?: number;
-  readonly tell: CheckpointEvents;
+  readonly events: CheckpointEvents;
 }
 
 /** The events of the rank that writes checkpoints. */
@@ -71,40 +73,55 @@ export interface CheckpointEvents {
   warn(text: string): void;
 }
 
+/** Reports the outcome of each checkpoint to the coordinator and to Prometheus. */
+export function checkpointEvents(link: ControlLink, metrics: WorkerMetrics): CheckpointEvents {
+  return {
+    saved(step, path, seconds) {
+      metrics.checkpoint('saved', seconds);
+      link.send('checkpointSaved', { step, path });
+    },
+    missed(step, hasFailed, reason) {
+      metrics.checkpoint(hasFailed ? 'failed' : 'left out');
+      link.send('checkpointMissed', { step, hasFailed, reason });
+    },
+    warn: (text) => link.send('note', { level: 'warn', text }),
+  };
+}
+
 /**
  * Creates the worker's checkpoint writer, which also deletes old checkpoints as the recipe says. It outlives the
  * generations, so a new generation never waits for the disk until its first checkpoint.
  */
 export function checkpointSaves(dependencies: SavesDependencies): BackgroundSaves {
-  const { recipe, stepsPerEpoch, progress, runFolder, nowMs, patienceMs = PATIENCE_MS, tell } = dependencies;
+  const { recipe, stepsPerEpoch, progress, runFolder, nowMs, patienceMs = PATIENCE_MS, events } = dependencies;
   const folder = checkpointFolder(runFolder.path);
-  const { isKept } = dueCheckpoints(recipe.checkpoints, stepsPerEpoch);
+  const { isKept } = checkpointSchedule(recipe.checkpoints, stepsPerEpoch);
 
   const removeOld = async (): Promise<void> => {
     const isBest = (step: number): boolean => recipe.validation.bestCheckpoint && step === progress.best?.step;
     const retention = { keepLast: recipe.checkpoints.keep, isKept: (step: number) => isKept(step) || isBest(step) };
     await runFolder.prune(retention).catch((error: Error) => {
-      tell.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
+      events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
     });
   };
   return backgroundSaves({
     nowMs,
     patienceMs,
     async onSaved({ step, path }, seconds) {
-      tell.saved(step, path, seconds);
+      events.saved(step, path, seconds);
       await removeOld();
     },
-    onMissed: tell.missed,
+    onMissed: events.missed,
   });
 }
 
 /** Creates the `Checkpoints` that the training loop of one generation calls. */
-export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints {
-  const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runFolder, saves, recorded } =
+export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
+  const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runFolder, saves, flushLedger } =
     dependencies;
   const folder = checkpointFolder(runFolder.path);
-  const { isDue } = dueCheckpoints(recipe.checkpoints, sampler.stepsPerEpoch);
-  const metadata = () => ({
+  const { isDue } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch);
+  const checkpointInfo = () => ({
     epoch: progress.position / sampler.stepsPerEpoch,
     recipe: formatRecipe(recipe),
     sampler: samplerState(train, sampler, progress.position) as unknown as JsonValue,
@@ -124,20 +141,20 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
       const isLast = occasion === 'complete' || occasion === 'stopped';
       const mayBegin = (): Promise<boolean> =>
         isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, occasion !== 'due');
-      const startsHere = group.rank === 0 && (await unlessEnded(mayBegin(), ended));
+      const startsHere = group.rank === 0 && (await unlessAborted(mayBegin(), ended));
       // Only rank 0 knows whether the previous write has ended, so it decides for all.
-      if ((await ofRankZero(group, 'checkpoint', startsHere ? 1 : 0)) === 0) return;
+      if ((await broadcastScalar(group, 'checkpoint', startsHere ? 1 : 0)) === 0) return;
       // Every rank records the path, because all of them restore the best checkpoint together.
       if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
-      const upload = group.rank === 0 ? await unlessEnded(runFolder.beginCheckpoint(step), ended) : null;
+      const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
       // The ledger is flushed first, so that it covers the saved weights even if a process is killed between the two
       // writes.
-      const untilRecorded = (): Promise<void> => recorded(progress.position);
+      const untilRecorded = (): Promise<void> => flushLedger(progress.position);
       const { written } = await beginCheckpoint(
         trainer,
         group,
         upload?.directory ?? folder,
-        metadata(),
+        checkpointInfo(),
         untilRecorded,
       ).catch(async (error: unknown) => {
         await upload?.discard();
@@ -148,20 +165,20 @@ export function checkpointsOf(dependencies: CheckpointDependencies): Checkpoints
       const onDisk = new Promise<void>((resolve) => (reachedDisk = resolve));
       saves.begin(step, upload.finish(written as Promise<CheckpointReference>, reachedDisk), isLast, onDisk);
       if (!isLast) return;
-      const failure = await unlessEnded(saves.settled(), ended);
+      const failure = await unlessAborted(saves.settled(), ended);
       if (failure !== null && occasion === 'stopped') throw failure;
     },
-    finish: async () => void (await unlessEnded(saves.settled(), ended)),
+    finish: async () => void (await unlessAborted(saves.settled(), ended)),
   };
 }
 
 /** The recipe's schedule of checkpoints: at which steps they are saved, and which are never deleted. */
-export interface DueCheckpoints {
+export interface CheckpointSchedule {
   isDue(step: number): boolean;
   isKept(step: number): boolean;
 }
 
-function dueCheckpoints(recipe: CheckpointsRecipe, stepsPerEpoch: number): DueCheckpoints {
+function checkpointSchedule(recipe: CheckpointsRecipe, stepsPerEpoch: number): CheckpointSchedule {
   const { everySteps, keepEverySteps, keepEveryEpochs } = recipe;
   const interval = everySteps > 0 ? everySteps : stepsPerEpoch;
   const isKept = (step: number): boolean =>

@@ -13,7 +13,7 @@ export interface RestoredState {
 }
 
 /** Sends a line to the run's log. */
-export type TellOfRestoring = (level: 'note' | 'warn', text: string) => void;
+export type RunLogger = (level: 'note' | 'warn', text: string) => void;
 
 /**
  * Restores all ranks from a checkpoint, whatever world size wrote it. Every rank must call it.
@@ -39,7 +39,7 @@ export async function restoreAll(
  * @param local - This host's properties as `name: value` lines. The list is empty unless the run is deterministic.
  * @throws OtherArithmeticError
  */
-export function mustComputeAlike(
+export function assertSameArithmetic(
   { arithmetic }: Pick<RestoredState, 'arithmetic'>,
   local: readonly string[],
   usesBf16 = true,

@@ -17,7 +17,7 @@ export interface ConnectionHandlers {
   /**
    * The handshake has failed, and ZeroMQ will retry. `wasAnswered` means that a coordinator rejected the credentials.
    */
-  turnedAway(wasAnswered: boolean): void;
+  rejected(wasAnswered: boolean): void;
   message(bytes: Buffer): void;
   /** A connection that was open has closed. */
   closed(): void;
@@ -31,7 +31,7 @@ export interface ConnectionHandlers {
  * @param peerTimeoutMs - The connection is closed when the coordinator's host answers no heartbeat for this long.
  * @throws WorkerUsageError if the address is malformed.
  */
-export function dial(
+export function connectToCoordinator(
   address: string,
   id: string,
   token: JoinToken | null,
@@ -62,15 +62,15 @@ export function dial(
   );
   socket.events.on(
     'handshake:error:auth',
-    unlessClosed(() => handlers.turnedAway(true)),
+    unlessClosed(() => handlers.rejected(true)),
   );
   socket.events.on(
     'handshake:error:protocol',
-    unlessClosed(() => handlers.turnedAway(false)),
+    unlessClosed(() => handlers.rejected(false)),
   );
   socket.events.on(
     'handshake:error:other',
-    unlessClosed(() => handlers.turnedAway(false)),
+    unlessClosed(() => handlers.rejected(false)),
   );
   socket.events.on(
     'disconnect',

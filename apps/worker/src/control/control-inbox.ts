@@ -1,6 +1,6 @@
 import type { ControlBodies, ControlKind, ControlMessage } from '@circlet/protocol';
 import { JoinRefusedError, LeftBehindError, RunAbortedError } from '../errors.ts';
-import { answers } from './answers.ts';
+import { pendingReplies } from './pending-replies.ts';
 
 export type MembershipMessage = Extract<
   ControlMessage,
@@ -36,19 +36,19 @@ export interface ControlInbox {
 }
 
 /** The side of the inbox that the connection uses. */
-export interface FilledInbox extends ControlInbox {
+export interface WritableInbox extends ControlInbox {
   receive(message: ControlMessage): void;
   /** Sets the listener for acknowledgements, which cover all of this worker's messages up to `sequence`. */
-  onHeard(listener: (sequence: number) => void): void;
+  onAcknowledged(listener: (sequence: number) => void): void;
   onWelcomeBack(listener: (body: ControlBodies['welcomeBack']) => void): void;
   /** Aborts `ended`, after which no message arrives. */
   end(reason: Error): void;
 }
 
 /** Creates an inbox. It does no I/O, so a real connection and the cluster simulation can both feed it. */
-export function controlInbox(): FilledInbox {
+export function controlInbox(): WritableInbox {
   const ended = new AbortController();
-  const answered = answers(ended.signal);
+  const answered = pendingReplies(ended.signal);
   let stopRequested = false;
   let checkpointRequested = false;
   let membershipListener: (message: MembershipMessage) => void = () => undefined;
@@ -110,7 +110,7 @@ export function controlInbox(): FilledInbox {
         case 'recorded':
         case 'goodbye':
           if (message.kind === 'goodbye') membershipListener(message);
-          answered.arrived(message.kind, message.body);
+          answered.deliver(message.kind, message.body);
           break;
         default: // The coordinator's heartbeats need no answer.
           break;
@@ -131,7 +131,7 @@ export function controlInbox(): FilledInbox {
     onTimelineWanted: (listener) => (timelineListener = listener),
     onFileAnswer: (listener) => (fileListener = listener),
     onMetricsWanted: (listener) => (metricsListener = listener),
-    onHeard: (listener) => (acknowledgedListener = listener),
+    onAcknowledged: (listener) => (acknowledgedListener = listener),
     onWelcomeBack: (listener) => (welcomeBackListener = listener),
   };
 }

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type ControlBodies, type ControlKind, decodeEnvelope, encodeControl } from '@circlet/protocol';
 import { decodeJoinToken, type JoinToken } from '@circlet/security';
 import { CoordinatorGoneError, CoordinatorUnreachableError, TurnedAwayError } from '../errors.ts';
-import { type ControlConnection, dial } from './control-connection.ts';
+import { type ControlConnection, connectToCoordinator } from './control-connection.ts';
 import { type ControlInbox, controlInbox } from './control-inbox.ts';
-import { whyTurnedAway } from './join-keys.ts';
-import { type KeptMessage, outbox } from './outbox.ts';
+import { explainRejection } from './join-keys.ts';
+import { type PendingMessage, outbox } from './outbox.ts';
 
 /**
  * This worker's link to the coordinator. If the connection drops, the worker keeps training and reconnects to the same
@@ -98,7 +98,7 @@ export async function joinCoordinator(
    * These messages are sent in order after `welcomeBack`. A sequence number of 0 marks one that needs no
    * acknowledgement.
    */
-  let backlog: KeptMessage[] = [];
+  let backlog: PendingMessage[] = [];
   let hasBeenOpen = false;
   let hasSentFinalMessage = false;
   let position = { step: 0, phase: 'joining', shareDone: 0 };
@@ -106,12 +106,12 @@ export async function joinCoordinator(
   let reconnected = (): void => undefined;
   const end = (error: Error): void => inbox.end(error);
   ended.addEventListener('abort', () => clearTimeout(deadline), { once: true });
-  inbox.onHeard((sequence) => unacknowledged.heard(sequence));
+  inbox.onAcknowledged((sequence) => unacknowledged.acknowledge(sequence));
   inbox.onWelcomeBack(({ sequence, peerTimeoutMs: runTimeoutMs }) => {
     if (stage !== 'returning') return;
     clearTimeout(deadline);
     stage = 'open';
-    unacknowledged.heard(sequence);
+    unacknowledged.acknowledge(sequence);
     if (adoptPeerTimeout(runTimeoutMs)) return;
     backlog
       .filter((message) => message.sequence === 0 || message.sequence > sequence)
@@ -198,13 +198,13 @@ export async function joinCoordinator(
       return;
     }
     stage = 'returning';
-    backlog = [...unacknowledged.kept];
+    backlog = [...unacknowledged.pending];
     connection?.send(encodeUnsequenced('comeBack', { job: membership.job, ...trainingPosition() }));
   };
   const turnedAway = (wasAnswered: boolean): void => {
     // If the token was accepted once, a rejection means that another program has the port for now, so the worker keeps
     // trying.
-    if (!hasBeenOpen) end(new TurnedAwayError(address, whyTurnedAway(token, wasAnswered)));
+    if (!hasBeenOpen) end(new TurnedAwayError(address, explainRejection(token, wasAnswered)));
   };
   const closed = (): void => {
     if (ended.aborted) return;
@@ -236,9 +236,9 @@ export async function joinCoordinator(
   };
   const failed = (error: unknown): void => end(error as Error);
   const open = (): void => {
-    connection = dial(address, id, membership?.token ?? token, peerTimeoutMs, {
+    connection = connectToCoordinator(address, id, membership?.token ?? token, peerTimeoutMs, {
       opened,
-      turnedAway,
+      rejected: turnedAway,
       message,
       closed,
       failed,

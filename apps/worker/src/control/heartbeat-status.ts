@@ -29,7 +29,7 @@ export function sendHeartbeatStatus(
  * a hang.
  */
 export function announceCompiling(link: Pick<ControlLink, 'send'>, flight: FlightRecord): Disposable {
-  const compiling = flight.meanwhile('compiling');
+  const compiling = flight.overridePhase('compiling');
   link.send('whereabouts', flight.whereabouts());
   return compiling;
 }

@@ -45,7 +45,7 @@ export function joinKeys(token: JoinToken | null): object {
 }
 
 /** Explains a failed handshake to the user. */
-export function whyTurnedAway(token: JoinToken | null, wasAnswered: boolean): string {
+export function explainRejection(token: JoinToken | null, wasAnswered: boolean): string {
   if (token === null) {
     return (
       'it closed the connection at once. If it needs a join token, ' +

@@ -1,14 +1,14 @@
 /** Holds unacknowledged control messages, to resend them after a reconnection or a coordinator failover. */
 export interface Outbox {
   /** Encodes a message with the next sequence number, and keeps it. */
-  add(encode: (sequence: number) => Uint8Array): KeptMessage;
+  add(encode: (sequence: number) => Uint8Array): PendingMessage;
   /** Drops the messages up to this sequence number. */
-  heard(sequence: number): void;
+  acknowledge(sequence: number): void;
   /** The unacknowledged messages, oldest first. */
-  readonly kept: readonly KeptMessage[];
+  readonly pending: readonly PendingMessage[];
 }
 
-export interface KeptMessage {
+export interface PendingMessage {
   /** Sequence numbers start at 1. */
   readonly sequence: number;
   readonly bytes: Uint8Array;
@@ -16,19 +16,19 @@ export interface KeptMessage {
 
 export function outbox(): Outbox {
   let last = 0;
-  let kept: KeptMessage[] = [];
+  let pending: PendingMessage[] = [];
   return {
     add(encode) {
       const sequence = ++last;
       const message = { sequence, bytes: encode(sequence) };
-      kept.push(message);
+      pending.push(message);
       return message;
     },
-    heard(sequence) {
-      kept = kept.filter((message) => message.sequence > sequence);
+    acknowledge(sequence) {
+      pending = pending.filter((message) => message.sequence > sequence);
     },
-    get kept() {
-      return kept;
+    get pending() {
+      return pending;
     },
   };
 }

@@ -3,23 +3,23 @@ import { countStrangers, type StrangerReason, strangerSentence } from '@circlet/
 /**
  * Collects the unauthorized connections and frames that this worker's sockets reject, even before it has joined a run.
  */
-export interface Strangers {
+export interface RejectionLog {
   readonly onStranger: (reason: StrangerReason) => void;
   /** Starts to count and log rejections, including those that were buffered so far. */
-  reportTo(listeners: StrangerReport): void;
+  reportTo(listeners: RejectionListeners): void;
 }
 
-export interface StrangerReport {
+export interface RejectionListeners {
   readonly count: (reason: StrangerReason) => void;
-  readonly tell: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
-export function watchForStrangers(): Strangers {
+export function rejectionLog(): RejectionLog {
   const buffered: StrangerReason[] = [];
   let onStranger = (reason: StrangerReason): void => void buffered.push(reason);
   return {
     onStranger: (reason) => onStranger(reason),
-    reportTo({ count, tell }) {
+    reportTo({ count, log: tell }) {
       onStranger = countStrangers({ count, tell: (reason, num) => tell(strangerSentence(reason, num)) });
       buffered.splice(0).forEach(onStranger);
     },

@@ -1,8 +1,8 @@
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, copyState, type JsonValue, type Trainer } from '@circlet/training';
-import { decodeProgress, freshProgress, type Progress } from '../loop/progress.ts';
-import type { RefusedBatch } from '../loop/step-facts.ts';
+import { decodeProgress, initialProgress, type Progress } from '../loop/progress.ts';
+import type { SkippedBatch } from '../loop/step-result.ts';
 
 type Prepare = ControlBodies['prepare'];
 
@@ -17,20 +17,20 @@ export interface RankState {
   refused: ControlBodies['available']['refused'][number][];
 }
 
-export function noStanding(): RankState {
-  return { hasState: false, progress: freshProgress(), healedAt: -Infinity, refused: [] };
+export function initialRankState(): RankState {
+  return { hasState: false, progress: initialProgress(), healedAt: -Infinity, refused: [] };
 }
 
 /**
  * Records a skipped batch. Every rank reports these when the generation ends, because rank 0's report may be lost with
  * it.
  */
-export function noteRefused({ refused }: RankState, { step, batch, pending }: RefusedBatch): void {
+export function recordSkippedBatch({ refused }: RankState, { step, batch, pending }: SkippedBatch): void {
   refused.push({ step, batch, loss: pending.loss, gradientNorm: pending.gradientNorm });
 }
 
 /** Returns the training position that a worker reports between two generations. */
-export function whereItStands(
+export function trainingPosition(
   { hasState, progress, refused }: RankState,
   { step }: Pick<Trainer, 'step'>,
 ): Omit<ControlBodies['available'], 'generation' | 'endpoints' | 'arithmetic' | 'metricsAddress'> {
@@ -38,18 +38,18 @@ export function whereItStands(
 }
 
 /** The operations with which all ranks of a generation reach the same state. */
-export interface StandingDependencies {
+export interface SyncDependencies {
   /**
    * Compares the replicas of all ranks except `receivers`, and repairs those that differ. It throws if no majority
    * agrees.
    */
   readonly settle: (receivers: readonly number[]) => Promise<void>;
   /** Restores a checkpoint on all ranks and returns its progress, or null if the run has no checkpoint. */
-  readonly goBack: () => Promise<{ readonly progress: JsonValue } | null>;
+  readonly restoreCheckpoint: () => Promise<{ readonly progress: JsonValue } | null>;
   /** Gives all ranks the initial weights that do not follow from the seed, such as pretrained ones. */
-  readonly begin: () => Promise<void>;
+  readonly initialize: () => Promise<void>;
   /** Receives the fraction of the state that has been copied, from 0 to 1. */
-  readonly onShare: (share: number) => void;
+  readonly onProgress: (share: number) => void;
 }
 
 /**
@@ -64,7 +64,7 @@ export async function syncRankState(
   trainer: Trainer,
   group: Group,
   record: Prepare,
-  { settle, goBack, begin, onShare }: StandingDependencies,
+  { settle, restoreCheckpoint, initialize, onProgress }: SyncDependencies,
 ): Promise<void> {
   const { source, receivers } = record;
   if (source >= 0) {
@@ -73,18 +73,18 @@ export async function syncRankState(
     const progress = await broadcastJson(group, source, rankState.progress, 'progress');
     if (receivers.length > 0) {
       await settle(receivers);
-      await copyState(trainer, group, source, receivers, onShare);
+      await copyState(trainer, group, source, receivers, onProgress);
     }
     Object.assign(rankState.progress, progress);
   } else {
-    const restored = await goBack();
+    const restored = await restoreCheckpoint();
     if (restored !== null) {
       Object.assign(rankState.progress, decodeProgress(restored.progress, trainer.step));
     } else {
       // No checkpoint exists, so the steps so far are lost.
       if (trainer.step > 0) trainer.startOver();
-      await begin();
-      Object.assign(rankState.progress, freshProgress());
+      await initialize();
+      Object.assign(rankState.progress, initialProgress());
     }
   }
   rankState.hasState = true;

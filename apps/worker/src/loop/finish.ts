@@ -7,14 +7,14 @@ import { type HeldOut, putInitialWeights, type TrainingData } from '@circlet/inf
 import { SELECTION } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import { CheckpointWriteError, copyState, saveModel, type Trainer } from '@circlet/training';
-import { restoreAll, type TellOfRestoring } from '../checkpoint/restore.ts';
+import { restoreAll, type RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { evaluateRawPixels, type HeldOutScores, scoresMessage, skipEvaluation } from './evaluation.ts';
-import { ofRankZero } from './from-rank-zero.ts';
+import { broadcastScalar } from './broadcast-scalar.ts';
 import type { Progress } from './progress.ts';
 import { isWorseThan, metricOf } from './validation.ts';
 
-export interface Finish {
+export interface FinishContext {
   readonly trainer: Trainer;
   readonly data: TrainingData;
   readonly group: Group;
@@ -29,9 +29,9 @@ export interface Finish {
   /** This is false if the run was stopped early. The model is then saved but not evaluated. */
   readonly complete: boolean;
   readonly recipe: Pick<Recipe, 'model' | 'seed' | 'validation'>;
-  readonly tell: TellOfRestoring;
+  readonly log: RunLogger;
   /** Is called before earlier weights are restored, because training cannot continue from those. */
-  readonly onGoingBack: () => void;
+  readonly onRestore: () => void;
   /** This signal is aborted when the generation is abandoned. */
   readonly signal: AbortSignal;
 }
@@ -50,7 +50,7 @@ const STOP_POLL_MS = 200;
  * @returns The path of the model, which rank 0 has written.
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
-export async function finishTraining(finish: Finish): Promise<string> {
+export async function finishTraining(finish: FinishContext): Promise<string> {
   const { trainer, data, group, link, recipe } = finish;
   const model = await writeModel(finish);
   const { unseen } = data.split;
@@ -60,7 +60,10 @@ export async function finishTraining(finish: Finish): Promise<string> {
   const pretrained = recipe.validation.keepPretrained === true ? await evaluatePretrained(finish) : null;
   // Where only the trained weights cannot be evaluated, they are at fault: their embeddings are not finite, for example.
   const isWorse = pretrained !== null && (scores === null || isWorseThan(scores, pretrained, recipe.validation));
-  if (recipe.validation.keepPretrained === true && (await ofRankZero(group, 'pretrained', Number(isWorse))) === 1) {
+  if (
+    recipe.validation.keepPretrained === true &&
+    (await broadcastScalar(group, 'pretrained', Number(isWorse))) === 1
+  ) {
     await writeModel(finish);
     scores = await evaluateTest(finish);
     step = 0;
@@ -75,19 +78,19 @@ export async function finishTraining(finish: Finish): Promise<string> {
     ...(threshold !== null && { threshold: { json: JSON.stringify(threshold) } }),
   });
   const raw = await evaluateRawPixels(data, unseen).catch(
-    skipEvaluation((error) => finish.tell('warn', `the raw-pixel baseline was skipped: ${error.message}`)),
+    skipEvaluation((error) => finish.log('warn', `the raw-pixel baseline was skipped: ${error.message}`)),
   );
   if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', step, raw, data.split));
   return model;
 }
 
-function evaluateTest({ trainer, data, link, evaluate }: Finish): Promise<HeldOutScores | null> {
+function evaluateTest({ trainer, data, link, evaluate }: FinishContext): Promise<HeldOutScores | null> {
   link.setPhase(trainer.step, 'evaluation');
   return evaluate(data.test);
 }
 
 /** Restores and writes the weights of the best validation if they beat the last ones, and evaluates whichever are kept. */
-async function evaluateBest(finish: Finish): Promise<HeldOutScores | null> {
+async function evaluateBest(finish: FinishContext): Promise<HeldOutScores | null> {
   const { trainer, data, group, link, progress, recipe, evaluate } = finish;
   const best = recipe.validation.bestCheckpoint ? progress.best : null;
   link.setPhase(trainer.step, 'evaluation');
@@ -95,9 +98,9 @@ async function evaluateBest(finish: Finish): Promise<HeldOutScores | null> {
   const last = await evaluate(validation ?? data.test);
   const isBetter = last !== null && best !== null && best.score > Math.fround(last[metricOf(recipe.validation)]);
   await using checkpoint = isBetter ? await openBest(finish, best) : null;
-  const restoresBest = (await ofRankZero(group, 'best', checkpoint === null ? 0 : 1)) === 1;
+  const restoresBest = (await broadcastScalar(group, 'best', checkpoint === null ? 0 : 1)) === 1;
   if (restoresBest) {
-    finish.onGoingBack();
+    finish.onRestore();
     await restoreAll(trainer, group, checkpoint);
     await writeModel(finish);
   }
@@ -105,26 +108,26 @@ async function evaluateBest(finish: Finish): Promise<HeldOutScores | null> {
 }
 
 /** Puts the initial weights back and evaluates them. Weights that cannot be read any more cost a warning, not the trained model. */
-async function evaluatePretrained(finish: Finish): Promise<HeldOutScores | null> {
-  const { trainer, data, group, link, recipe, evaluate, tell } = finish;
+async function evaluatePretrained(finish: FinishContext): Promise<HeldOutScores | null> {
+  const { trainer, data, group, link, recipe, evaluate, log } = finish;
   link.setPhase(trainer.step, 'evaluation');
-  finish.onGoingBack();
+  finish.onRestore();
   trainer.startOver();
   const load = (): Promise<boolean> =>
     putInitialWeights(trainer, recipe, () => undefined).then(
       () => true,
       ({ message }: Error) => {
-        tell('warn', `the trained model is kept without a comparison with the pretrained one: ${message}`);
+        log('warn', `the trained model is kept without a comparison with the pretrained one: ${message}`);
         return false;
       },
     );
-  if ((await ofRankZero(group, 'initial weights', Number(group.rank === 0 && (await load())))) === 0) return null;
+  if ((await broadcastScalar(group, 'initial weights', Number(group.rank === 0 && (await load())))) === 0) return null;
   await copyState(trainer, group, 0);
   return await evaluate(data.test, { isBaseline: true });
 }
 
 /** Says which choices the reported images took part in, because each makes their metrics a little optimistic. */
-function selectionOf({ data, progress, recipe }: Finish, hasPretrained: boolean): string | null {
+function selectionOf({ data, progress, recipe }: FinishContext, hasPretrained: boolean): string | null {
   const metric = { recallAt1: 'Recall@1', map: 'mAP', mapAtR: 'mAP@R' }[metricOf(recipe.validation)];
   const hasBest = recipe.validation.bestCheckpoint && progress.best !== null;
   if (hasBest && data.validation === null) {
@@ -136,7 +139,7 @@ function selectionOf({ data, progress, recipe }: Finish, hasPretrained: boolean)
 }
 
 /** While the model cannot be written, for example on a full disk, the weights stay in memory and the write is retried. */
-async function writeModel(finish: Finish): Promise<string> {
+async function writeModel(finish: FinishContext): Promise<string> {
   const { trainer, group, runFolder, signal } = finish;
   let model = join(runFolder.path, 'model.safetensors');
   const write = (path: string): Promise<void> => saveModel(trainer, group, path);
@@ -147,7 +150,7 @@ async function writeModel(finish: Finish): Promise<string> {
         : write(model);
     const failure = await saving.then(() => null, catchWriteError);
     if (failure !== null) await waitForRetry(finish, failure, retryMs);
-    if ((await ofRankZero(group, 'model', failure === null ? 1 : 0)) === 1) return model;
+    if ((await broadcastScalar(group, 'model', failure === null ? 1 : 0)) === 1) return model;
   }
 }
 
@@ -159,7 +162,7 @@ function catchWriteError(error: unknown): CheckpointWriteError {
 
 /** Waits for the next attempt, and throws `failure` if the run is asked to stop meanwhile. */
 async function waitForRetry(
-  { link, trainer, tell, signal }: Finish,
+  { link, trainer, log, signal }: FinishContext,
   failure: CheckpointWriteError,
   retryMs: number,
 ): Promise<void> {
@@ -167,10 +170,10 @@ async function waitForRetry(
   link.setPhase(step, 'waiting until the model can be written');
   const retryNote = `The weights stay in memory, and the write is retried in ${retryMs / 1000} s`;
   if (!link.stopRequested)
-    tell('warn', `${failure.message}. ${retryNote}. If you stop the run before it succeeds, they are lost.`);
+    log('warn', `${failure.message}. ${retryNote}. If you stop the run before it succeeds, they are lost.`);
   for (let waitedMs = 0; waitedMs < retryMs; waitedMs += STOP_POLL_MS) {
     if (link.stopRequested) {
-      tell(
+      log(
         'warn',
         `the run stopped without saving the model of step ${step}, so the steps after the last checkpoint are lost`,
       );
@@ -185,14 +188,14 @@ async function waitForRetry(
  * with the folder of the run that this one resumed.
  */
 async function openBest(
-  { runFolder, signal, tell }: Finish,
+  { runFolder, signal, log }: FinishContext,
   { step }: NonNullable<Progress['best']>,
 ): Promise<LocalCheckpoint | null> {
   try {
     return await runFolder.openCheckpoint(step, { signal });
   } catch (error) {
     signal.throwIfAborted();
-    tell('warn', `the saved model is from the last step, not from the best validation: ${(error as Error).message}`);
+    log('warn', `the saved model is from the last step, not from the best validation: ${(error as Error).message}`);
     return null;
   }
 }

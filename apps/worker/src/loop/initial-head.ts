@@ -9,7 +9,7 @@ const DEFAULT_IMAGES_PER_CLASS = 4;
 interface InitialHeadOptions {
   readonly signal: AbortSignal;
   readonly onBegin: (numImages: number) => void;
-  readonly onShare: (share: number) => void;
+  readonly onProgress: (share: number) => void;
 }
 
 /** Applies `head.init`. Every rank must call it, after the pretrained weights are in place and only when the run does not resume. */

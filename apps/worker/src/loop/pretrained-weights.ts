@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import { putInitialWeights } from '@circlet/inference';
 import type { Recipe } from '@circlet/recipe';
 import { copyState, type Trainer } from '@circlet/training';
-import type { TellOfRestoring } from '../checkpoint/restore.ts';
+import type { RunLogger } from '../checkpoint/restore.ts';
 
 /**
  * Loads the recipe's initial weights, if it names a file, on rank 0 and broadcasts them. Every rank must call it.
@@ -10,11 +10,11 @@ import type { TellOfRestoring } from '../checkpoint/restore.ts';
  * @throws WeightsError on rank 0 if the file does not match the network. The other ranks then wait until the group is
  * aborted.
  */
-export async function takeInitialWeights(
+export async function loadInitialWeights(
   trainer: Trainer,
   group: Group,
   recipe: Pick<Recipe, 'model' | 'seed'>,
-  log: TellOfRestoring,
+  log: RunLogger,
 ): Promise<void> {
   if (recipe.model.initialWeights === null) return;
   if (group.rank === 0) await putInitialWeights(trainer, recipe, log);

@@ -18,7 +18,7 @@ export interface Progress {
   followed: number;
 }
 
-export function freshProgress(): Progress {
+export function initialProgress(): Progress {
   return { position: 0, refusedInRow: 0, best: null, validationsSinceBest: 0, validated: 0, followed: 0 };
 }
 
@@ -34,7 +34,7 @@ export function encodeProgress({ position, best, validationsSinceBest }: Progres
 export function decodeProgress(value: JsonValue | undefined, step: number): Progress {
   const { position, best, validationsSinceBest } = fieldsOf(value);
   return {
-    ...freshProgress(),
+    ...initialProgress(),
     position: isCount(position) ? position : 0,
     best: decodeBest(best),
     validationsSinceBest: isCount(validationsSinceBest) ? validationsSinceBest : 0,
@@ -48,7 +48,7 @@ export function decodeProgress(value: JsonValue | undefined, step: number): Prog
  *
  * @throws TrainedFurtherError
  */
-export function mustGoFurther(step: number, totalSteps: number, note: (text: string) => void): void {
+export function checkStepsRemain(step: number, totalSteps: number, note: (text: string) => void): void {
   if (step > totalSteps) throw new TrainedFurtherError(step, totalSteps);
   if (step < totalSteps) return;
   note(

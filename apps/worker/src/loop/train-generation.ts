@@ -7,19 +7,19 @@ import { isPairLevel } from '@circlet/recipe';
 import { planShards, stepBallot, type Trainer, type Wishes } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
-import { checkpointsOf } from '../checkpoint/checkpoints.ts';
+import { generationCheckpoints } from '../checkpoint/checkpoints.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
-import { compileForNext } from '../elastic/compile-for-next.ts';
-import { noteRefused, type RankState } from '../elastic/rank-state.ts';
+import { precompileForResize } from '../elastic/precompile.ts';
+import { recordSkippedBatch, type RankState } from '../elastic/rank-state.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
-import { densityTeller } from '../telemetry/dashboard/density-teller.ts';
+import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
 import { recordSteps } from '../telemetry/record-steps.ts';
 import { type StepObservers, stepReporting } from '../telemetry/step-reports.ts';
 import { evaluateUnseen } from './evaluation.ts';
-import { type Finish, finishTraining } from './finish.ts';
+import { type FinishContext, finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
 import { train } from './train.ts';
 import { periodicValidation } from './validation.ts';
@@ -32,7 +32,7 @@ export interface GenerationOptions {
   readonly welcome: ControlBodies['welcome'];
   readonly link: ControlLink;
   readonly observers: StepObservers;
-  readonly standing: RankState;
+  readonly rankState: RankState;
   readonly saves: BackgroundSaves;
   readonly runFolder: RunFolder;
   readonly group: Group;
@@ -49,20 +49,8 @@ export interface GenerationOptions {
  * @returns The `finished` message for the coordinator, or null if the ranks left for the next generation.
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
-  const {
-    worker,
-    trainer,
-    welcome,
-    link,
-    observers,
-    standing: rankState,
-    saves,
-    runFolder,
-    group,
-    replicas,
-    wishes,
-    signal,
-  } = options;
+  const { worker, trainer, welcome, link, observers, rankState, saves, runFolder, group, replicas, wishes, signal } =
+    options;
   const { data, recipe, threads, engine } = worker;
   const { progress } = rankState;
   const { rank, size, generation } = group;
@@ -71,15 +59,20 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   data.deal(localMicroBatches);
   const begin = performance.now();
   const images = localMicroBatches.count * (recipe.batch.global / welcome.numShards);
-  const { onLoaded, onStep, onRefused, onValidated } = stepReporting(link, observers, data, recipe, {
+  const {
+    onLoaded,
+    onStep,
+    onSkipped: onRefused,
+    onValidated,
+  } = stepReporting(link, observers, data, recipe, {
     images,
     rank,
     flops: trainer.flopsPerStep ?? 0,
   });
-  const density = densityTeller({
+  const density = densityReporter({
     send: (message) => link.send('density', message),
     nowMs: () => performance.now(),
-    isSpeaker: rank === 0,
+    isRankZero: rank === 0,
     betweenImages: recipe.losses.some(isPairLevel),
   });
   const record = recordSteps({
@@ -94,9 +87,9 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   const onShare = (fraction: number): void => {
     link.setShareDone(fraction);
-    observers.flight.moved();
+    observers.flight.markProgress();
   };
-  const evaluate: Finish['evaluate'] = (heldOut, { isBaseline = false } = {}) =>
+  const evaluate: FinishContext['evaluate'] = (heldOut, { isBaseline = false } = {}) =>
     evaluateUnseen(
       trainer,
       heldOut,
@@ -124,7 +117,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     if (shown !== null) link.send('retrievals', shown);
   };
   const recorded = (batches: number): Promise<void> => untilRecorded(link, generation, batches, signal);
-  const checkpoints = checkpointsOf({
+  const checkpoints = generationCheckpoints({
     trainer,
     recipe,
     train: data.split.train,
@@ -135,7 +128,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     ended: signal,
     runFolder,
     saves,
-    recorded,
+    flushLedger: recorded,
   });
   if (recipe.model.linearProbe === true) {
     link.setPhase(trainer.step, COMPUTING_FEATURES);
@@ -159,29 +152,29 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       record.add(result);
       density.step(result.step, result.pending);
     },
-    onRefused(refused) {
-      noteRefused(rankState, refused);
+    onSkipped(refused) {
+      recordSkippedBatch(rankState, refused);
       onRefused(refused);
     },
-    maxRefused: recipe.optimizer.maxRefused,
-    async evidence() {
+    maxSkipped: recipe.optimizer.maxRefused,
+    async flushSkippedBatches() {
       await recorded(progress.position);
       return join(welcome.runDirectory, REFUSED_FILE);
     },
-    meanwhile: compileForNext(
+    precompileForResize: precompileForResize(
       trainer,
       { size, numShards: welcome.numShards, isFixed: recipe.head.sharded },
       signal,
       () => announceCompiling(link, observers.flight),
     ),
-    ended: signal,
-    onSaveVoted: () => link.checkpointGranted(),
+    signal,
+    onCheckpointAgreed: () => link.checkpointGranted(),
     phases: stepPhases((step, phase) => {
       link.setPhase(step, phase);
       observers.flight.phase(step, phase);
     }, observers.timeline?.phase),
-    meet: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
-    nextBallot: () => stepBallot(group.size, trainer, wishes),
+    barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
+    nextCommitFlags: () => stepBallot(group.size, trainer, wishes),
     replicas,
     validation: periodicValidation({
       settings: recipe.validation,
@@ -209,8 +202,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     complete,
     runFolder,
     recipe,
-    onGoingBack: () => (rankState.hasState = false),
-    tell: (level, text) => link.send('note', { level, text }),
+    onRestore: () => (rankState.hasState = false),
+    log: (level, text) => link.send('note', { level, text }),
     signal,
   });
   // No rank may exit while another still needs it for a collective op.

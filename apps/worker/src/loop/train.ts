@@ -5,8 +5,8 @@ import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';
 import type { Phases } from './phases.ts';
 import type { Progress } from './progress.ts';
-import type { RefusedBatch, StepFacts } from './step-facts.ts';
-import { unlessEnded } from './unless-ended.ts';
+import type { SkippedBatch, StepResult } from './step-result.ts';
+import { unlessAborted } from './unless-aborted.ts';
 import type { Validation } from './validation.ts';
 
 /** The collaborators of the training loop. Tests and the cluster simulation pass their own. */
@@ -16,26 +16,26 @@ export interface TrainingLoop {
   readonly progress: Progress;
   readonly phases: Phases;
   /** Returns this rank's flags (stop, save, a hash of its weights), which are all-reduced with the step's last gradient bucket. */
-  readonly nextBallot: () => Promise<StepBallot>;
+  readonly nextCommitFlags: () => Promise<StepBallot>;
   /** Resolves when all ranks have called it. */
-  readonly meet: () => Promise<void>;
+  readonly barrier: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
   readonly replicas: ReplicaCheck;
   /** Compiles graphs for neighboring world sizes while the step runs. */
-  readonly meanwhile: () => void;
-  readonly ended: AbortSignal;
+  readonly precompileForResize: () => void;
+  readonly signal: AbortSignal;
   /** Is called when the ranks have agreed on a checkpoint that the user requested. */
-  readonly onSaveVoted: () => void;
+  readonly onCheckpointAgreed: () => void;
   /** Is called when this rank's batch is loaded. From then on the step may be applied, even if this rank is lost. */
   readonly onLoaded: () => void;
   /** Is called after each applied step. */
-  readonly onStep: (step: StepFacts) => void;
-  readonly onRefused: (refused: RefusedBatch) => void;
+  readonly onStep: (step: StepResult) => void;
+  readonly onSkipped: (refused: SkippedBatch) => void;
   /** The run fails after this many batches in a row whose loss or gradient is not finite. */
-  readonly maxRefused: number;
+  readonly maxSkipped: number;
   /** Waits until the skipped batches are recorded on disk, and returns the file that lists them. */
-  readonly evidence: () => Promise<string>;
+  readonly flushSkippedBatches: () => Promise<string>;
 }
 
 /**
@@ -44,7 +44,7 @@ export interface TrainingLoop {
 const MAX_HASH_MISMATCHES = 5;
 
 /** The reason why the loop returned. */
-export type Ending =
+export type LoopExit =
   /** All steps were trained. */
   | 'complete'
   /** The user or the scheduler stopped the run. */
@@ -57,8 +57,8 @@ export type Ending =
  * branches, because the commit flags are summed over the ranks and validation scores are broadcast. The loop starts
  * with any validation or checkpoint that the previous generation left undone.
  */
-export async function train(loop: TrainingLoop): Promise<Ending> {
-  const { trainer, data, progress, phases, nextBallot, checkpoints, replicas, ended } = loop;
+export async function train(loop: TrainingLoop): Promise<LoopExit> {
+  const { trainer, data, progress, phases, nextCommitFlags, checkpoints, replicas, signal } = loop;
   let mismatchesInRow = 0;
   let lastFlags: Pick<Vote, 'stop' | 'regroup'> = { stop: false, regroup: false };
   let wantsSave = false;
@@ -69,17 +69,17 @@ export async function train(loop: TrainingLoop): Promise<Ending> {
     if (lastFlags.regroup) {
       // A rank that leaves closes the group, which would leave a peer that still receives its last bucket a step
       // behind.
-      await loop.meet();
+      await loop.barrier();
       return 'drained';
     }
     const { step } = trainer;
     const batch = progress.position;
-    const microBatches = await phases.run('waiting for data', step, () => unlessEnded(data.batches(batch), ended));
+    const microBatches = await phases.run('waiting for data', step, () => unlessAborted(data.batches(batch), signal));
     loop.onLoaded();
     const { pending, decided: agreed } = await phases.run('gradients', step, async () => {
-      const commitFlags = await nextBallot();
-      const computing = trainer.gradients(microBatches, ended, commitFlags);
-      loop.meanwhile();
+      const commitFlags = await nextCommitFlags();
+      const computing = trainer.gradients(microBatches, signal, commitFlags);
+      loop.precompileForResize();
       return { pending: await computing, decided: commitFlags.outcome() };
     });
     if (agreed.differ) {
@@ -94,10 +94,10 @@ export async function train(loop: TrainingLoop): Promise<Ending> {
     progress.position++;
     if (!pending.finite) {
       trainer.discard(pending);
-      loop.onRefused({ step, batch, pending, shards: microBatches });
-      if (++progress.refusedInRow >= loop.maxRefused) {
+      loop.onSkipped({ step, batch, pending, microBatches });
+      if (++progress.refusedInRow >= loop.maxSkipped) {
         await checkpoints.finish();
-        throw new NotFiniteError(step, progress.refusedInRow, await loop.evidence());
+        throw new NotFiniteError(step, progress.refusedInRow, await loop.flushSkippedBatches());
       }
       // The same batch would fail again, so it is skipped.
       continue;
@@ -105,7 +105,7 @@ export async function train(loop: TrainingLoop): Promise<Ending> {
     progress.refusedInRow = 0;
     await phases.run('apply', step, () => trainer.apply(pending));
     wantsSave = agreed.save;
-    if (wantsSave) loop.onSaveVoted();
+    if (wantsSave) loop.onCheckpointAgreed();
     loop.onStep({ step, batch, pending, seconds: phases.take() });
   }
 }

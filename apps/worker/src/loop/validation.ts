@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import type { Recipe } from '@circlet/recipe';
-import { ofRankZero } from './from-rank-zero.ts';
+import { broadcastScalar } from './broadcast-scalar.ts';
 import type { Progress } from './progress.ts';
 
 const RECALL_TOLERANCE = 0.01;
@@ -35,7 +35,7 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
   return {
     isDue: (at) => isMultiple(at, interval),
     async run() {
-      const score = await ofRankZero(group, 'validation', (await evaluate())?.[metricOf(settings)] ?? NaN);
+      const score = await broadcastScalar(group, 'validation', (await evaluate())?.[metricOf(settings)] ?? NaN);
       // An evaluation that was skipped counts neither as the best nor towards an early stop.
       if (Number.isNaN(score)) return;
       if (score > (progress.best?.score ?? -Infinity)) {

@@ -11,20 +11,20 @@ import {
 import * as tf from '@tensorflow/tfjs-core';
 
 /** Describes the libraries that compute in this process. */
-export interface RuntimeFacts {
+export interface RuntimeInfo {
   readonly version: string;
   readonly gpus: number;
   /** This is null without a GPU. */
   readonly cuda: CudaFacts | null;
 }
 
-export function factsOf(runtime: Runtime): RuntimeFacts {
+export function runtimeInfo(runtime: Runtime): RuntimeInfo {
   const gpus = gpusOf(runtime).length;
   return { version: runtime.version, gpus, cuda: gpus > 0 ? cudaFacts() : null };
 }
 
 /** The result of `circlet doctor`'s test of TensorFlow, which runs in a separate process. */
-export interface TensorflowProbe extends RuntimeFacts {
+export interface TensorflowProbe extends RuntimeInfo {
   readonly directory: string;
   readonly source: string;
   /** Whether bf16 programs are computed in bf16. */
@@ -56,7 +56,7 @@ export async function probeTensorflow(): Promise<TensorflowProbe> {
     );
   }
   return {
-    ...factsOf(runtime),
+    ...runtimeInfo(runtime),
     directory,
     source,
     isBf16Native: !runtime.emulatesBf16,

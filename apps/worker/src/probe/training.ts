@@ -4,7 +4,7 @@ import { applyOverrides, type OverrideValue, parseRecipe, type Recipe } from '@c
 import { type Engine, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { allReduceCheck, buildNetwork, createTrainer, planShards, type Trainer } from '@circlet/training';
 import { probeGroup, type Rendezvous } from './group.ts';
-import { factsOf, type RuntimeFacts } from './tensorflow.ts';
+import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
 
 /** The doctor gives the same settings to the workers on the GPUs and to the reference worker on the CPU. */
 export interface TrialSettings {
@@ -25,7 +25,7 @@ export interface TrialResult {
   readonly weightsHash: string;
 }
 
-export interface TrainingProbe extends RuntimeFacts {
+export interface TrainingProbe extends RuntimeInfo {
   readonly trials: readonly TrialResult[];
 }
 
@@ -85,7 +85,7 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
     trials.push({ name, ...(await train(engine, group, recipe)) });
   }
   await group.barrier({ name: 'end' });
-  return { ...factsOf(runtime), trials };
+  return { ...runtimeInfo(runtime), trials };
 }
 
 async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit<TrialResult, 'name'>> {

@@ -18,9 +18,9 @@ export interface FlightRecord {
    * Records progress that involves no collective op, such as another batch of an evaluation, so that the phase does not
    * look hung.
    */
-  moved(): void;
+  markProgress(): void;
   /** Reports `label` instead of the current phase until the result is disposed of. */
-  meanwhile(label: string): Disposable;
+  overridePhase(label: string): Disposable;
   /** Records a collective op that has started. */
   collective(activity: Readonly<CollectiveActivity>): void;
   /** Returns the current phase, its idle time and the pending waits, for the coordinator's hang detection. */
@@ -77,8 +77,8 @@ export function flightRecord(nowMs: () => number): FlightRecord {
       step = nextStep;
       append(current);
     },
-    moved: () => void (current.movedMs = nowMs()),
-    meanwhile(label) {
+    markProgress: () => void (current.movedMs = nowMs()),
+    overridePhase(label) {
       phaseOverride = label;
       return {
         [Symbol.dispose]() {
@@ -93,7 +93,7 @@ export function flightRecord(nowMs: () => number): FlightRecord {
       const collectives = ring.flatMap(({ generation: entryGeneration, activity }) =>
         entryGeneration === generation && 'lane' in activity ? [activity] : [],
       );
-      const moved = collectives.map(({ movedMs, endMs }) => Math.max(movedMs, endMs ?? 0));
+      const markProgress = collectives.map(({ movedMs, endMs }) => Math.max(movedMs, endMs ?? 0));
       const waiting = collectives
         .filter(({ endMs }) => endMs === null)
         .flatMap((activity) => pendingWaits(activity).map((wait) => waitingOf(activity, wait, at)));
@@ -101,7 +101,7 @@ export function flightRecord(nowMs: () => number): FlightRecord {
         generation,
         step,
         phase: phaseOverride ?? current.phase,
-        idleSeconds: (at - Math.max(current.movedMs, ...moved)) / 1000,
+        idleSeconds: (at - Math.max(current.movedMs, ...markProgress)) / 1000,
         waiting,
       };
     },

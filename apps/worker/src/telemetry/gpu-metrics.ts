@@ -76,7 +76,7 @@ export function watchGpus(visible: string | undefined, onReadings: (gpus: readon
   const query = (): void => {
     const args = [...ids, `--query-gpu=${QUERY}`, '--format=csv,noheader,nounits'];
     execFile('nvidia-smi', args, { timeout: QUERY_TIMEOUT_MS }, (error, text) => {
-      if (error === null) onReadings(readings(text));
+      if (error === null) onReadings(parseGpuReadings(text));
     });
   };
   query();
@@ -86,7 +86,7 @@ export function watchGpus(visible: string | undefined, onReadings: (gpus: readon
 }
 
 /** Parses rows such as `0, 97, 40536, 81559, 61, 412.10`, in %, MiB, °C and W. An unsupported value is `[N/A]`. */
-export function readings(text: string): GpuReading[] {
+export function parseGpuReadings(text: string): GpuReading[] {
   const rows = text.split('\n').map((line) => line.split(',').map((cell) => cell.trim()));
   return rows
     .filter(([index = '']) => /^\d+$/.test(index))

@@ -21,11 +21,11 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
     readonly gpus: GpuMetrics;
   };
   /** Labels all metrics with the name of the run's folder. */
-  belongTo(run: string): void;
+  setRun(run: string): void;
   /** Records the device's measured peak FLOP/s. */
-  limit(flopsPerSecond: number): void;
+  setPeakFlops(flopsPerSecond: number): void;
   /** Labels all metrics with the rank that this worker has in a new generation. */
-  takePlace(rank: number, generation: number): void;
+  setRank(rank: number, generation: number): void;
   step(step: StepMetrics): void;
   refused(): void;
   stranger(reason: StrangerReason): void;
@@ -154,15 +154,15 @@ export function workerMetrics(): WorkerMetrics {
     parts: { phases, waiting, allReduce, flops, hardwareLimit, brokenImages: skipped, strangers, collectives, gpus },
     collective: collectives.collective,
     wait: collectives.wait,
-    limit: (flopsPerSecond) => hardwareLimit.set(flopsPerSecond),
-    belongTo(name) {
+    setPeakFlops: (flopsPerSecond) => hardwareLimit.set(flopsPerSecond),
+    setRun(name) {
       run = name;
       updateLabels();
     },
     get rank() {
       return currentRank;
     },
-    takePlace(rank, generation) {
+    setRank(rank, generation) {
       currentRank = rank;
       updateLabels();
       generations.set(generation);

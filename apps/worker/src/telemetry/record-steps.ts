@@ -5,14 +5,14 @@ import type { RunFolder } from '@circlet/checkpoint';
 import { gradientMatrices, type StepProfile, stepRecorder } from '@circlet/prediction';
 import type { ControlBodies } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
-import type { StepFacts } from '../loop/step-facts.ts';
+import type { StepResult } from '../loop/step-result.ts';
 
 /**
  * Collects step timings for profile.json, from which `circlet predict` estimates how training scales. Rank 0 writes the
  * file.
  */
 export interface StepRecord {
-  add(result: StepFacts): void;
+  add(result: StepResult): void;
   /**
    * Writes profile.json, unless the run was too short or had one worker and so no all-reduce.
    *

@@ -13,7 +13,7 @@ interface Readable {
 interface Source {
   readonly metric: string;
   readonly labels: readonly string[];
-  readonly of: Readable;
+  readonly source: Readable;
   /** For a histogram, this suffix selects the series. */
   readonly series?: string;
 }
@@ -25,24 +25,24 @@ const INTERVAL_MS = 1_000;
 function sourcesOf({ parts }: WorkerMetrics): Source[] {
   const { collectives, gpus } = parts;
   return [
-    { metric: 'circlet_workers_phase_seconds_total', labels: ['phase'], of: parts.phases, series: '_sum' },
-    { metric: 'circlet_workers_waiting_seconds_total', labels: ['for'], of: parts.waiting },
-    { metric: 'circlet_workers_all_reduce_seconds_total', labels: ['part'], of: parts.allReduce },
-    { metric: 'circlet_workers_collective_seconds_total', labels: ['algorithm'], of: collectives.seconds },
-    { metric: 'circlet_workers_collective_bus_bytes_total', labels: ['algorithm'], of: collectives.busBytes },
+    { metric: 'circlet_workers_phase_seconds_total', labels: ['phase'], source: parts.phases, series: '_sum' },
+    { metric: 'circlet_workers_waiting_seconds_total', labels: ['for'], source: parts.waiting },
+    { metric: 'circlet_workers_all_reduce_seconds_total', labels: ['part'], source: parts.allReduce },
+    { metric: 'circlet_workers_collective_seconds_total', labels: ['algorithm'], source: collectives.seconds },
+    { metric: 'circlet_workers_collective_bus_bytes_total', labels: ['algorithm'], source: collectives.busBytes },
     {
       metric: 'circlet_workers_edge_waiting_seconds_total',
       labels: ['from', 'to'],
-      of: edges(collectives.waiting),
+      source: edges(collectives.waiting),
     },
-    { metric: 'circlet_workers_flops_total', labels: [], of: parts.flops },
-    { metric: 'circlet_workers_hardware_limit_flops', labels: [], of: parts.hardwareLimit },
-    { metric: 'circlet_workers_broken_images', labels: [], of: parts.brokenImages },
-    { metric: 'circlet_workers_strangers_total', labels: ['reason'], of: parts.strangers },
-    { metric: 'circlet_workers_gpu_memory_bytes', labels: ['state'], of: gpus.memory },
-    { metric: 'circlet_workers_gpu_utilization_ratio', labels: [], of: gpus.utilization },
-    { metric: 'circlet_workers_gpu_temperature_celsius', labels: [], of: gpus.temperature },
-    { metric: 'circlet_workers_gpu_power_watts', labels: [], of: gpus.power },
+    { metric: 'circlet_workers_flops_total', labels: [], source: parts.flops },
+    { metric: 'circlet_workers_hardware_limit_flops', labels: [], source: parts.hardwareLimit },
+    { metric: 'circlet_workers_broken_images', labels: [], source: parts.brokenImages },
+    { metric: 'circlet_workers_strangers_total', labels: ['reason'], source: parts.strangers },
+    { metric: 'circlet_workers_gpu_memory_bytes', labels: ['state'], source: gpus.memory },
+    { metric: 'circlet_workers_gpu_utilization_ratio', labels: [], source: gpus.utilization },
+    { metric: 'circlet_workers_gpu_temperature_celsius', labels: [], source: gpus.temperature },
+    { metric: 'circlet_workers_gpu_power_watts', labels: [], source: gpus.power },
   ];
 }
 
@@ -71,7 +71,7 @@ export async function totalsOf(metrics: WorkerMetrics): Promise<Total[]> {
   return [...totals.flat(), ...usage];
 }
 
-async function read({ metric, labels, of, series }: Source): Promise<Total[]> {
+async function read({ metric, labels, source: of, series }: Source): Promise<Total[]> {
   const { name, values } = await of.get();
   const isWanted = ({ metricName }: Partial<MetricValueWithName<string>>): boolean =>
     series === undefined || metricName === `${name}${series}`;

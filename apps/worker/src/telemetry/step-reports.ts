@@ -4,15 +4,15 @@ import { secondsWaited } from '@circlet/prediction';
 import type { Recipe } from '@circlet/recipe';
 import type { ControlLink } from '../control/control-link.ts';
 import { scoresMessage } from '../loop/evaluation.ts';
-import type { StepFacts } from '../loop/step-facts.ts';
+import type { StepResult } from '../loop/step-result.ts';
 import type { TrainingLoop } from '../loop/train.ts';
 import type { FlightRecord } from './flight-record.ts';
 import type { WorkerMetrics } from './metrics.ts';
 import { quantilesOf } from './similarity-quantiles.ts';
 import type { StepTimeline } from './step-timeline.ts';
-import type { PaceTeller } from './step-timing/tell-pace.ts';
+import type { StepTimingReporter } from './step-timing/report-step-timing.ts';
 
-export interface StepReporting extends Pick<TrainingLoop, 'onLoaded' | 'onStep' | 'onRefused'> {
+export interface StepReporting extends Pick<TrainingLoop, 'onLoaded' | 'onStep' | 'onSkipped'> {
   /** Reports a validation's metrics and returns them. */
   onValidated(step: number, scores: RetrievalScores | null): RetrievalScores | null;
 }
@@ -23,7 +23,7 @@ export interface StepObservers {
   /** This is null if no timeline was requested. */
   readonly timeline: StepTimeline | null;
   readonly flight: FlightRecord;
-  readonly pace: PaceTeller;
+  readonly stepTiming: StepTimingReporter;
 }
 
 /** A message lists at most this many images, which is about 100 kB of its 1 MiB limit for usual file names. */
@@ -37,7 +37,7 @@ const MAX_IMAGES_PER_MESSAGE = 512;
  */
 export function stepReporting(
   link: ControlLink,
-  { metrics, timeline, pace }: StepObservers,
+  { metrics, timeline, stepTiming }: StepObservers,
   data: TrainingData,
   recipe: Recipe,
   local: { readonly images: number; readonly rank: number; readonly flops: number },
@@ -51,7 +51,7 @@ export function stepReporting(
         link.send('imagesReplaced', { images: replaced.slice(first, first + MAX_IMAGES_PER_MESSAGE) });
       }
     },
-    onStep({ step, batch, pending, seconds }: StepFacts) {
+    onStep({ step, batch, pending, seconds }: StepResult) {
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
       metrics.step({
         ...communicationTimes(pending),
@@ -63,7 +63,7 @@ export function stepReporting(
         flops,
       });
       timeline?.applied(step, pending);
-      pace.step(step, seconds, pending);
+      stepTiming.step(step, seconds, pending);
       if (!isRankZero) return;
       link.send('progress', {
         step,
@@ -80,10 +80,12 @@ export function stepReporting(
         negativeQuantiles: quantilesOf(similarities, 'negative'),
       });
     },
-    onRefused({ step, batch, pending: { loss, gradientNorm }, shards }) {
+    onSkipped({ step, batch, pending: { loss, gradientNorm }, microBatches: shards }) {
       metrics.refused();
       const { items } = data.split.train;
-      const trained = shards.flatMap((shard) => [...shard.items].map((item) => items.at(item)?.id ?? ''));
+      const trained = microBatches.flatMap((microBatch) =>
+        [...microBatch.items].map((item) => items.at(item)?.id ?? ''),
+      );
       for (let first = 0; first < Math.max(1, trained.length); first += MAX_IMAGES_PER_MESSAGE) {
         const part = trained.slice(first, first + MAX_IMAGES_PER_MESSAGE);
         link.send('batchRefused', { step, batch, rank, loss, gradientNorm, images: part });
@@ -102,7 +104,7 @@ export function stepReporting(
   };
 }
 
-function communicationTimes({ seconds, exchanges }: StepFacts['pending']) {
+function communicationTimes({ seconds, exchanges }: StepResult['pending']) {
   return {
     allReduceSeconds: seconds.allReduce,
     hiddenSeconds: seconds.allReduceHidden,

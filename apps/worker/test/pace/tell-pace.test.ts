@@ -2,7 +2,7 @@ import { availableParallelism, loadavg } from 'node:os';
 import type { ControlBodies } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { hostLoad } from '../../src/telemetry/step-timing/host-load.ts';
-import { tellPace } from '../../src/telemetry/step-timing/tell-pace.ts';
+import { reportStepTiming } from '../../src/telemetry/step-timing/report-step-timing.ts';
 
 const load = { load: 3, cores: 4, cpuPressure: 0.1, cpuSteal: -1 };
 const exchange = { name: 'b', kind: 'allReduce', readySeconds: 0.2, endSeconds: 0.3, bytes: 100 } as const;
@@ -17,7 +17,7 @@ const pending = {
 it('tells sums over steps once the time has come, and begins anew', () => {
   const sent: ControlBodies['pace'][] = [];
   let now = 0;
-  const pace = tellPace({
+  const pace = reportStepTiming({
     send: (said) => sent.push(said),
     load: () => load,
     queues: { take: () => [{ to: 1, share: 0.5 }] },

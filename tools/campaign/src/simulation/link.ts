@@ -1,11 +1,11 @@
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
-import { controlInbox, type FilledInbox, LeftBehindError } from '@circlet/worker/simulation';
+import { controlInbox, type WritableInbox, LeftBehindError } from '@circlet/worker/simulation';
 import type { Connection, ConnectionEnds } from './connection.ts';
 import type { SimulatedProcess } from './process.ts';
 
 /** The worker's end of a control connection: the real inbox on a simulated one. */
 export interface SimulatedLink {
-  readonly inbox: FilledInbox;
+  readonly inbox: WritableInbox;
   readonly stopRequested: boolean;
   send<K extends keyof ControlBodies>(kind: K, body: ControlBodies[K]): void;
   /** As the real one: last words are waited for. */

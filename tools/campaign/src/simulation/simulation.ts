@@ -16,8 +16,8 @@ const TOLD_EVERY = 1_000;
 const MEMBERSHIP = 'draining ending forming health joining losing preparing settling step ticking'.split(' ');
 const SOURCES: readonly string[] = [
   ...MEMBERSHIP.map((name) => `/coordinator/dist/membership/${name}.js`),
-  '/worker/dist/elastic/part-step.js',
-  '/worker/dist/elastic/drive-part.js',
+  '/worker/dist/elastic/state-machine.js',
+  '/worker/dist/elastic/run-membership.js',
   '/worker/dist/elastic/rank-state.js',
 ];
 

@@ -1,7 +1,14 @@
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { stepBallot, type Wishes } from '@circlet/training';
-import { noteRefused, ofRankZero, type RankState, train, unlessEnded, untilRecorded } from '@circlet/worker/simulation';
+import {
+  recordSkippedBatch,
+  broadcastScalar,
+  type RankState,
+  train,
+  unlessAborted,
+  untilRecorded,
+} from '@circlet/worker/simulation';
 import type { Disk } from './disk.ts';
 import type { SimulatedLink } from './link.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -49,23 +56,23 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
       const epoch = (step + 1) / training.stepsPerEpoch;
       link.send('progress', { ...NO_SCORES, step, batch, epoch });
     },
-    onRefused(refused) {
-      noteRefused(standing, refused);
+    onSkipped(refused) {
+      recordSkippedBatch(standing, refused);
       const { step, batch, pending } = refused;
       const { loss, gradientNorm } = pending;
       link.send('batchRefused', { step, batch, rank: group.rank, loss, gradientNorm, images: [] });
     },
-    maxRefused: 5,
-    evidence: async () => {
+    maxSkipped: 5,
+    flushSkippedBatches: async () => {
       await untilRecorded({ send: link.send, expect: inbox.expect }, group.generation, progress.position, signal);
       return 'refused.jsonl';
     },
-    meanwhile: () => undefined,
-    onSaveVoted: () => undefined,
-    ended: signal,
+    precompileForResize: () => undefined,
+    onCheckpointAgreed: () => undefined,
+    signal,
     phases: { run: (_phase, _step, body) => body(), take: () => ({}) },
-    meet: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
-    async nextBallot() {
+    barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
+    async nextCommitFlags() {
       const ballot = await stepBallot(group.size, trainer, wishes);
       return {
         ...ballot,
@@ -82,7 +89,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
   });
   if (ending === 'drained') return null;
   await process.sleep(EVALUATION_MS);
-  await ofRankZero(group, 'model', 1);
+  await broadcastScalar(group, 'model', 1);
   await group.barrier({ name: 'end', signal });
   const complete = ending === 'complete';
   return { step: trainer.step, modelPath: `${training.folder}/model`, trainSeconds: 1, complete, skippedImages: [] };
@@ -96,13 +103,13 @@ const NO_SCORES = {
 /** As checkpoints.ts of the worker: all agree, the ledger comes first, rank 0 writes while training goes on. */
 function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]['checkpoints'] {
   const { process, trainer, group, link, standing, signal, saves, disk, folder, checkpointEvery } = training;
-  const written = (): Promise<void> => unlessEnded(saves.writing ?? Promise.resolve(), signal);
+  const written = (): Promise<void> => unlessAborted(saves.writing ?? Promise.resolve(), signal);
   return {
     isDue: (step) => step > 0 && step % checkpointEvery === 0,
     async save(occasion) {
       const isLast = occasion === 'complete' || occasion === 'stopped';
       if (isLast) await written();
-      if ((await ofRankZero(group, 'checkpoint', saves.writing === null ? 1 : 0)) === 0) return;
+      if ((await broadcastScalar(group, 'checkpoint', saves.writing === null ? 1 : 0)) === 0) return;
       const { position } = standing.progress;
       const saved = { step: trainer.step, replica: trainer.held, progress: { position } };
       const draft = group.rank === 0 ? disk.draft(folder, saved) : null;

@@ -2,13 +2,13 @@ import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, type JsonValue } from '@circlet/training';
 import {
-  drivePart,
+  runMembership,
   encodeProgress,
   type GenerationWork,
   LeftBehindError,
-  noStanding,
+  initialRankState,
   syncRankState,
-  whereItStands,
+  trainingPosition,
 } from '@circlet/worker/simulation';
 import type { Connection, ConnectionEnds } from './connection.ts';
 import type { Disk, SavedCheckpoint } from './disk.ts';
@@ -95,7 +95,7 @@ export function startWorker(
   const leaving = new AbortController();
   let hasBuilt = false;
   let connectionId = '';
-  let standing = noStanding();
+  let standing = initialRankState();
   const trainerDependencies: TrainerDependencies = {
     process,
     history,
@@ -184,12 +184,12 @@ export function startWorker(
   }
 
   async function takePart(link: SimulatedLink, welcome: ControlBodies['welcome']): Promise<void> {
-    const own = noStanding();
+    const own = initialRankState();
     standing = own;
     if (soundness === 'flapping') throw new OwnFailure('flaps');
     const saves: SimulatedSaves = { writing: null };
     let binding = 0;
-    await drivePart({
+    await runMembership({
       link: {
         send: link.send,
         onMembership: link.inbox.onMembership,
@@ -200,17 +200,17 @@ export function startWorker(
         },
         checkpointRequested: false,
       },
-      async stand() {
+      async prepareAvailable() {
         await (leaving.signal.aborted ? saves.writing : null);
         await process.sleep(1);
         return {
-          ...whereItStands(own, trainer),
+          ...trainingPosition(own, trainer),
           endpoints: [`${process.pid}:${++binding}`],
           arithmetic: [],
           metricsAddress: '',
         };
       },
-      whereInBatches: () => ({ batches: own.progress.position, refused: own.refused }),
+      dataPosition: () => ({ batches: own.progress.position, refused: own.refused }),
       begin: (record, signal) => generationOf(link, welcome, own, saves, record, signal),
       leave: leaving.signal,
       onFailure: () => undefined,
@@ -252,9 +252,9 @@ export function startWorker(
         const told = isLying ? { ...record, receivers: [] } : record;
         await syncRankState(own, trainer, formed, told, {
           settle: () => Promise.resolve(),
-          goBack,
-          begin: () => Promise.resolve(),
-          onShare: () => undefined,
+          restoreCheckpoint: goBack,
+          initialize: () => Promise.resolve(),
+          onProgress: () => undefined,
         });
         return {
           ...{ generation, planHash: 'simulated', dataFingerprint: 'f', engine: '', metricsAddress: '', notes: [] },

@@ -12,7 +12,7 @@ const TRACE_DELAY_MS = 20;
  * @param announce - Reports that the event loop is about to block. Its result is disposed of after the compilation.
  * @returns A function to call whenever a step has started to compute its gradients.
  */
-export function compileForNext(
+export function precompileForResize(
   trainer: Pick<Trainer, 'compileAhead'>,
   { size, numShards, isFixed }: { readonly size: number; readonly numShards: number; readonly isFixed: boolean },
   signal: AbortSignal,

@@ -2,8 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import type { Wishes } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
 import { AbandonedError } from '../errors.ts';
-import { initialPart, type PartEffect, type PartEvent } from './part-state.ts';
-import { step } from './part-step.ts';
+import { initialMembership, type MembershipEffect, type MembershipEvent, step } from './state-machine.ts';
 
 /** A worker's tasks in one generation, which is a process group with fixed members. */
 export interface GenerationWork {
@@ -19,7 +18,7 @@ export interface GenerationWork {
   end(keepsGroup: boolean): Promise<void>;
 }
 
-export interface PartDependencies {
+export interface MembershipDependencies {
   readonly link: Pick<
     ControlLink,
     'send' | 'onMembership' | 'onComeBack' | 'ended' | 'stopRequested' | 'checkpointRequested'
@@ -28,9 +27,9 @@ export interface PartDependencies {
    * Binds sockets for the next generation and returns the `available` message, or null if the worker has ended
    * meanwhile.
    */
-  readonly stand: () => Promise<Omit<ControlBodies['available'], 'generation'> | null>;
+  readonly prepareAvailable: () => Promise<Omit<ControlBodies['available'], 'generation'> | null>;
   /** Returns this worker's position in the data, which the coordinator needs after a reconnection. */
-  readonly whereInBatches: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
+  readonly dataPosition: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
   /** Creates the tasks of a generation. The signal is aborted when the generation is abandoned or the worker ends. */
   readonly begin: (record: ControlBodies['prepare'], signal: AbortSignal) => GenerationWork;
   /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
@@ -53,9 +52,9 @@ interface ActiveGeneration {
  * @throws The reason why the control connection ended, or any failure of a task. A failed collective op ends only the
  * generation.
  */
-export async function drivePart(dependencies: PartDependencies): Promise<void> {
-  const { link, stand, whereInBatches, begin, leave, onFailure } = dependencies;
-  let state = initialPart();
+export async function runMembership(dependencies: MembershipDependencies): Promise<void> {
+  const { link, prepareAvailable, dataPosition, begin, leave, onFailure } = dependencies;
+  let state = initialMembership();
   let current: ActiveGeneration | null = null;
   let wantsToRegroup = false;
   let isOver = false;
@@ -64,12 +63,12 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
     end = (error) => (error === undefined ? resolve() : reject(error as Error));
   });
 
-  const dispatch = (event: PartEvent): void => {
+  const dispatch = (event: MembershipEvent): void => {
     const decision = step(state, event);
     state = decision.state;
     decision.effects.forEach(perform);
   };
-  const perform = (effect: PartEffect): void => {
+  const perform = (effect: MembershipEffect): void => {
     switch (effect.kind) {
       case 'say':
         return link.send(effect.message, effect.body);
@@ -95,7 +94,7 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
 
   async function reportAvailable(generation: number): Promise<void> {
     if (isOver) return;
-    const status = await stand();
+    const status = await prepareAvailable();
     if (status !== null) link.send('available', { generation, ...status });
   }
 
@@ -147,9 +146,9 @@ export async function drivePart(dependencies: PartDependencies): Promise<void> {
   try {
     link.onMembership((message) => {
       const { kind, body } = message;
-      dispatch(kind === 'prepare' ? { kind, record: body } : ({ kind, ...body } as PartEvent));
+      dispatch(kind === 'prepare' ? { kind, record: body } : ({ kind, ...body } as MembershipEvent));
     });
-    link.onComeBack(() => ({ generation: state.generation, ...whereInBatches() }));
+    link.onComeBack(() => ({ generation: state.generation, ...dataPosition() }));
     link.ended.addEventListener('abort', onEnded, { once: true });
     leave.addEventListener('abort', askToLeave, { once: true });
     link.ended.throwIfAborted();

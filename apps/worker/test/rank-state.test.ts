@@ -1,7 +1,7 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import type { Trainer } from '@circlet/training';
 import { describe, expect, it } from 'vitest';
-import { noStanding, syncRankState } from '../src/elastic/rank-state.ts';
+import { initialRankState, syncRankState } from '../src/elastic/rank-state.ts';
 import { replicaCheck, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { ReplicaUnsoundError } from '../src/errors.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
@@ -28,7 +28,7 @@ async function trainerAt3(isSound: boolean): Promise<{ readonly trainer: Trainer
  *
  * @param members whether the replica of each of the others is right
  */
-async function joined(members: readonly boolean[], standings = members.map(noStanding)) {
+async function joined(members: readonly boolean[], standings = members.map(initialRankState)) {
   const holders = await Promise.all(members.map(trainerAt3));
   const newcomer = fakeTrainer();
   const trainers = [...holders.map(({ trainer }) => trainer), newcomer];
@@ -40,10 +40,10 @@ async function joined(members: readonly boolean[], standings = members.map(noSta
     const ended = new AbortController().signal;
     const keepEvidence = (seen: ReplicaEvidence): string => `evidence ${evidence.push(seen)}`;
     const none = () => Promise.reject(new Error('somebody has the state'));
-    const standing = standings[rank] ?? noStanding();
+    const standing = standings[rank] ?? initialRankState();
     const care = { trainer, group, standing, ended, onDifference: () => undefined, keepEvidence };
     const { settle } = replicaCheck(care);
-    const how = { settle, goBack: none, begin: none, onShare: () => undefined };
+    const how = { settle, restoreCheckpoint: none, initialize: none, onProgress: () => undefined };
     await syncRankState(standing, trainer, group, { ...record, rank, receivers: [holders.length] }, how).catch(
       (error: unknown) => {
         // The others wait for it until its process ends; where nobody is believed, all come to that by themselves.
@@ -69,7 +69,7 @@ describe('a worker that has the weights of a training which nobody can go on wit
   it('starts over where there is no checkpoint', async () => {
     const { trainer } = await trainerAt3(true);
     const [group] = memoryGroups(1, { generation: 2 }) as [Group];
-    const standing = { ...noStanding(), hasState: true };
+    const standing = { ...initialRankState(), hasState: true };
     standing.progress.position = STEP;
     const record = {
       generation: 2,
@@ -83,9 +83,9 @@ describe('a worker that has the weights of a training which nobody can go on wit
     };
     await syncRankState(standing, trainer, group, record, {
       settle: () => Promise.reject(new Error('nobody gets a copy')),
-      goBack: () => Promise.resolve(null),
-      begin: () => Promise.resolve(),
-      onShare: () => undefined,
+      restoreCheckpoint: () => Promise.resolve(null),
+      initialize: () => Promise.resolve(),
+      onProgress: () => undefined,
     });
     expect([trainer.step, standing.progress.position, standing.hasState]).toEqual([0, 0, true]);
   });
@@ -95,13 +95,18 @@ describe('a rank that is a step behind', () => {
   it('stands where its weights do when the group breaks as they arrive', async () => {
     const record = { generation: 2, members: [], step: STEP, batches: STEP, source: 0, receivers: [1], resumePath: '' };
     const none = () => Promise.reject(new Error('somebody has the state'));
-    const how = { settle: () => Promise.resolve(), goBack: none, begin: none, onShare: () => undefined };
+    const how = {
+      settle: () => Promise.resolve(),
+      restoreCheckpoint: none,
+      initialize: none,
+      onProgress: () => undefined,
+    };
     const places = memoryGroups(2, { generation: 2 }).map(async (group, rank) => {
       const trainer = fakeTrainer();
       const { restore } = trainer;
       await restore({ step: STEP - rank, tensors: new Map() });
       trainer.restore = (state) => restore(state).then(() => group.abort('the source is lost'));
-      const standing = { ...noStanding(), hasState: true };
+      const standing = { ...initialRankState(), hasState: true };
       standing.progress.position = trainer.step;
       await Promise.allSettled([syncRankState(standing, trainer, group, { ...record, rank }, how)]);
       return [trainer.step, standing.progress.position];
@@ -137,7 +142,7 @@ describe('a newcomer', () => {
   });
 
   it('finds one set aside that was healed when another came', async () => {
-    const standings = [noStanding(), noStanding(), noStanding()];
+    const standings = [initialRankState(), initialRankState(), initialRankState()];
     await joined([false, true, true], standings);
     const { evidence, codes } = await joined([false, true, true], standings);
     expect(evidence).toMatchObject([{ verdict: 'set aside', ranks: [0] }]);

@@ -6,28 +6,28 @@ import { pairDensity } from './pair-density.ts';
  * Sends the distribution of a batch's similarities to the coordinator every two seconds, for the dashboard's (s_n, s_p)
  * plot.
  */
-export interface DensityTeller {
+export interface DensityReporter {
   /** Is called after each applied step. */
   step(step: number, pending: Pick<PendingStep, 'similarities'>): void;
 }
 
-export interface DensityTellerDependencies {
+export interface DensityReporterDependencies {
   readonly send: (density: ControlBodies['density']) => void;
   readonly nowMs: () => number;
   /** Only rank 0 reports. */
-  readonly isSpeaker: boolean;
+  readonly isRankZero: boolean;
   /** Whether the loss compares images with each other rather than with class weights. */
   readonly betweenImages: boolean;
 }
 
 const INTERVAL_MS = 2_000;
 
-export function densityTeller(dependencies: DensityTellerDependencies): DensityTeller {
-  const { send, nowMs, isSpeaker, betweenImages } = dependencies;
+export function densityReporter(dependencies: DensityReporterDependencies): DensityReporter {
+  const { send, nowMs, isRankZero, betweenImages } = dependencies;
   let lastMs = -Infinity;
   return {
     step(step, { similarities }) {
-      if (!isSpeaker || similarities === null || nowMs() - lastMs < INTERVAL_MS) return;
+      if (!isRankZero || similarities === null || nowMs() - lastMs < INTERVAL_MS) return;
       lastMs = nowMs();
       const density = pairDensity(similarities);
       if (density !== null) send({ step, betweenImages, ...density });

@@ -7,7 +7,7 @@ import type { SendQueues } from './send-queues.ts';
 type Pace = ControlBodies['pace'];
 
 /** Reports this rank's step timings every second, from which the coordinator finds stragglers and their causes. */
-export interface PaceTeller {
+export interface StepTimingReporter {
   /** Adds the timings of an applied step. */
   step(
     step: number,
@@ -16,7 +16,7 @@ export interface PaceTeller {
   ): void;
 }
 
-export interface PaceTellerDependencies {
+export interface StepTimingDependencies {
   readonly send: (pace: Pace) => void;
   readonly load: () => HostLoad;
   readonly queues: Pick<SendQueues, 'take'>;
@@ -27,7 +27,13 @@ export interface PaceTellerDependencies {
 
 const ZERO_SUMS = { steps: 0, seconds: 0, dataSeconds: 0, computeSeconds: 0, exchangedBytes: 0 };
 
-export function tellPace({ send, load, queues, nowMs, intervalMs }: PaceTellerDependencies): PaceTeller {
+export function reportStepTiming({
+  send,
+  load,
+  queues,
+  nowMs,
+  intervalMs,
+}: StepTimingDependencies): StepTimingReporter {
   let sums = ZERO_SUMS;
   let lastMs = nowMs();
   return {

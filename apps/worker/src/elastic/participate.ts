@@ -6,44 +6,43 @@ import type { ControlBodies } from '@circlet/protocol';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck, type Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
-import { checkpointEvents } from '../checkpoint/checkpoint-events.ts';
-import { checkpointSaves } from '../checkpoint/checkpoints.ts';
-import { mustComputeAlike, restoreAll, type RestoredState, type TellOfRestoring } from '../checkpoint/restore.ts';
+import { checkpointEvents, checkpointSaves } from '../checkpoint/checkpoints.ts';
+import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { fileRequests } from '../control/file-requests.ts';
 import { sendHeartbeatStatus } from '../control/heartbeat-status.ts';
-import type { Strangers } from '../control/unauthorized-peers.ts';
+import type { RejectionLog } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
-import { ofRankZero } from '../loop/from-rank-zero.ts';
+import { broadcastScalar } from '../loop/broadcast-scalar.ts';
 import { initializeHead } from '../loop/initial-head.ts';
-import { takeInitialWeights } from '../loop/pretrained-weights.ts';
-import { mustGoFurther } from '../loop/progress.ts';
+import { loadInitialWeights } from '../loop/pretrained-weights.ts';
+import { checkStepsRemain } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
-import { unlessEnded } from '../loop/unless-ended.ts';
+import { unlessAborted } from '../loop/unless-aborted.ts';
 import { connectionNotes } from '../telemetry/connection-notes.ts';
 import { sampledTimeline } from '../telemetry/dashboard/sampled-timeline.ts';
 import { flightRecord } from '../telemetry/flight-record.ts';
-import { writeLoneFlightRecord } from '../telemetry/lone-flight-record.ts';
+import { writeLocalFlightRecord } from '../telemetry/local-flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { hostLoad } from '../telemetry/step-timing/host-load.ts';
 import { watchSendQueues } from '../telemetry/step-timing/send-queues.ts';
-import { tellPace } from '../telemetry/step-timing/tell-pace.ts';
-import { drivePart, type GenerationWork } from './drive-part.ts';
+import { reportStepTiming } from '../telemetry/step-timing/report-step-timing.ts';
+import { runMembership, type GenerationWork } from './run-membership.ts';
 import { formGroup } from './generation.ts';
-import { noStanding, syncRankState, whereItStands } from './rank-state.ts';
+import { initialRankState, syncRankState, trainingPosition } from './rank-state.ts';
 import { type ReplicaCheck, replicaCheck } from './replica-check.ts';
 import { replicaEvidence } from './replica-evidence.ts';
 
-export interface TakePartOptions {
+export interface ParticipateOptions {
   /** The address at which peers reach this host, or undefined if all peers are on this host. */
   readonly host: string | undefined;
   /** How the members of a process group authenticate each other. */
   readonly mode: SecurityMode;
-  readonly strangers: Pick<Strangers, 'onStranger'>;
+  readonly rejections: Pick<RejectionLog, 'onStranger'>;
   /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;
   /** Prints a message in the terminal of a worker that was started by hand. */
-  readonly complain: (text: string) => void;
+  readonly printWarning: (text: string) => void;
 }
 
 /**
@@ -61,22 +60,22 @@ const STEP_TIMING_MS = 1_000;
  * @throws The reason why the control connection ended, or any failure of a task. A failed collective op ends only the
  * generation.
  */
-export async function takePart(
+export async function participate(
   worker: BuiltWorker,
   link: ControlLink,
   welcome: ControlBodies['welcome'],
   timeline: StepTimeline | null,
-  { host, mode, strangers, leave, complain }: TakePartOptions,
+  { host, mode, rejections, leave, printWarning }: ParticipateOptions,
 ): Promise<void> {
   const { metrics, data, recipe } = worker;
-  const security = { mode, onStranger: strangers.onStranger };
-  const rankState = noStanding();
+  const security = { mode, onStranger: rejections.onStranger };
+  const rankState = initialRankState();
   const nowMs = (): number => performance.now();
   const flight = flightRecord(nowMs);
   // A worker that waits for the coordinator's disk or network is not hung.
   const runFolder = runFolderClient(
     welcome.runDirectory,
-    fileRequests(link, () => flight.moved()),
+    fileRequests(link, () => flight.markProgress()),
   );
   const saves = checkpointSaves({
     recipe,
@@ -84,16 +83,16 @@ export async function takePart(
     progress: rankState.progress,
     runFolder,
     nowMs,
-    tell: checkpointEvents(link, metrics),
+    events: checkpointEvents(link, metrics),
   });
-  const log: TellOfRestoring = (level, text) => link.send('note', { level, text });
+  const log: RunLogger = (level, text) => link.send('note', { level, text });
   const sampled = timeline === null ? sampledTimeline(link) : null;
   let lanes: BoundLanes | null = null;
   let trainer: Trainer | null = null;
   let isOver = false;
   using selfCheck = allReduceCheck(worker.engine);
 
-  async function stand(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
+  async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // After this worker has left, another rank writes checkpoints into the same folder.
     if (leave.aborted) await saves.settled();
     const bound = await bindLanes({
@@ -110,7 +109,7 @@ export async function takePart(
     link.setPhase(currentTrainer().step, 'waiting for the next generation');
     const { endpoints } = bound;
     return {
-      ...whereItStands(rankState, currentTrainer()),
+      ...trainingPosition(rankState, currentTrainer()),
       endpoints: [...endpoints],
       arithmetic: [...worker.arithmetic],
       shardedHead: recipe.head.sharded,
@@ -123,8 +122,8 @@ export async function takePart(
     flight.begin(generation);
     const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
     const queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
-    const send: Parameters<typeof tellPace>[0]['send'] = (timing) => link.send('pace', timing);
-    const stepTiming = tellPace({ send, load: hostLoad(), queues, nowMs, intervalMs: STEP_TIMING_MS });
+    const send: Parameters<typeof reportStepTiming>[0]['send'] = (timing) => link.send('pace', timing);
+    const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs: STEP_TIMING_MS });
     const bound = lanes as BoundLanes;
     lanes = null;
     let group: Group | null = null;
@@ -132,30 +131,30 @@ export async function takePart(
     return {
       async form() {
         link.setPhase(currentTrainer().step, 'forming the group');
-        metrics.takePlace(rank, generation);
+        metrics.setRank(rank, generation);
         const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
         group = formed;
         await selfCheck.run(formed, signal);
         if (recipe.head.sharded && record.source < 0) {
           // Re-sharding replaces the trainer, whose tensors a checkpoint in progress still reads.
-          await unlessEnded(saves.settled(), signal);
+          await unlessAborted(saves.settled(), signal);
           rankState.hasState = false;
         }
         const rankTrainer = await worker.trainerAt({ rank, size: members.length });
         trainer = rankTrainer;
         rankTrainer.regroup(formed);
-        const goBack = async (): Promise<RestoredState | null> => {
+        const restoreCheckpoint = async (): Promise<RestoredState | null> => {
           // A checkpoint that this rank is still writing is the newest one.
-          await unlessEnded(saves.settled(), signal);
+          await unlessAborted(saves.settled(), signal);
           if (record.resumePath !== '') link.setPhase(rankTrainer.step, 'restoring');
           const download = { signal, onProgress: link.setShareDone };
           await using checkpoint = rank === 0 ? await runFolder.checkpointToResume(log, download) : null;
-          if ((await ofRankZero(formed, 'resume', checkpoint === null ? 0 : 1)) === 0) return null;
+          if ((await broadcastScalar(formed, 'resume', checkpoint === null ? 0 : 1)) === 0) return null;
           link.setPhase(rankTrainer.step, 'restoring');
           const restored = await restoreAll(rankTrainer, formed, checkpoint, link.setShareDone);
           data.mustBeThatOf(restored.sampler);
-          mustComputeAlike(restored, worker.arithmetic, recipe.precision === 'bf16');
-          mustGoFurther(rankTrainer.step, data.totalSteps, (text) => rank === 0 && log('note', text));
+          assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
+          checkStepsRemain(rankTrainer.step, data.totalSteps, (text) => rank === 0 && log('note', text));
           return restored;
         };
         if (record.receivers.length > 0) {
@@ -174,9 +173,9 @@ export async function takePart(
         if (rank === 0 && record.source < 0) data.warnings.forEach((text) => log('warn', text));
         await syncRankState(rankState, rankTrainer, formed, record, {
           settle: check.settle,
-          goBack,
-          async begin() {
-            await takeInitialWeights(rankTrainer, formed, recipe, log);
+          restoreCheckpoint,
+          async initialize() {
+            await loadInitialWeights(rankTrainer, formed, recipe, log);
             await initializeHead(rankTrainer, formed, data, recipe, {
               signal,
               onBegin(numImages) {
@@ -184,10 +183,10 @@ export async function takePart(
                 if (rank === 0)
                   log('note', `The class weights are initialized from the embeddings of ${numImages} images.`);
               },
-              onShare: link.setShareDone,
+              onProgress: link.setShareDone,
             });
           },
-          onShare: link.setShareDone,
+          onProgress: link.setShareDone,
         });
         return {
           generation,
@@ -218,8 +217,8 @@ export async function takePart(
           trainer: currentTrainer(),
           welcome,
           link,
-          observers: { metrics, timeline: timeline ?? sampled, flight, pace: stepTiming },
-          standing: rankState,
+          observers: { metrics, timeline: timeline ?? sampled, flight, stepTiming },
+          rankState,
           saves,
           runFolder,
           group: group as Group,
@@ -242,12 +241,12 @@ export async function takePart(
     const { runDirectory } = welcome;
     const destination = {
       runDirectory,
-      ownFolder: join(homedir(), '.circlet'),
+      fallbackFolder: join(homedir(), '.circlet'),
       cause: reason.message,
       rank: metrics.rank,
     };
-    const file = writeLoneFlightRecord(destination, flight);
-    if (file !== null) complain(`This worker's last operations are recorded in ${file}`);
+    const file = writeLocalFlightRecord(destination, flight);
+    if (file !== null) printWarning(`This worker's last operations are recorded in ${file}`);
   };
   link.ended.addEventListener('abort', onEnded, { once: true });
 
@@ -258,10 +257,10 @@ export async function takePart(
   while (trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
   using _heartbeats = sendHeartbeatStatus(link, flight);
   try {
-    await drivePart({
+    await runMembership({
       link,
-      stand,
-      whereInBatches: () => ({ batches: rankState.progress.position, refused: rankState.refused }),
+      prepareAvailable,
+      dataPosition: () => ({ batches: rankState.progress.position, refused: rankState.refused }),
       begin,
       leave,
       onFailure: () => link.send('flightRecord', flight.entries()),

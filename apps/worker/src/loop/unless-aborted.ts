@@ -2,7 +2,7 @@
  * Waits for a promise that cannot be cancelled, such as a decoder's or a disk's, but rejects as soon as the signal is
  * aborted.
  */
-export async function unlessEnded<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   signal.throwIfAborted();
   let abort: () => void = () => undefined;
   const aborted = new Promise<never>((_resolve, reject) => {

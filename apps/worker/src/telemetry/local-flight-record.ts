@@ -4,11 +4,11 @@ import { basename, join } from 'node:path';
 import { formatFlightRecordFile, tellsOfTraining } from '@circlet/protocol';
 import type { FlightRecord } from './flight-record.ts';
 
-export interface LoneFlightRecordOptions {
+export interface LocalFlightRecordOptions {
   /** The record goes to the run folder if this host can write there. */
   readonly runDirectory: string;
   /** Otherwise it goes to this local folder, which is created if needed. */
-  readonly ownFolder: string;
+  readonly fallbackFolder: string;
   /** A sentence that says why the worker ends. */
   readonly cause: string;
   readonly rank: number;
@@ -19,8 +19,8 @@ export interface LoneFlightRecordOptions {
  *
  * @returns The path, or null if no step has begun or neither folder can be written.
  */
-export function writeLoneFlightRecord(options: LoneFlightRecordOptions, flight: FlightRecord): string | null {
-  const { runDirectory, ownFolder, cause, rank } = options;
+export function writeLocalFlightRecord(options: LocalFlightRecordOptions, flight: FlightRecord): string | null {
+  const { runDirectory, fallbackFolder, cause, rank } = options;
   const record = flight.entries();
   if (!tellsOfTraining(record)) return null;
   const whereabouts = { secondsAgo: 0, ...flight.whereabouts() };
@@ -29,8 +29,8 @@ export function writeLoneFlightRecord(options: LoneFlightRecordOptions, flight: 
   const candidates = [
     () => join(runDirectory, `flight-record-rank-${rank}.json`),
     () => {
-      mkdirSync(ownFolder, { recursive: true });
-      return join(ownFolder, `flight-record-${basename(runDirectory)}-rank-${rank}.json`);
+      mkdirSync(fallbackFolder, { recursive: true });
+      return join(fallbackFolder, `flight-record-${basename(runDirectory)}-rank-${rank}.json`);
     },
   ];
   for (const candidate of candidates) {

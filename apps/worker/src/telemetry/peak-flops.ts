@@ -17,7 +17,7 @@ const ON_GPU: Size = { side: 4096, chain: 16 };
  * Measures this worker's peak FLOP/s, against which its utilization is reported. It takes the fastest of a few runs of
  * large matrix products, with the engine, precision and threads that training uses.
  */
-export function hardwareLimit(
+export function measurePeakFlops(
   engine: Engine,
   precision: ProgramDefinition['precision'],
   isGpu: boolean,

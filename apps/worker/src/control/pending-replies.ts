@@ -4,14 +4,14 @@ import type { ControlBodies, ControlKind } from '@circlet/protocol';
  * Pairs the coordinator's replies with the code that awaits them, by message kind. A reply may arrive before it is
  * awaited.
  */
-export interface Answers {
-  arrived<K extends ControlKind>(kind: K, body: ControlBodies[K]): void;
+export interface PendingReplies {
+  deliver<K extends ControlKind>(kind: K, body: ControlBodies[K]): void;
   /** Waits for the next message of a kind. It rejects when the connection ends or the signal is aborted. */
   expect<K extends ControlKind>(kind: K, signal?: AbortSignal): Promise<ControlBodies[K]>;
 }
 
 /** Creates an empty table of replies. When `ended` is aborted, all waits reject with its reason. */
-export function answers(ended: AbortSignal): Answers {
+export function pendingReplies(ended: AbortSignal): PendingReplies {
   const waiting = new Map<ControlKind, { resolve(body: never): void; reject(error: Error): void }>();
   const bodies = new Map<ControlKind, unknown>();
   ended.addEventListener('abort', () => {
@@ -19,7 +19,7 @@ export function answers(ended: AbortSignal): Answers {
     waiting.clear();
   });
   return {
-    arrived(kind, body) {
+    deliver(kind, body) {
       const waiter = waiting.get(kind);
       waiting.delete(kind);
       if (waiter === undefined) bodies.set(kind, body);

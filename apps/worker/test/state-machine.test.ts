@@ -1,13 +1,18 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { initialPart, type PartEffect, type PartEvent, type PartState } from '../src/elastic/part-state.ts';
-import { step } from '../src/elastic/part-step.ts';
+import {
+  initialMembership,
+  type MembershipEffect,
+  type MembershipEvent,
+  type MembershipState,
+  step,
+} from '../src/elastic/state-machine.ts';
 
-const record = (generation: number): PartEvent => ({
+const record = (generation: number): MembershipEvent => ({
   kind: 'prepare',
   record: { generation, rank: 0, members: [], step: 0, batches: 0, source: -1, receivers: [], resumePath: '' },
 });
-const ready = (generation: number): PartEvent => ({
+const ready = (generation: number): MembershipEvent => ({
   kind: 'formed',
   ready: {
     ...{
@@ -22,13 +27,16 @@ const ready = (generation: number): PartEvent => ({
     ...{ firstStep: 0, numClasses: 1, numImages: 1, numParameters: 1, notes: [], firstBatch: 0 },
   },
 });
-const finished: PartEvent = {
+const finished: MembershipEvent = {
   kind: 'finished',
   finished: { step: 1, modelPath: '', trainSeconds: 1, complete: true, skippedImages: [] },
 };
 
 /** What follows from each event, in short. */
-function told(events: readonly PartEvent[], from: PartState = initialPart()): { state: PartState; effects: string[] } {
+function told(
+  events: readonly MembershipEvent[],
+  from: MembershipState = initialMembership(),
+): { state: MembershipState; effects: string[] } {
   let state = from;
   const effects: string[] = [];
   for (const event of events) {
@@ -39,12 +47,12 @@ function told(events: readonly PartEvent[], from: PartState = initialPart()): { 
   return { state, effects };
 }
 
-function inShort(effect: PartEffect): string {
+function inShort(effect: MembershipEffect): string {
   if (effect.kind === 'say') return `say ${effect.message}`;
   return effect.kind === 'stand' ? `stand ${effect.generation}` : effect.kind;
 }
 
-const training: PartEvent[] = [{ kind: 'built' }, record(1), ready(1), { kind: 'commit', generation: 1 }];
+const training: MembershipEvent[] = [{ kind: 'built' }, record(1), ready(1), { kind: 'commit', generation: 1 }];
 
 describe("a worker's part", () => {
   it('leads from generation to generation', () => {
@@ -83,7 +91,7 @@ describe("a worker's part", () => {
     expect(state.stage).toBe('unwinding');
   });
 
-  it.each<[string, PartEvent[], PartEvent]>([
+  it.each<[string, MembershipEvent[], MembershipEvent]>([
     ['an old record', [...training, { kind: 'abandon', generation: 1, reason: '' }, { kind: 'unwound' }], record(1)],
     ['the commit of another generation', training.slice(0, 3), { kind: 'commit', generation: 2 }],
     ['an abandoned generation before its own', [...training], { kind: 'abandon', generation: 0, reason: '' }],
@@ -110,13 +118,13 @@ describe("a worker's part", () => {
 
   it('never stands for a generation twice, and never goes back to one', () => {
     const generation = fc.nat(4);
-    const events: fc.Arbitrary<PartEvent> = fc.oneof(
+    const events: fc.Arbitrary<MembershipEvent> = fc.oneof(
       generation.map(record),
       generation.map(ready),
-      generation.map((g): PartEvent => ({ kind: 'commit', generation: g })),
-      generation.map((g): PartEvent => ({ kind: 'abandon', generation: g, reason: '' })),
-      generation.map((g): PartEvent => ({ kind: 'drain', generation: g })),
-      fc.constantFrom<PartEvent>(
+      generation.map((g): MembershipEvent => ({ kind: 'commit', generation: g })),
+      generation.map((g): MembershipEvent => ({ kind: 'abandon', generation: g, reason: '' })),
+      generation.map((g): MembershipEvent => ({ kind: 'drain', generation: g })),
+      fc.constantFrom<MembershipEvent>(
         { kind: 'drained' },
         { kind: 'unwound' },
         { kind: 'broken', rank: -1, reason: '' },

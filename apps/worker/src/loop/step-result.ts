@@ -1,7 +1,7 @@
 import type { Trainer, TrainingBatch } from '@circlet/training';
 
 /** The result of one applied optimizer step, for logs and metrics. */
-export interface StepFacts {
+export interface StepResult {
   /** Steps are numbered from 0. */
   readonly step: number;
   /** The batch's index in the global order. It exceeds `step` once a batch has been skipped. */
@@ -11,7 +11,7 @@ export interface StepFacts {
 }
 
 /** A batch that all ranks skipped, because its loss or gradient was not finite. */
-export interface RefusedBatch extends Pick<StepFacts, 'step' | 'batch' | 'pending'> {
+export interface SkippedBatch extends Pick<StepResult, 'step' | 'batch' | 'pending'> {
   /** This rank's micro-batches. */
-  readonly shards: readonly TrainingBatch[];
+  readonly microBatches: readonly TrainingBatch[];
 }

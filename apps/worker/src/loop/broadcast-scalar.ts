@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 
 /** Broadcasts one number from rank 0, rounded to fp32, so that all ranks base a decision on the same value. */
-export async function ofRankZero(group: Group, name: string, value: number): Promise<number> {
+export async function broadcastScalar(group: Group, name: string, value: number): Promise<number> {
   const shared = Float32Array.of(value);
   await group.broadcast(shared, 0, { name, lane: 'urgent' });
   return shared[0] as number;

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
-import { writeLoneFlightRecord } from '../src/telemetry/lone-flight-record.ts';
+import { writeLocalFlightRecord } from '../src/telemetry/local-flight-record.ts';
 
 let root: string;
 beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'circlet-flight-'))));
 afterEach(() => rmSync(root, { recursive: true }));
 
 function options(runDirectory: string) {
-  return { runDirectory, ownFolder: join(root, 'home/.circlet'), cause: 'the coordinator has gone', rank: 3 };
+  return { runDirectory, fallbackFolder: join(root, 'home/.circlet'), cause: 'the coordinator has gone', rank: 3 };
 }
 
 function trained() {
@@ -23,7 +23,7 @@ describe('the flight record of a worker without a coordinator', () => {
   it('is in the folder of the run, where this host has it', () => {
     const run = join(root, 'run-1');
     mkdirSync(run);
-    const file = writeLoneFlightRecord(options(run), trained());
+    const file = writeLocalFlightRecord(options(run), trained());
     expect(file).toBe(join(run, 'flight-record-rank-3.json'));
     expect(JSON.parse(readFileSync(file ?? '', 'utf8'))).toMatchObject({
       cause: 'the coordinator has gone',
@@ -33,19 +33,19 @@ describe('the flight record of a worker without a coordinator', () => {
   });
 
   it('is in a folder of the host itself where it has not, under the name of the run', () => {
-    const file = writeLoneFlightRecord(options('/no/such/runs/run-1'), trained());
+    const file = writeLocalFlightRecord(options('/no/such/runs/run-1'), trained());
     expect(file).toBe(join(root, 'home/.circlet/flight-record-run-1-rank-3.json'));
     expect(existsSync(file ?? '')).toBe(true);
   });
 
   it('is nowhere before the first step, nor where nothing can be written', () => {
     expect(
-      writeLoneFlightRecord(
+      writeLocalFlightRecord(
         options(root),
         flightRecord(() => 0),
       ),
     ).toBe(null);
     writeFileSync(join(root, 'home'), 'a file');
-    expect(writeLoneFlightRecord(options('/no/such/runs/run-1'), trained())).toBe(null);
+    expect(writeLocalFlightRecord(options('/no/such/runs/run-1'), trained())).toBe(null);
   });
 });

@@ -1,0 +1,136 @@
+import type { ControlBodies } from '@circlet/protocol';
+
+/**
+ *     building ─▶ waiting ─▶ forming ─▶ ready ─▶ training ─▶ finished
+ *                    ▲          │         │         │
+ *                    └──────────┴─ unwinding ◀──────┘       abandoned, broken or drained
+ */
+export type Stage = 'building' | 'waiting' | 'forming' | 'ready' | 'training' | 'unwinding' | 'finished' | 'gone';
+
+/**
+ * The state of a worker's membership in a run, from its join to the end of its connection. The `step` function changes
+ * it.
+ */
+export interface MembershipState {
+  readonly stage: Stage;
+  /** This is the current or most recent generation, or 0 before the first. */
+  readonly generation: number;
+}
+
+export type MembershipEvent =
+  /** The worker has opened the data and compiled its graphs. */
+  | { readonly kind: 'built' }
+  | { readonly kind: 'prepare'; readonly record: ControlBodies['prepare'] }
+  /** The process group is connected and the training state is synchronized. */
+  | { readonly kind: 'formed'; readonly ready: ControlBodies['ready'] }
+  | { readonly kind: 'commit'; readonly generation: number }
+  | { readonly kind: 'abandon'; readonly generation: number; readonly reason: string }
+  | { readonly kind: 'drain'; readonly generation: number }
+  /** A collective op failed on this worker. `rank` is the suspected peer, or −1 if there is none. */
+  | { readonly kind: 'broken'; readonly rank: number; readonly reason: string }
+  /** All ranks agreed to leave the generation after the step. */
+  | { readonly kind: 'drained' }
+  /** The generation's task has ended and its process group is closed. */
+  | { readonly kind: 'unwound' }
+  | { readonly kind: 'finished'; readonly finished: ControlBodies['finished'] }
+  /** The process received a signal that asks it to leave. */
+  | { readonly kind: 'leave'; readonly reason: string }
+  | { readonly kind: 'goodbye' };
+
+type SendEffect = {
+  [K in 'ready' | 'suspect' | 'leaving' | 'finished']: {
+    readonly kind: 'say';
+    readonly message: K;
+    readonly body: ControlBodies[K];
+  };
+}['ready' | 'suspect' | 'leaving' | 'finished'];
+
+export type MembershipEffect =
+  | SendEffect
+  /** Sends `available`, with this worker's training position after the given generation. */
+  | { readonly kind: 'stand'; readonly generation: number }
+  | { readonly kind: 'form'; readonly record: ControlBodies['prepare'] }
+  | { readonly kind: 'train' }
+  /** Aborts the generation's running task. An `unwound` event follows. */
+  | { readonly kind: 'cancel'; readonly reason: string }
+  /** Closes a generation that is already idle. An `unwound` event follows. */
+  | { readonly kind: 'dissolve' }
+  /** Sets the commit flag that makes all ranks leave the generation after the step. */
+  | { readonly kind: 'askToRegroup' }
+  /** Ends the state machine, so that the worker can exit. */
+  | { readonly kind: 'go' };
+
+export interface MembershipDecision {
+  readonly state: MembershipState;
+  readonly effects: readonly MembershipEffect[];
+}
+
+export function initialMembership(): MembershipState {
+  return { stage: 'building', generation: 0 };
+}
+
+/**
+ * Returns a worker's next membership state and the effects to perform. The function is pure, like the coordinator's,
+ * and ignores events of other generations whenever they arrive.
+ */
+export function step(state: MembershipState, event: MembershipEvent): MembershipDecision {
+  const { stage, generation } = state;
+  const isMember = stage === 'forming' || stage === 'ready' || stage === 'training';
+  switch (event.kind) {
+    case 'built':
+      return stage === 'building'
+        ? { state: { ...state, stage: 'waiting' }, effects: [{ kind: 'stand', generation: 0 }] }
+        : unchanged(state);
+    case 'prepare': {
+      const { record } = event;
+      if (stage !== 'waiting' || record.generation <= generation) return unchanged(state);
+      return { state: { stage: 'forming', generation: record.generation }, effects: [{ kind: 'form', record }] };
+    }
+    case 'formed':
+      if (stage !== 'forming') return unchanged(state);
+      return { state: { ...state, stage: 'ready' }, effects: [{ kind: 'say', message: 'ready', body: event.ready }] };
+    case 'commit':
+      if (stage !== 'ready' || event.generation !== generation) return unchanged(state);
+      return { state: { ...state, stage: 'training' }, effects: [{ kind: 'train' }] };
+    case 'drain':
+      if (stage !== 'training' || event.generation !== generation) return unchanged(state);
+      return { state, effects: [{ kind: 'askToRegroup' }] };
+    case 'abandon':
+      if (!isMember || event.generation !== generation) return unchanged(state);
+      return { state: { ...state, stage: 'unwinding' }, effects: [{ kind: 'cancel', reason: event.reason }] };
+    case 'broken': {
+      if (!isMember) return unchanged(state);
+      const { rank, reason } = event;
+      return {
+        state: { ...state, stage: 'unwinding' },
+        effects: [
+          { kind: 'say', message: 'suspect', body: { generation, rank, reason } },
+          { kind: 'cancel', reason },
+        ],
+      };
+    }
+    case 'drained':
+      if (stage !== 'training') return unchanged(state);
+      return { state: { ...state, stage: 'unwinding' }, effects: [{ kind: 'dissolve' }] };
+    case 'unwound':
+      if (stage !== 'unwinding') return unchanged(state);
+      return { state: { ...state, stage: 'waiting' }, effects: [{ kind: 'stand', generation }] };
+    case 'finished':
+      if (stage !== 'training') return unchanged(state);
+      return {
+        state: { ...state, stage: 'finished' },
+        effects: [{ kind: 'say', message: 'finished', body: event.finished }, { kind: 'go' }],
+      };
+    case 'leave':
+      if (stage === 'finished' || stage === 'gone') return unchanged(state);
+      return { state, effects: [{ kind: 'say', message: 'leaving', body: { reason: event.reason } }] };
+    case 'goodbye':
+      // The coordinator dismisses a worker only between two generations.
+      if (isMember || stage === 'finished' || stage === 'gone') return unchanged(state);
+      return { state: { ...state, stage: 'gone' }, effects: [{ kind: 'go' }] };
+  }
+}
+
+function unchanged(state: MembershipState): MembershipDecision {
+  return { state, effects: [] };
+}
