@@ -144,12 +144,12 @@ describe('checkpointsOf', () => {
     let answer: () => void = () => undefined;
     let ask: () => void = () => undefined;
     const hasAsked = new Promise<void>((resolve) => (ask = resolve));
-    const recorded = (batches: number): Promise<void> => {
+    const flushLedger = (batches: number): Promise<void> => {
       asked.push(batches);
       ask();
       return new Promise((resolve) => (answer = resolve));
     };
-    const { checkpoints, saved, advance, progress } = writer({ flushLedger: recorded });
+    const { checkpoints, saved, advance, progress } = writer({ flushLedger: flushLedger });
     await advance(2);
     progress.position++; // one was refused
     const saving = checkpoints.save('due');
@@ -251,7 +251,7 @@ describe('checkpointsOf', () => {
       writer({
         group,
         patienceMs: 0,
-        flushLedger: () => Promise.resolve(void recorded.push(rank)),
+        flushLedger: () => Promise.resolve(void flushLedger.push(rank)),
         runFolder: sharedRunFolder(join(folder, String(rank))),
       }),
     );
@@ -264,7 +264,7 @@ describe('checkpointsOf', () => {
     expect(ranks[1]?.progress.best?.path).toBe(join(folder, '1/checkpoints/step-000001'));
     // Rank 1 has nothing in work, and leaves out what rank 0 leaves out.
     await all('due');
-    expect(recorded.toSorted()).toEqual([0, 1]);
+    expect(flushLedger.toSorted()).toEqual([0, 1]);
     await ranks[0]?.checkpoints.finish();
     expect(ranks.map(({ saved }) => saved.length)).toEqual([1, 0]);
     expect(existsSync(join(folder, '1'))).toBe(false);

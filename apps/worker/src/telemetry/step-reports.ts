@@ -80,7 +80,7 @@ export function stepReporting(
         negativeQuantiles: quantilesOf(similarities, 'negative'),
       });
     },
-    onSkipped({ step, batch, pending: { loss, gradientNorm }, microBatches: shards }) {
+    onSkipped({ step, batch, pending: { loss, gradientNorm }, microBatches }) {
       metrics.refused();
       const { items } = data.split.train;
       const trained = microBatches.flatMap((microBatch) =>
