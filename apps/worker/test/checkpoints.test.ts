@@ -78,7 +78,7 @@ function readAfter(until: Promise<void>, state: HeldState): HeldState {
 
 const names = (): string[] => readdirSync(join(folder, 'checkpoints')).filter((name) => name.startsWith('step'));
 
-describe('checkpointsOf', () => {
+describe('generationCheckpoints', () => {
   it.each([true, false])(
     'writes the last one to the disk during an outage of object storage (shared disk: %s)',
     async (isShared) => {
@@ -102,7 +102,7 @@ describe('checkpointsOf', () => {
     },
   );
 
-  it('keeps the newest and the best, and where training stood', async () => {
+  it("keeps the newest and the best checkpoint, each with the loop's progress", async () => {
     const { progress, checkpoints, saved, advance } = writer();
     for (let i = 1; i <= 4; i++) {
       await advance(1);
@@ -120,7 +120,7 @@ describe('checkpointsOf', () => {
     });
   });
 
-  it('keeps those of every n-th step or epoch for good, which are due by that alone', async () => {
+  it('saves and never deletes the checkpoints of every n-th step or epoch', async () => {
     const checkpoints = { everySteps: 5, keep: 1, keepEverySteps: 3, keepEveryEpochs: 2 };
     const run = writer({ recipe: { ...recipe, checkpoints } as Recipe });
     const due = Array.from({ length: 20 }, (_, step) => step + 1).filter((step) => run.checkpoints.isDue(step));
@@ -134,12 +134,12 @@ describe('checkpointsOf', () => {
     expect(names().toSorted()).toEqual(['step-000003', 'step-000006', 'step-000008', 'step-000009', 'step-000010']);
   });
 
-  it('is due at the end of every epoch where the recipe names no number of steps', () => {
+  it('saves after every epoch when the recipe gives no interval in steps', () => {
     const { checkpoints } = writer({ recipe: { ...recipe, checkpoints: { ...keeping, everySteps: 0 } } as Recipe });
     expect([1, 2, 3, 4, 5, 6, 7, 8].filter((step) => checkpoints.isDue(step))).toEqual([4, 8]);
   });
 
-  it('writes nothing before the ledger has the batches that are in the weights', async () => {
+  it('waits for the ledger before it writes the weights', async () => {
     const asked: number[] = [];
     let answer: () => void = () => undefined;
     let ask: () => void = () => undefined;
@@ -166,7 +166,7 @@ describe('checkpointsOf', () => {
     expect(saved.length).toBe(1);
   });
 
-  it('writes what was there when it began, while training goes on', async () => {
+  it('writes the state from the start of the save while training continues', async () => {
     const { checkpoints, saved, advance, missed } = writer({ patienceMs: 0 });
     await advance(2);
     await checkpoints.save('due');
@@ -182,7 +182,7 @@ describe('checkpointsOf', () => {
     expect([step, [...(model.get('weight')?.values ?? [])]]).toEqual([2, [2]]);
   });
 
-  it('keeps no generation waiting for the disk, and begins no other before the disk is done', async () => {
+  it('lets a new generation start during a write, but not a second checkpoint', async () => {
     let go: () => void = () => undefined;
     const slow = new Promise<void>((resolve) => (go = resolve));
     const trainer = fakeTrainer();
@@ -200,7 +200,7 @@ describe('checkpointsOf', () => {
     expect(saved).toHaveLength(2);
   });
 
-  it('goes on where nothing can be written, tries again when one is due after a while, and longer after each failure', async () => {
+  it('keeps training after a failed write, and retries with exponential backoff', async () => {
     const { checkpoints, saved, missed, clock, advance } = writer();
     const obstacle = join(folder, 'checkpoints');
     writeFileSync(obstacle, 'a file where a folder should be');
@@ -227,7 +227,7 @@ describe('checkpointsOf', () => {
     expect(saved.length).toBe(2);
   });
 
-  it('tries the last one whatever failed before; without it, a run that was stopped has failed and one that is complete has not', async () => {
+  it('always attempts the last checkpoint, whose failure fails a stopped run but not a complete one', async () => {
     for (const occasion of ['complete', 'stopped'] as const) {
       const { checkpoints, missed, advance } = writer();
       writeFileSync(join(folder, 'checkpoints'), '');
@@ -244,14 +244,14 @@ describe('checkpointsOf', () => {
     }
   });
 
-  it('tells every rank where the best one lies and whether one begins, and writes on one alone', async () => {
+  it("writes on rank 0 only, and gives every rank the decision and the best checkpoint's path", async () => {
     const groups = memoryGroups(2, { generation: 1 });
-    const flushLedger: number[] = [];
+    const flushedRanks: number[] = [];
     const ranks = groups.map((group, rank) =>
       writer({
         group,
         patienceMs: 0,
-        flushLedger: () => Promise.resolve(void flushLedger.push(rank)),
+        flushLedger: () => Promise.resolve(void flushedRanks.push(rank)),
         runFolder: sharedRunFolder(join(folder, String(rank))),
       }),
     );
@@ -262,9 +262,9 @@ describe('checkpointsOf', () => {
     }
     await all('best');
     expect(ranks[1]?.progress.best?.path).toBe(join(folder, '1/checkpoints/step-000001'));
-    // Rank 1 has nothing in work, and leaves out what rank 0 leaves out.
+    // Rank 1 is not writing, but skips the checkpoint that rank 0 skips.
     await all('due');
-    expect(flushLedger.toSorted()).toEqual([0, 1]);
+    expect(flushedRanks.toSorted()).toEqual([0, 1]);
     await ranks[0]?.checkpoints.finish();
     expect(ranks.map(({ saved }) => saved.length)).toEqual([1, 0]);
     expect(existsSync(join(folder, '1'))).toBe(false);

@@ -10,8 +10,8 @@ const plan: CollectivePlan = {
   rules: [{ fromBytes: 0, algorithm: 'ring', chunkBytes: 1024 }],
 };
 
-describe('notes on connections', () => {
-  it('say how workers reduce, and that those of one host share no memory where that is so', () => {
+describe('connectionNotes', () => {
+  it('names the all-reduce algorithm, and warns when workers on one host cannot share memory', () => {
     const together = [{ host: 'a' }, { host: 'a' }];
     const reducing = naming('ring', '1 KiB', 2);
     expect(connectionNotes({ size: 2, sharesMemory: false, plan }, together)).toEqual([reducing, naming('memory')]);

@@ -68,7 +68,7 @@ function answer<K extends ControlKind>(kind: K, body: ControlBodies[K], incarnat
 
 const hasIPv6 = Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === '::1'));
 
-it.skipIf(!hasIPv6)('a coordinator is found at an address of IPv6', async () => {
+it.skipIf(!hasIPv6)('connects to a coordinator at an IPv6 address', async () => {
   router.close();
   router = new Router({ ...SOCKET, ipv6: true });
   await router.bind('tcp://[::1]:*');
@@ -76,8 +76,8 @@ it.skipIf(!hasIPv6)('a coordinator is found at an address of IPv6', async () => 
   expect(link.ended.aborted).toBe(false);
 });
 
-describe('a coordinator that is killed', () => {
-  it('has a successor, which is told where the worker is, and then again what nobody heard, in order', async () => {
+describe('after the coordinator is killed, a worker', () => {
+  it('sends the successor its position and then the unacknowledged messages, in order', async () => {
     const link = await joined(PATIENCE_SECONDS);
     link.onComeBack(() => ({ generation: 3, batches: 17, refused: [] }));
     for (const text of ['a', 'b', 'c']) link.send('note', note(text));
@@ -102,7 +102,7 @@ describe('a coordinator that is killed', () => {
     await link[Symbol.asyncDispose]();
   });
 
-  it('may be followed by several, and is passed over when it wakes after that', async () => {
+  it('survives several failovers, and ignores a replaced coordinator that wakes up', async () => {
     const link = await joined(PATIENCE_SECONDS);
     const kinds: string[] = [];
     link.onMembership(({ kind }) => kinds.push(kind));
@@ -119,7 +119,7 @@ describe('a coordinator that is killed', () => {
     await link[Symbol.asyncDispose]();
   });
 
-  it('is waited for as long as it has said', async () => {
+  it("waits as long as the coordinator's welcome allowed", async () => {
     const link = await joined(1);
 
     router.close();
@@ -128,7 +128,7 @@ describe('a coordinator that is killed', () => {
     await link[Symbol.asyncDispose]();
   });
 
-  it('may not know the worker that comes back', async () => {
+  it('ends when the successor does not know it', async () => {
     const link = await joined(PATIENCE_SECONDS);
 
     await succeeded();
@@ -139,7 +139,7 @@ describe('a coordinator that is killed', () => {
     await link[Symbol.asyncDispose]();
   });
 
-  it('is told the last words by a worker that waits for their answer', async () => {
+  it('delivers its final message to the successor and waits for the reply', async () => {
     const link = await joined(PATIENCE_SECONDS);
     link.send('failed', LAST_WORDS.failed);
     const leaving = link[Symbol.asyncDispose]();
@@ -152,7 +152,7 @@ describe('a coordinator that is killed', () => {
     await leaving;
   });
 
-  it('is joined again when it did not come to answer the first time', async () => {
+  it('joins again if the first join was never answered', async () => {
     const joining = joinCoordinator(router.lastEndpoint ?? '', JOIN, PATIENCE_SECONDS * 1_000);
     await heard('join');
     const first = worker.toString();
@@ -164,7 +164,7 @@ describe('a coordinator that is killed', () => {
   });
 });
 
-describe('leaving', () => {
+describe('a worker that leaves', () => {
   it.each(['failed', 'finished'] as const)('waits until the coordinator has read %s', async (kind) => {
     const link = await joined();
     link.send(kind, LAST_WORDS[kind] as never);
@@ -186,7 +186,7 @@ describe('leaving', () => {
     expect(link.ended.aborted).toBe(true);
   });
 
-  it('does not wait when the run has been ended for all', async () => {
+  it('does not wait when the run was aborted', async () => {
     const link = await joined();
 
     await answer('abort', { reason: 'rank 1 failed' });
@@ -196,7 +196,7 @@ describe('leaving', () => {
     expect(link.ended.reason).toMatchObject({ message: expect.stringContaining('rank 1 failed') as string });
   });
 
-  it('has nothing to wait for without last words', async () => {
+  it('does not wait if it sent no final message', async () => {
     const link = await joined();
     await link[Symbol.asyncDispose]();
     expect(link.ended.aborted).toBe(false);
@@ -225,7 +225,7 @@ const LAST_WORDS = {
 } satisfies Partial<ControlBodies>;
 
 describe('a peer that completes the handshake and never answers', () => {
-  it('is given up when the patience ends', async () => {
+  it('is given up after the join timeout', async () => {
     await expect(joinCoordinator(router.lastEndpoint ?? '', JOIN, 300)).rejects.toMatchObject({
       name: 'CoordinatorUnreachableError',
     });

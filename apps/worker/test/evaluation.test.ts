@@ -17,7 +17,7 @@ describe('embedItems', () => {
       return Promise.resolve({ items, images, labels: new Int32Array(items.length) } as ImageBatch);
     };
 
-  it('embeds block by block, in order', async () => {
+  it('embeds in batches and keeps the order', async () => {
     const sizes: number[] = [];
     const items = Int32Array.from({ length: 600 }, (_, index) => index);
     const shares: number[] = [];
@@ -29,7 +29,7 @@ describe('embedItems', () => {
     expect([...embeddings_ND]).toEqual([...items].map((item) => item % 256));
   });
 
-  it('leaves out broken images, whose place another took', async () => {
+  it('omits corrupt images that the loader replaced', async () => {
     const { embeddings_ND, items_N } = await embedItems(
       fakeTrainer(),
       load([2, 4], []),
@@ -40,12 +40,12 @@ describe('embedItems', () => {
     expect([...embeddings_ND]).toEqual([1, 3, 5]);
   });
 
-  it('is empty for no images', async () => {
+  it('returns no embeddings for no images', async () => {
     const { embeddings_ND, items_N } = await embedItems(fakeTrainer(), load([], []), new Int32Array(0), 1);
     expect([embeddings_ND.length, items_N.length]).toEqual([0, 0]);
   });
 
-  it('ends when the run does', async () => {
+  it('stops when the signal is aborted', async () => {
     const reason = new Error('over');
     const ended = AbortSignal.abort(reason);
     await expect(embedItems(fakeTrainer(), load([], []), Int32Array.of(1), 1, { signal: ended })).rejects.toBe(reason);
@@ -82,15 +82,15 @@ describe('scoreUnseen', () => {
   const partOf = (index: number) => ({ part: index === 0 ? 'query' : 'gallery' }) as const;
   const sourceOf = (index: number) => ({ sourceIndex: cameras[index] as number });
 
-  it('searches queries in their gallery, without what their own camera took', async () => {
+  it("searches the gallery without the images of the query's own camera", async () => {
     expect(await recallOf((index) => ({ ...partOf(index), ...sourceOf(index) }))).toBe(0);
   });
 
-  it('leaves nothing out where cameras are not known', async () => {
+  it('excludes nothing when cameras are unknown', async () => {
     expect(await recallOf(partOf)).toBe(1);
   });
 
-  it('searches every image in all others where there is no gallery, whatever its source', async () => {
+  it('uses leave-one-out retrieval when there is no gallery', async () => {
     // 0 and 1 find each other; 2 is alone of its class; 3 finds it first.
     expect(await recallOf(sourceOf)).toBeCloseTo(2 / 3, 12);
   });

@@ -12,7 +12,7 @@ function thrownBy(act: () => unknown): unknown {
   }
 }
 
-describe('what a worker tells of its failure', () => {
+describe('the failure that a worker reports', () => {
   it.each([
     // As @circlet/tensorflow throws it: apps/worker loads that package late.
     [
@@ -33,7 +33,7 @@ describe('what a worker tells of its failure', () => {
       'Conv2D: Operation received an exception: Status: 1, message: could not create a memory',
     ],
     [thrownBy(() => new ArrayBuffer(2 ** 52)), 'Array buffer allocation failed'],
-  ])('is what to do where memory has run out', (error, why) => {
+  ])('includes advice when memory has run out', (error, why) => {
     expect(failureOf(error)).toEqual({
       code: 'CIRCLET_WORKER_OUT_OF_MEMORY',
       message: naming(why, 'batch.shardSize', 'model.recompute', /^[^\n]*$/),
@@ -41,7 +41,7 @@ describe('what a worker tells of its failure', () => {
     });
   });
 
-  it('is the stack of a bug, and the message of all else', () => {
+  it('is the stack trace for a bug, and the message for a known error', () => {
     expect(failureOf(new TypeError('x is undefined'))).toMatchObject({
       code: 'CIRCLET_WORKER_BUG',
       message: expect.stringMatching(/^TypeError: x is undefined\n +at /) as string,

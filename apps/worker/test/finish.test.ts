@@ -35,7 +35,7 @@ beforeEach(() => (root = mkdtempSync(join(tmpdir(), 'circlet-finish-'))));
 afterEach(() => rmSync(root, { recursive: true }));
 
 describe('a model that cannot be written', () => {
-  it('is tried again until it can', async () => {
+  it('is retried until the write succeeds', async () => {
     const folder = join(root, 'run');
     const told: string[] = [];
     const tell = (_level: string, text: string): void => {
@@ -48,7 +48,7 @@ describe('a model that cannot be written', () => {
     expect(told).toEqual([naming(join(folder, 'model.safetensors'), '1 s')]);
   });
 
-  it('is given up when somebody stops the run, with what is lost', async () => {
+  it('is given up with a warning when the run is stopped', async () => {
     const told: string[] = [];
     const tell = (_level: string, text: string): void => void told.push(text);
     const finish = finishing(join(root, 'run'), tell, () => told.length > 0);

@@ -21,7 +21,7 @@ function activity(name: string, changed: Partial<CollectiveActivity> = {}): Coll
 }
 
 describe('the flight record', () => {
-  it('says what the worker does, what it waits for and since when, as it is at the moment', () => {
+  it('reports the current phase and the pending waits with their durations', () => {
     let nowMs = 1_000;
     const flight = flightRecord(() => nowMs);
     flight.begin(3);
@@ -55,7 +55,7 @@ describe('the flight record', () => {
     expect(flight.whereabouts()).toMatchObject({ phase: 'evaluation', idleSeconds: 1 });
   });
 
-  it('goes on in the next generation, which waits for nothing of the one before', () => {
+  it('reports no waits of a previous generation', () => {
     const flight = flightRecord(() => 4_000);
     flight.begin(1);
     flight.phase(7, 'vote');
@@ -70,7 +70,7 @@ describe('the flight record', () => {
     ]);
   });
 
-  it('has the last 256 entries, oldest first, with what a failed collective waited for', () => {
+  it('keeps the last 256 entries, oldest first, including the waits of a failed collective op', () => {
     let nowMs = 0;
     const flight = flightRecord(() => nowMs);
     flight.begin(1);

@@ -50,7 +50,7 @@ function rank(): Trainer {
   };
 }
 
-it('gives all ranks the weights of a file that rank 0 alone reads, and leaves the rest as it was', async () => {
+it('broadcasts the weights that rank 0 reads, and leaves the other tensors unchanged', async () => {
   const theirs = new Map(specs.map(({ name, shape }, index) => [name, filled(shape, index + 1)]));
   await writeWeights(path, network, theirs, 'insightface');
   const groups = memoryGroups(2, { generation: 1 }) as [Group, Group];
@@ -72,7 +72,7 @@ it('gives all ranks the weights of a file that rank 0 alone reads, and leaves th
   }
 });
 
-it('warns where norms were merged into other layers: training could not go on from there', async () => {
+it("warns when the file's batch norms were folded into other layers", async () => {
   const file = join(folder, 'merged.onnx');
   const theirs = new Map(specs.map(({ name, shape }, index) => [name, filled(shape, index + 1)]));
   await exportNetwork(file, network, theirs, { format: 'onnx', fold: true, version: '0.1.0', metadata: {} });
@@ -83,7 +83,7 @@ it('warns where norms were merged into other layers: training could not go on fr
   expect(told).toEqual([naming(/^warn: /, file)]);
 });
 
-it('says on rank 0 what does not fit', async () => {
+it('reports mismatched weights on rank 0', async () => {
   const [group] = memoryGroups(1, { generation: 1 }) as [Group];
   const other = { ...recipe, model: { ...recipe.model, embeddingDimension: 16 } };
   await expect(loadInitialWeights(rank(), group, other, () => undefined)).rejects.toMatchObject({

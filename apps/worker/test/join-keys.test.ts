@@ -24,14 +24,14 @@ function read(file: string | undefined, environment: NodeJS.ProcessEnv = {}) {
 }
 
 describe('a worker’s join token', () => {
-  it('comes from the environment, and is taken out of it', () => {
+  it('is read from the environment and removed from it', () => {
     const environment = { CIRCLET_TOKEN: text, PATH: '/bin' };
     expect(read(undefined, environment).token).toEqual(token);
     expect(environment).toEqual({ PATH: '/bin' });
     expect(read(undefined, environment).token).toBe(null);
   });
 
-  it('comes from a file before that, with a warning where others can read it', () => {
+  it('is read from a file first, with a warning if other users can read it', () => {
     const file = join(folder, 'join.token');
     writeFileSync(file, `${text}\n`, { mode: 0o600 });
     const environment = { CIRCLET_TOKEN: 'of an earlier run' };
@@ -41,7 +41,7 @@ describe('a worker’s join token', () => {
     expect(read(file).warnings).toEqual([naming(file, 'chmod 600')]);
   });
 
-  it('is said to be missing or damaged, and never repeated', () => {
+  it('is reported as missing or corrupt without being printed', () => {
     expect(() => read(join(folder, 'missing'))).toThrow(
       workerUsageError('--token-file', join(folder, 'missing'), 'ENOENT'),
     );
@@ -50,7 +50,7 @@ describe('a worker’s join token', () => {
     expect(() => read(undefined, { CIRCLET_TOKEN: damaged })).not.toThrow(damaged);
   });
 
-  it('makes the keys of the socket to the coordinator', () => {
+  it('provides the CURVE keys of the control socket', () => {
     expect(joinKeys(null)).toEqual({});
     expect(joinKeys(token)).toEqual({
       curveServerKey: token.coordinatorKey,

@@ -12,7 +12,7 @@ const recipe = formatRecipe(
 );
 
 describe('a worker that fails', () => {
-  it('stays until the coordinator has heard why', async () => {
+  it('exits only after the coordinator has acknowledged the cause', async () => {
     const router = new Router({ linger: 0, receiveTimeout: 120_000 });
     await router.bind('tcp://127.0.0.1:*');
     const heard = async (kind: ControlKind): Promise<readonly [Buffer, ControlBodies[ControlKind]]> => {

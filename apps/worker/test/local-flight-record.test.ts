@@ -20,7 +20,7 @@ function trained() {
 }
 
 describe('the flight record of a worker without a coordinator', () => {
-  it('is in the folder of the run, where this host has it', () => {
+  it('is written to the run folder if this host has it', () => {
     const run = join(root, 'run-1');
     mkdirSync(run);
     const file = writeLocalFlightRecord(options(run), trained());
@@ -32,13 +32,13 @@ describe('the flight record of a worker without a coordinator', () => {
     expect(existsSync(join(root, 'home'))).toBe(false);
   });
 
-  it('is in a folder of the host itself where it has not, under the name of the run', () => {
+  it("is otherwise written to a local folder, under the run's name", () => {
     const file = writeLocalFlightRecord(options('/no/such/runs/run-1'), trained());
     expect(file).toBe(join(root, 'home/.circlet/flight-record-run-1-rank-3.json'));
     expect(existsSync(file ?? '')).toBe(true);
   });
 
-  it('is nowhere before the first step, nor where nothing can be written', () => {
+  it('is not written before the first step or without a writable folder', () => {
     expect(
       writeLocalFlightRecord(
         options(root),

@@ -18,14 +18,14 @@ function worker(...args: string[]): { readonly status: number | null; readonly s
 }
 
 describe('the worker program', () => {
-  it('answers a model that is not there with one sentence and exit code 2', () => {
+  it('exits with code 2 and one sentence for a missing model', () => {
     const { status, stderr } = worker('evaluate', '--model', 'no/such/model.safetensors');
     expect(status).toBe(2);
     expect(stderr).toContain('no/such/model.safetensors');
     expect(stderr).not.toContain('    at ');
   });
 
-  it('ends in bounded time where no coordinator answers, with exit code 2', async () => {
+  it('exits with code 2 in bounded time when no coordinator answers', async () => {
     // This test holds the port, and never answers the handshake.
     const silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     onTestFinished(() => void silent.close());
@@ -37,14 +37,14 @@ describe('the worker program', () => {
   });
 });
 
-describe('whose fault an error is', () => {
+describe('isUserError', () => {
   it.each([
     ['CIRCLET_DATA_MISSING', true],
     ['CIRCLET_RECIPE_INVALID', true],
     ['CIRCLET_CHECKPOINT_DAMAGED', true],
     ['CIRCLET_COLLECTIVE_PEER_LOST', false],
     [undefined, false],
-  ])('%s: the user’s %s', (code, expected) => {
+  ])('classifies %s as %s', (code, expected) => {
     expect(isUserError(Object.assign(new Error('x'), { code }))).toBe(expected);
   });
 });

@@ -6,7 +6,7 @@ import { totalsOf } from '../src/telemetry/send-totals.ts';
 import { quantilesOf } from '../src/telemetry/similarity-quantiles.ts';
 
 describe('quantiles of similarities', () => {
-  it('are between neighbours linearly, over the pairs of all anchors', () => {
+  it('interpolate linearly over the pairs of all anchors', () => {
     const anchors = [
       { positive: [0.5], negative: [-0.2, 0.1, 0.4] },
       { positive: [0.9], negative: [0] },
@@ -18,14 +18,14 @@ describe('quantiles of similarities', () => {
     expect(quantilesOf(anchors, 'negative')[2]).toBeCloseTo(0.05, 10);
   });
 
-  it('are none where nothing was sampled or no anchor has a pair', () => {
+  it('are empty without a sample or without pairs', () => {
     expect(quantilesOf(null, 'positive')).toEqual([]);
     expect(quantilesOf([{ positive: [], negative: [1] }], 'positive')).toEqual([]);
   });
 });
 
-describe('what the driver says of GPUs', () => {
-  it('is in base units, and null where it does not tell', () => {
+describe('parseGpuReadings', () => {
+  it('converts to base units, and gives null for unsupported values', () => {
     expect(parseGpuReadings('0, 97, 40536, 81559, 61, 412.10\n1, [N/A], 3, 81559, [Not Supported], [N/A]\n')).toEqual([
       {
         index: '0',
@@ -48,8 +48,8 @@ describe('what the driver says of GPUs', () => {
   });
 });
 
-describe('what a worker tells the coordinator', () => {
-  it('is its metrics by the coordinator’s names, waits to receive as edges to its rank', async () => {
+describe('the totals that a worker sends', () => {
+  it("use the coordinator's metric names, and label receive waits with both ranks", async () => {
     const metrics = workerMetrics();
     metrics.setRun('run-1');
     metrics.setRank(2, 1);

@@ -6,7 +6,7 @@ const cell = (negative: number, positive: number): number =>
   Math.floor(((positive + 0.5) / 1.5) * 48) * 48 + Math.floor(((negative + 0.5) / 1.5) * 48);
 
 describe('the density of pairs', () => {
-  it('counts every pair of a positive and a negative of an anchor where it lies', () => {
+  it('counts each positive-negative pair of an anchor in its cell', () => {
     const density = pairDensity([
       { positive: [0.8, 0.2], negative: [0.1, 0.1, 0.1, 0.1] },
       { positive: [0.2], negative: [-0.3] },
@@ -21,12 +21,12 @@ describe('the density of pairs', () => {
     ]);
   });
 
-  it('has what lies outside in the cells at the edge', () => {
+  it('clamps similarities outside the range to the edge cells', () => {
     const density = pairDensity([{ positive: [1.0000001], negative: [-0.9] }]);
     expect(density?.cells.indexOf(255)).toBe(47 * 48);
   });
 
-  it('is null where no anchor has both', () => {
+  it('is null when no anchor has both a positive and a negative', () => {
     expect(pairDensity([])).toBeNull();
     expect(
       pairDensity([
@@ -36,7 +36,7 @@ describe('the density of pairs', () => {
     ).toBeNull();
   });
 
-  it('is told every two seconds, by the rank that speaks', () => {
+  it('is sent by rank 0 every two seconds', () => {
     const similarities = [{ positive: [0.5], negative: [0.1] }];
     const stepsTold = (isSpeaker: boolean): number[] => {
       let nowMs = 0;

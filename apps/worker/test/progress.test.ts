@@ -4,7 +4,7 @@ import { failure, naming } from '../../../vitest.matchers.ts';
 import { decodeProgress, encodeProgress, initialProgress, checkStepsRemain } from '../src/loop/progress.ts';
 
 describe('decodeProgress', () => {
-  it('gives back what was encoded', () => {
+  it('inverts encodeProgress', () => {
     const best = { step: 3, score: 0.5, path: '/x' };
     const progress = { position: 9, refusedInRow: 0, best, validationsSinceBest: 2, validated: 8, followed: 8 };
     expect(decodeProgress(encodeProgress(progress), 8)).toEqual(progress);
@@ -19,12 +19,12 @@ describe('decodeProgress', () => {
     [],
     { position: -1, best: [], validationsSinceBest: 0.5 },
     { position: '9', best: { step: 3, score: 'high', path: 7 }, validationsSinceBest: null },
-  ])('counts what is not as it was written as not there: %j', (value) => {
+  ])('ignores the malformed fields of %j', (value) => {
     expect(decodeProgress(value, 0)).toEqual(initialProgress());
   });
 });
 
-it('a run that is shorter than its checkpoint is refused, and one that is as long has nothing left to train', () => {
+it('refuses a run that is shorter than its checkpoint, and notes when nothing is left to train', () => {
   const notes: string[] = [];
   const goOn = (step: number, totalSteps: number): void =>
     checkStepsRemain(step, totalSteps, (text) => void notes.push(text));

@@ -65,7 +65,7 @@ async function joined(members: readonly boolean[], standings = members.map(initi
   };
 }
 
-describe('a worker that has the weights of a training which nobody can go on with', () => {
+describe('a worker whose weights the other ranks cannot continue from', () => {
   it('starts over where there is no checkpoint', async () => {
     const { trainer } = await trainerAt3(true);
     const [group] = memoryGroups(1, { generation: 2 }) as [Group];
@@ -92,7 +92,7 @@ describe('a worker that has the weights of a training which nobody can go on wit
 });
 
 describe('a rank that is a step behind', () => {
-  it('stands where its weights do when the group breaks as they arrive', async () => {
+  it('keeps the position of its old weights when the copy is interrupted', async () => {
     const record = { generation: 2, members: [], step: STEP, batches: STEP, source: 0, receivers: [1], resumePath: '' };
     const none = () => Promise.reject(new Error('somebody has the state'));
     const how = {
@@ -115,7 +115,7 @@ describe('a rank that is a step behind', () => {
   });
 });
 
-describe('a newcomer', () => {
+describe('a new rank', () => {
   it('receives the state that all others have', async () => {
     expect(await joined([true, true])).toEqual({
       evidence: [],
@@ -125,7 +125,7 @@ describe('a newcomer', () => {
     });
   });
 
-  it('does not make a majority of a wrong replica: nobody gets a copy of it', async () => {
+  it('never receives diverged weights, which would give them the majority', async () => {
     const { evidence, codes, newcomerStep } = await joined([false, true]);
     const undecided = 'CIRCLET_WORKER_REPLICAS_UNDECIDED';
     expect(codes).toEqual([undecided, undecided, expect.stringMatching(/^CIRCLET_COLLECTIVE_/)]);
@@ -133,7 +133,7 @@ describe('a newcomer', () => {
     expect(newcomerStep).toBe(0);
   });
 
-  it('receives what the majority has where the source of the state is wrong', async () => {
+  it("receives the majority's state when the source rank has diverged", async () => {
     const { evidence, codes, areSound, newcomerStep } = await joined([false, true, true]);
     expect(codes).toEqual([null, null, null, null]);
     expect(evidence).toMatchObject([{ verdict: 'heal', ranks: [0] }]);
@@ -141,7 +141,7 @@ describe('a newcomer', () => {
     expect(newcomerStep).toBe(STEP);
   });
 
-  it('finds one set aside that was healed when another came', async () => {
+  it('causes the quarantine of a rank that has diverged for the second time', async () => {
     const standings = [initialRankState(), initialRankState(), initialRankState()];
     await joined([false, true, true], standings);
     const { evidence, codes } = await joined([false, true, true], standings);

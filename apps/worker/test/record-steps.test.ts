@@ -39,7 +39,7 @@ describe('recordSteps', () => {
     for (let step = 0; step < count; step++) record.add({ step, batch: step, pending, seconds });
   };
 
-  it('leaves a profile of the steps in the run’s folder', async () => {
+  it('writes the step profile to the run folder', async () => {
     const record = recordOf(folder);
     await addSteps(record, 5, exchanges);
     await record.write(never);
@@ -56,7 +56,7 @@ describe('recordSteps', () => {
     });
   });
 
-  it('warns, and goes on, where none can be written', async () => {
+  it('warns and continues when the profile cannot be written', async () => {
     const record = recordOf(join(folder, 'missing'));
     await addSteps(record, 5, exchanges);
     const warnings: string[] = [];
@@ -64,7 +64,7 @@ describe('recordSteps', () => {
     expect(warnings).toEqual([expect.stringMatching(/^cannot write .*profile\.json: .*ENOENT/)]);
   });
 
-  it('leaves none where nothing was exchanged', async () => {
+  it('writes no profile for a run without collective ops', async () => {
     const nowhere = join(folder, 'alone');
     const record = recordOf(nowhere);
     await addSteps(record, 5, []);

@@ -44,7 +44,7 @@ async function restored(path = folder, onProgress?: (fraction: number) => void) 
   return { step: trainer.step, told };
 }
 
-describe('mustComputeAlike', () => {
+describe('assertSameArithmetic', () => {
   const written = ['processor: x64', 'threads: 1'];
 
   it.each([
@@ -52,7 +52,7 @@ describe('mustComputeAlike', () => {
     ['a checkpoint that was not deterministic', null, written],
     ['a run that is not', written, []],
     ['a checkpoint that does not name its cuDNN', written, [...written, 'cuDNN: 9.10.2']],
-  ])('takes %s', (_what, arithmetic, own) => {
+  ])('accepts %s', (_what, arithmetic, own) => {
     expect(() => assertSameArithmetic({ arithmetic }, own)).not.toThrow();
   });
 
@@ -70,7 +70,7 @@ describe('mustComputeAlike', () => {
       [{}, 'threads: 2'],
       ['processor', 'x64'],
     ],
-  ])('refuses others than %j and names what differs', (arithmetic, named) => {
+  ])('refuses a host that differs from %j and names the difference', (arithmetic, named) => {
     expect(() => assertSameArithmetic({ arithmetic }, ['processor: x64', 'threads: 2'])).toThrow(
       failure('CIRCLET_WORKER_OTHER_ARITHMETIC', ...named),
     );
@@ -80,20 +80,20 @@ describe('mustComputeAlike', () => {
 const at = (step: number, file = ''): string => join(folder, `step-00000${step}`, file);
 
 describe('restoreAll', () => {
-  it('tells how much has come, of each of three values', async () => {
+  it('reports the restored fraction after each tensor', async () => {
     const shares: number[] = [];
     await restored(folder, (share) => shares.push(share));
     expect(shares).toEqual([1 / 3, 2 / 3, 1]);
   });
 
-  it('takes the latest and says so', async () => {
+  it('restores the latest checkpoint and logs it', async () => {
     expect(await restored()).toEqual({
       step: 4,
       told: [naming(/^note: /, at(4))],
     });
   });
 
-  it('names what is damaged, steps over it, and says why it takes an older one', async () => {
+  it('skips a corrupt checkpoint with a warning and restores an older one', async () => {
     truncateSync(at(4, 'optimizer.safetensors'), 50);
     const bytes = readFileSync(at(3, 'model.safetensors'));
     bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
@@ -111,13 +111,13 @@ describe('restoreAll', () => {
     ]);
   });
 
-  it('takes no other than the one that was named, and says what is wrong with it', async () => {
+  it('does not fall back from a checkpoint that the user named, and reports its fault', async () => {
     appendFileSync(at(4, 'model.safetensors'), '!');
     await expect(restored(at(4))).rejects.toMatchObject({ code: 'CIRCLET_CHECKPOINT_DAMAGED' });
     expect((await restored(at(3))).step).toBe(3);
   });
 
-  it('says what is wrong with each where none is good', async () => {
+  it("lists each checkpoint's fault when all are corrupt", async () => {
     for (const step of [1, 2, 3, 4]) writeFileSync(at(step, 'state.json'), 'no manifest');
     await expect(restored()).rejects.toEqual(failure('CIRCLET_CHECKPOINT_NONE_GOOD', at(4), at(3), at(2)));
   });
@@ -126,7 +126,7 @@ describe('restoreAll', () => {
 describe('checkpointToResume', () => {
   const silent = (): void => undefined;
 
-  it('is the run itself once it has a checkpoint, whoever has heard of it, and before that where it was begun from', async () => {
+  it("prefers the run's own checkpoint to the one that the run was resumed from", async () => {
     const pathOf = async (runDirectory: string, resumePath: string) =>
       (await sharedRunFolder(runDirectory, resumePath).checkpointToResume(silent))?.path;
     expect(await pathOf(run, '')).toBe(at(4));
@@ -135,7 +135,7 @@ describe('checkpointToResume', () => {
     expect(await pathOf(join(run, 'none'), '')).toBeUndefined();
   });
 
-  it('ends what a rank 0 that was taken for lost is still writing: it holds what the run leaves behind', async () => {
+  it('discards the unfinished write of a rank 0 that was declared lost', async () => {
     const trainer = fakeTrainer();
     await trainer.restore({ step: 9, tensors: new Map() });
     const told: string[] = [];

@@ -54,8 +54,8 @@ function inShort(effect: MembershipEffect): string {
 
 const training: MembershipEvent[] = [{ kind: 'built' }, record(1), ready(1), { kind: 'commit', generation: 1 }];
 
-describe("a worker's part", () => {
-  it('leads from generation to generation', () => {
+describe("the worker's membership state machine", () => {
+  it('moves from one generation to the next', () => {
     const { state, effects } = told([
       ...training,
       { kind: 'abandon', generation: 1, reason: 'lost' },
@@ -80,7 +80,7 @@ describe("a worker's part", () => {
     expect(state).toEqual({ stage: 'finished', generation: 3 });
   });
 
-  it('tells of a broken group once, and hears nothing of that generation any more', () => {
+  it("reports a failed group once, and then ignores that generation's events", () => {
     const { state, effects } = told([
       ...training,
       { kind: 'broken', rank: 1, reason: 'gone' },
@@ -103,7 +103,7 @@ describe("a worker's part", () => {
     expect(step(state, event)).toEqual({ state, effects: [] });
   });
 
-  it('ends between two generations when it has asked to leave', () => {
+  it('ends between two generations after a request to leave', () => {
     const { effects } = told([
       ...training,
       { kind: 'leave', reason: 'SIGTERM' },
@@ -116,7 +116,7 @@ describe("a worker's part", () => {
     expect(effects.slice(-5)).toEqual(['say leaving', 'askToRegroup', 'dissolve', 'stand 1', 'go']);
   });
 
-  it('never stands for a generation twice, and never goes back to one', () => {
+  it('never reports itself available twice for a generation, and never returns to an earlier one', () => {
     const generation = fc.nat(4);
     const events: fc.Arbitrary<MembershipEvent> = fc.oneof(
       generation.map(record),

@@ -29,7 +29,7 @@ function exchanged(lane: Exchange['lane'], name: string, readySeconds: number, e
 }
 
 describe('a worker’s timeline', () => {
-  it('draws a step with its phases and passes, and the sums that outlast them', () => {
+  it("has spans for a step's phases, its passes and the exposed all-reduce", () => {
     const { timeline, drawn } = recorded();
     timeline.phase({ phase: 'waiting for data', step: 7, beginMs: 1_000, endMs: 2_000 });
     timeline.phase({ phase: 'gradients', step: 7, beginMs: 2_000, endMs: 3_000 });
@@ -60,7 +60,7 @@ describe('a worker’s timeline', () => {
     ]);
   });
 
-  it('sends what comes behind a step with the next one, but not as a part of that', () => {
+  it('sends the phases after a step with the next step, outside its span', () => {
     const { timeline, drawn } = recorded();
     timeline.phase({ phase: 'apply', step: 0, beginMs: 0, endMs: 1 });
     timeline.applied(0, pending([], []));
@@ -74,7 +74,7 @@ describe('a worker’s timeline', () => {
     ]);
   });
 
-  it('tells lanes and neighbours apart, and passes over waits that nobody would see', () => {
+  it('has a track for each stream and peer, and drops very short waits', () => {
     const { timeline, drawn } = recorded();
     timeline.collective({ name: 'vote', lane: 'urgent', bytes: 8, beginMs: 1, endMs: 2 });
     const wait = { name: 'bucket0', lane: 'bulk', beginMs: 1, endMs: 2 } as const;
@@ -93,7 +93,7 @@ describe('a worker’s timeline', () => {
     ]);
   });
 
-  it('sends a step of very many spans in messages of bounded size', () => {
+  it('splits a step with very many spans into messages of bounded size', () => {
     const { timeline, sent } = recorded();
     for (let index = 0; index < 9_000; index++) {
       timeline.collective({ name: `${index}`, lane: 'bulk', bytes: 1, beginMs: 1, endMs: 2 });
@@ -108,7 +108,7 @@ describe('a worker’s timeline', () => {
 });
 
 describe('readings of the coordinator’s clock', () => {
-  it('lie half-way between question and answer, and are taken once', () => {
+  it('use the midpoint of query and reply, and are returned once', () => {
     vi.useFakeTimers();
     const asked: number[] = [];
     let now = 100;

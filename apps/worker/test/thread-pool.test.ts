@@ -11,11 +11,11 @@ it.each([
   ['16', true],
   ['64', true],
   ['many', false],
-])('a pool of UV_THREADPOOL_SIZE=%s is large enough: %s', (size, expected) => {
+])('hasLargePool for UV_THREADPOOL_SIZE=%s is %s', (size, expected) => {
   expect(hasLargePool({ UV_THREADPOOL_SIZE: size })).toBe(expected);
 });
 
-it('runs the program again with a large pool, its arguments and its exit code', async () => {
+it('restarts the program with a large pool, and forwards its arguments and exit code', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-test-'));
   const script = join(folder, 'program.cjs');
   writeFileSync(script, 'process.exit(Number(process.env.UV_THREADPOOL_SIZE) + Number(process.argv[2]));');

@@ -129,22 +129,22 @@ function rehearse(script: Script): Rehearsal {
   return { trainer, loop, saved, occasions, positions, refused, applied, settled };
 }
 
-describe('the loop', () => {
-  it('applies every step and saves when it is due and at the end', async () => {
+describe('the training loop', () => {
+  it('applies every step, and saves at the interval and at the end', async () => {
     const { trainer, loop, saved } = rehearse({ totalSteps: 5, savesEvery: 2 });
     expect(await train(loop)).toBe('complete');
     expect(trainer.log).toEqual(['apply 0', 'apply 1', 'apply 2', 'apply 3', 'apply 4']);
     expect(saved).toEqual([2, 4, 5]);
   });
 
-  it('saves after the step whose vote asked for it, once', async () => {
+  it('saves once after the step whose commit flags request it', async () => {
     const { loop, saved, occasions } = rehearse({ totalSteps: 5, asksAfter: 2 });
     expect(await train(loop)).toBe('complete');
     expect(saved).toEqual([2, 5]);
     expect(occasions).toEqual(['granted', 'asked', 'complete']);
   });
 
-  it('discards what was refused and goes on with the next batch, for the same step', async () => {
+  it('skips a batch that is not finite, and repeats the step with the next batch', async () => {
     const { trainer, loop, positions, refused, applied } = rehearse({
       totalSteps: 3,
       isFinite: (batch) => batch !== 1,
@@ -161,7 +161,7 @@ describe('the loop', () => {
     expect(loop.progress.position).toBe(4);
   });
 
-  it('ends with the evidence after five refusals in a row, and with fewer it does not', async () => {
+  it('fails after five skipped batches in a row and names their file, but not after four', async () => {
     const { trainer, loop, saved, occasions } = rehearse({
       totalSteps: 9,
       isFinite: (batch) => batch < 2 || batch === 6,
@@ -176,7 +176,7 @@ describe('the loop', () => {
     expect(occasions).toEqual(['finish']);
   });
 
-  it('ends after as many refusals in a row as the recipe says, in however many generations', async () => {
+  it("counts skipped batches across generations up to the recipe's limit", async () => {
     const isFinite = (batch: number): boolean => batch < 1;
     const { trainer, loop } = rehearse({ totalSteps: 9, isFinite, maxRefused: 2, regroupsAfter: 2 });
     expect(await train(loop)).toBe('drained');
@@ -184,7 +184,7 @@ describe('the loop', () => {
     expect(trainer.log).toEqual(['apply 0', 'discard 1', 'discard 1']);
   });
 
-  it('says on which occasion it saves: the last one of a run must be there, one that is only due may be left out', async () => {
+  it('passes the reason for each checkpoint', async () => {
     const complete = rehearse({ totalSteps: 5, savesEvery: 2, best: [3] });
     await train(complete.loop);
     expect(complete.occasions).toEqual(['due', 'best', 'due', 'complete']);
@@ -193,7 +193,7 @@ describe('the loop', () => {
     expect(stopped.occasions).toEqual(['due', 'stopped']);
   });
 
-  it('throws away what came from unequal weights, settles them, and tries the same batch once more', async () => {
+  it('discards gradients from unequal weights, repairs the replicas and repeats the batch', async () => {
     const { trainer, loop, positions, applied, settled, saved } = rehearse({
       totalSteps: 3,
       isFinite: (batch) => batch !== 1,
@@ -209,13 +209,13 @@ describe('the loop', () => {
     expect(saved).toEqual([3]);
   });
 
-  it('does not try for ever where hashes differ and weights do not', async () => {
+  it('fails when the hashes keep differing although the weights are equal', async () => {
     const { trainer, loop } = rehearse({ totalSteps: 3, differs: (vote) => vote > 0 });
     await expect(train(loop)).rejects.toMatchObject({ code: 'CIRCLET_WORKER_REPLICAS_UNSTEADY' });
     expect(trainer.step).toBe(1);
   });
 
-  it('finishes the step, saves and says that training is not complete when somebody asks to stop', async () => {
+  it('finishes the step, saves and returns stopped on a stop request', async () => {
     const { trainer, loop, saved } = rehearse({ totalSteps: 9, stopsAfter: 3 });
     expect(await train(loop)).toBe('stopped');
     expect(trainer.step).toBe(3);
@@ -234,7 +234,7 @@ describe('the loop', () => {
     expect(saved).toEqual([1, 3, 4]);
   });
 
-  it('is complete when validation has stalled, and trains no further step when it is gone on with', async () => {
+  it('is complete after an early stop, also when it is run again', async () => {
     const { trainer, loop, saved } = rehearse({ totalSteps: 9, stallsAt: 4 });
     expect(await train(loop)).toBe('complete');
     expect(await train(loop)).toBe('complete');
@@ -242,7 +242,7 @@ describe('the loop', () => {
     expect(saved).toEqual([4]);
   });
 
-  it('leaves the generation after the step when somebody asks to, and goes on from there in the next', async () => {
+  it('leaves the generation after the step on request, and continues in the next one', async () => {
     const { trainer, loop, positions } = rehearse({ totalSteps: 4, regroupsAfter: 2 });
     expect(await train(loop)).toBe('drained');
     expect(trainer.step).toBe(2);
@@ -250,26 +250,26 @@ describe('the loop', () => {
     expect(positions).toEqual([0, 1, 2, 3]);
   });
 
-  it('does not leave it before all have applied that step', async () => {
+  it('waits at a barrier before it leaves the generation', async () => {
     const { trainer, loop } = rehearse({ totalSteps: 4, regroupsAfter: 2 });
     const meet = () => Promise.reject(new Error(`waited after ${trainer.step} steps`));
     await expect(train({ ...loop, barrier: meet })).rejects.toThrow('waited after 2 steps');
   });
 
-  it('tells of its images in a step that it does not see the end of: others may', async () => {
+  it('reports its loaded images even if the step is aborted, because other ranks may apply it', async () => {
     const { loop } = rehearse({ totalSteps: 4, abandonsAt: 2 });
     const told: number[] = [];
     await expect(train({ ...loop, onLoaded: () => told.push(loop.progress.position) })).rejects.toThrow('abandoned');
     expect(told).toEqual([0, 1]);
   });
 
-  it('counts neither step nor batch of a vote that is abandoned', async () => {
+  it('counts neither the step nor the batch of an aborted step', async () => {
     const { trainer, loop } = rehearse({ totalSteps: 4, abandonsAt: 2 });
     await expect(train(loop)).rejects.toThrow('abandoned');
     expect([trainer.step, loop.progress.position]).toEqual([1, 1]);
   });
 
-  it('does what was due after a step only once, and makes up for what was abandoned', async () => {
+  it('validates and saves once for each step, and repeats what was aborted', async () => {
     const { loop, saved } = rehearse({ totalSteps: 4, savesEvery: 2 });
     let isBroken = true;
     const { save } = loop.checkpoints;
@@ -289,7 +289,7 @@ describe('the loop', () => {
 });
 
 describe('stepPhases', () => {
-  it('announces a phase, times it even when it fails, and starts over once taken', async () => {
+  it('announces a phase, times it even when it fails, and resets on take()', async () => {
     const announced: string[] = [];
     const phases = stepPhases((step, phase) => announced.push(`${step} ${phase}`));
     expect(await phases.run('gradients', 7, () => Promise.resolve('result'))).toBe('result');

@@ -37,7 +37,7 @@ describe('validation', () => {
     return isBest;
   }
 
-  it('finds the best on all ranks by the score of rank 0; an equal one is no better', async () => {
+  it('tracks the best score of rank 0 on all ranks, and ignores a tie', async () => {
     const both = validations([0.25, 0.5, 0.5, 0.75]);
     expect(await runAll(both, 4)).toEqual([
       [true, true],
@@ -51,7 +51,7 @@ describe('validation', () => {
     ]);
   });
 
-  it('stalls after as many validations without a better one as the recipe has patience for', async () => {
+  it('stops early after `patience` validations without improvement', async () => {
     const both = validations([0.5, 0.25, 0.25, 0.25]);
     await runAll(both, 2);
     expect(both.map(({ validation }) => validation.hasStalled)).toEqual([false, false]);
@@ -59,7 +59,7 @@ describe('validation', () => {
     expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
   });
 
-  it('never stalls without early stop, and keeps no checkpoint when the recipe does not want the best', async () => {
+  it('never stops early or keeps the best checkpoint unless the recipe asks', async () => {
     const both = validations([0.5, 0.25, 0.25, 0.25], { earlyStop: null, bestCheckpoint: false });
     expect((await runAll(both, 4)).flat()).not.toContain(true);
     expect(both[0]?.validation.hasStalled).toBe(false);

@@ -32,16 +32,16 @@ function compiled(size: number, isFixed = false, signal = new AbortController().
   return sizes;
 }
 
-it('compiles for one worker less, then one more, then two less, one program a step after the first three', () => {
+it('compiles for one worker fewer, one more and two fewer, one graph in each step after the third', () => {
   expect(compiled(3)).toEqual([2, 2, 4, 4, 1, 1]);
 });
 
-it('compiles for no more workers than there are shards, and for one at least', () => {
+it('keeps the world sizes between 1 and the number of micro-batches', () => {
   expect(compiled(4)).toEqual([3, 3, 2, 2]);
   expect(compiled(2)).toEqual([1, 1, 3, 3]);
 });
 
-it('compiles nothing where the number of workers stays, or once the generation has ended', () => {
+it('compiles nothing for a fixed world size or an ended generation', () => {
   expect(compiled(3, true)).toEqual([]);
   expect(compiled(3, false, AbortSignal.abort())).toEqual([]);
 });

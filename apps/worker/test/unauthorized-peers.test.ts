@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { rejectionLog } from '../src/control/unauthorized-peers.ts';
 
-it('strangers from before there is anybody to tell are counted as well, each once', () => {
+it('counts each rejection once, including those from before the worker joined', () => {
   const strangers = rejectionLog();
   strangers.onStranger('no-keys');
   strangers.onStranger('junk');

@@ -2,7 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { sampledTimeline } from '../../src/telemetry/dashboard/sampled-timeline.ts';
 
-it('knows the clock of the coordinator that it has, not of one that was replaced', () => {
+it('drops the clock readings of a replaced coordinator', () => {
   const traces: ControlBodies['trace'][] = [];
   /** When the coordinator began, on this clock. */
   let begunMs = -500_000;

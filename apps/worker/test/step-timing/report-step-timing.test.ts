@@ -14,7 +14,7 @@ const pending = {
   ],
 } as const;
 
-it('tells sums over steps once the time has come, and begins anew', () => {
+it('sends the summed step timings after each interval and resets them', () => {
   const sent: ControlBodies['pace'][] = [];
   let now = 0;
   const pace = reportStepTiming({
@@ -50,7 +50,7 @@ it('tells sums over steps once the time has come, and begins anew', () => {
   }
 });
 
-it('reads what this host has to do', () => {
+it("reads the host's load", () => {
   const [before] = loadavg();
   const { load: runnable, cores, cpuPressure, cpuSteal } = hostLoad()();
   expect(cores).toBe(availableParallelism());

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { sendHeartbeatStatus } from '../src/control/heartbeat-status.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 
-describe('what a worker tells while it takes part', () => {
+describe('sendHeartbeatStatus', () => {
   function part() {
     const over = new AbortController();
     const said: string[] = [];
@@ -18,7 +18,7 @@ describe('what a worker tells while it takes part', () => {
     return { over, said, telling, ask: () => ask() };
   }
 
-  it('is the last of its flight when it is asked and when the run is ended', () => {
+  it('sends the flight record on request and when the run is aborted', () => {
     const { over, said, telling, ask } = part();
     ask();
     over.abort(new Error('over'));
@@ -26,7 +26,7 @@ describe('what a worker tells while it takes part', () => {
     expect(said).toEqual(['flightRecord', 'flightRecord']);
   });
 
-  it('is nothing once it has left', () => {
+  it('sends nothing after it is disposed of', () => {
     const { over, said, telling } = part();
     telling[Symbol.dispose]();
     over.abort(new Error('over'));

@@ -5,14 +5,14 @@ import { describe, expect, it } from 'vitest';
 import { connectionKey, watchSendQueues } from '../../src/telemetry/step-timing/send-queues.ts';
 
 describe('send queues', () => {
-  it('are found by address as the kernel writes it', () => {
+  it("are matched by the kernel's form of an address", () => {
     expect(connectionKey('tcp://10.0.0.2:50000')).toMatch(/^(0200000A|0A000002):C350$/);
     expect(connectionKey('ipc://@circlet-1')).toBe('');
     expect(connectionKey('tcp://[fd00::1]:7')).toBe('');
     expect(connectionKey('')).toBe('');
   });
 
-  it('count, by rank, the looks that saw something on its way, whichever connection had it', async () => {
+  it('count the busy samples of each rank over all its connections', async () => {
     const key = connectionKey('tcp://10.0.0.2:50000');
     const direct = connectionKey('tcp://10.0.0.2:50001');
     const idle = connectionKey('tcp://10.0.0.3:50000');
@@ -49,7 +49,7 @@ describe('send queues', () => {
     expect(queues?.take()).toEqual([]);
   });
 
-  it.skipIf(!existsSync('/proc/self/net/tcp'))('see a real connection whose other end does not read', async () => {
+  it.skipIf(!existsSync('/proc/self/net/tcp'))('detect a real connection whose peer does not read', async () => {
     const accepted: Socket[] = [];
     const server = createServer((socket) => accepted.push(socket.pause())).listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -68,7 +68,7 @@ describe('send queues', () => {
     server.close();
   });
 
-  it('are not looked at where all ranks are on this host', () => {
+  it('are not sampled when all ranks are on this host', () => {
     using queues = watchSendQueues({
       endpoints: [['ipc://@a'], ['ipc://@b']],
       rank: 0,
