@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 
 const here = import.meta.dirname;
@@ -7,10 +7,11 @@ const here = import.meta.dirname;
 /**
  * Bundles the published suites with our backend into one CommonJS file.
  *
- * tfjs-core publishes its tests as ES modules without extensions, which Node does not load, and everything must share one
- * tfjs-core: hence a bundle, with our own sources inside.
+ * tfjs-core publishes its tests as ES modules without extensions, which Node does not load, and everything must share
+ * one tfjs-core. The plugin patches single lines and writes no imports of our files, so the type checker sees all of
+ * those.
  *
- * @param outfile inside the workspace, so that koffi and jasmine are found from it
+ * @param outfile - A path inside the workspace, so that the external packages are found from it.
  */
 export async function bundleSuite(outfile: string): Promise<void> {
   await build({
@@ -24,7 +25,8 @@ export async function bundleSuite(outfile: string): Promise<void> {
     mainFields: ['module', 'main'],
     ignoreAnnotations: true,
     logLevel: 'error',
-    external: ['jasmine', 'koffi'],
+    // @circlet/common reads the package.json beside its own files.
+    external: ['@circlet/common', 'jasmine', 'koffi'],
     banner: { js: "const importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
     define: { 'import.meta.url': 'importMetaUrl' },
     plugins: [adaptations],
@@ -44,17 +46,10 @@ const adaptations: Plugin = {
       contents: stubs[path] ?? '',
     }));
 
-    // src/backend/tfjs-node.ts loads these files at run time, from node_modules; here they must come from the bundle.
-    onLoad({ filter: /src\/backend\/tfjs-node\.ts$/ }, ({ path }) => ({
-      contents: `
-        import { restoreRemovedUtilFunctions } from './node-compatibility.ts';
-        export function loadTfjsNode() {
-          restoreRemovedUtilFunctions();
-          require('@tensorflow/tfjs-node-gpu/dist/register_all_kernels.js');
-          return require('@tensorflow/tfjs-node-gpu/dist/nodejs_kernel_backend.js').NodeJSKernelBackend;
-        }`,
-      resolveDir: dirname(path),
-      loader: 'js',
+    // This file requires tfjs-node's kernels at run time. With the ordinary `require`, esbuild bundles them instead.
+    onLoad({ filter: /src\/backend\/tfjs-node\.ts$/ }, async ({ path }) => ({
+      contents: replaceOnce(await readFile(path, 'utf8'), 'const require = createRequire(import.meta.url);', ''),
+      loader: 'ts',
     }));
 
     // Published as ES5, but its parent class is an ES2015 class in this bundle.
@@ -87,7 +82,7 @@ const adaptations: Plugin = {
 
 function replaceOnce(text: string, before: string, after: string): string {
   if (text.split(before).length !== 2) {
-    throw new Error(`tfjs-node changed: expected '${before}' once; adapt test/tfjs-suite/bundle.ts`);
+    throw new Error(`expected '${before}' once in a bundled file; adapt test/tfjs-suite/bundle.ts`);
   }
   return text.replace(before, () => after);
 }
