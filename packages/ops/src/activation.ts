@@ -4,10 +4,10 @@ import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
 /**
- * max(x, 0) + α · min(x, 0) with one α per channel (He et al. 2015).
+ * PReLU: max(x, 0) + α · min(x, 0), with one α for each channel (He et al. 2015).
  *
- * @param x rank 2 or 4, channels last
- * @param alpha_C slope for negative values
+ * @param x - A tensor of rank 2 or 4, with channels last.
+ * @param alpha_C - The slope for negative values.
  */
 export function prelu<X extends tf.Tensor>(x: X, alpha_C: tf.Tensor1D): X {
   const [y] = runKernel(PRELU, { x, alpha: alpha_C });
@@ -27,7 +27,7 @@ const PRELU: KernelDefinition<PreluInputs> = {
   },
   gradient: {
     inputsToSave: ['x', 'alpha'],
-    // Not tfjs's own prelu gradient: this one is three passes over memory instead of seven.
+    // This takes three passes over memory, where tfjs's own gradient takes seven.
     gradFunc: (dys, saved) => {
       const [x, alpha] = saved as [tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);
@@ -41,7 +41,7 @@ const PRELU: KernelDefinition<PreluInputs> = {
   },
 };
 
-/** max(x, 0). Not tfjs's own: its gradient is eight passes over memory, in float32 whatever the program's precision; this is one. */
+/** Returns max(x, 0). Its gradient takes one pass over memory, where that of `tf.relu` takes eight, all in float32. */
 export function relu<X extends tf.Tensor>(x: X): X {
   const [y] = runKernel(RELU, { x });
   return y as X;
@@ -55,7 +55,7 @@ const RELU: KernelDefinition<ReluInputs> = {
   name: 'CircletRelu',
   composed: ({ x }) => [tf.relu(x)],
   gradient: {
-    // The output tells where the input was positive, and the next layer keeps it anyway.
+    // The output shows where the input was positive, and the next layer keeps it anyway.
     outputsToSave: [true],
     gradFunc: (dys, saved) => {
       const [y] = saved as [tf.Tensor];
@@ -79,20 +79,21 @@ export function gelu<X extends tf.Tensor>(x: X): X {
   return fp32(() => runKernel(GELU, { x })[0] as X);
 }
 
-/** TensorFlow fuses these ops, in this order, into the matrix product before them. */
+/** On a CPU, TensorFlow fuses these ops, in this order, into the matrix product before them. */
 function normalDistribution(x: tf.Tensor): tf.Tensor {
   return tf.mul(tf.add(tf.erf(tf.mul(x, Math.SQRT1_2)), 1), 0.5);
 }
 
 const GELU: KernelDefinition<ReluInputs> = {
   name: 'CircletGelu',
-  composed: ({ x }) => [tf.mul(normalDistribution(x), x)],
+  composed: ({ x }) => [fusible(() => tf.mul(normalDistribution(x), x))],
   gradient: {
     inputsToSave: ['x'],
     gradFunc: (dys, saved) => {
       const [x] = saved as [tf.Tensor];
       const density = (): tf.Tensor => tf.mul(tf.exp(tf.mul(tf.square(x), -0.5)), 1 / Math.sqrt(2 * Math.PI));
-      return { x: () => tf.mul(firstGradient(dys), tf.add(normalDistribution(x), tf.mul(x, density()))) };
+      const derivative = (): tf.Tensor => tf.add(normalDistribution(x), tf.mul(x, density()));
+      return { x: () => fusible(() => tf.mul(firstGradient(dys), derivative())) };
     },
   },
 };

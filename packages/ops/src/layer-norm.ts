@@ -1,4 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
+import { fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
@@ -29,23 +30,26 @@ function standardise(x_MD: tf.Tensor, epsilon: number): { normalised_MD: tf.Tens
 const LAYER_NORM: KernelDefinition<LayerNormInputs> = {
   name: 'CircletLayerNorm',
   composed: ({ x, scale, offset }, { epsilon }) => [
-    tf.add(tf.mul(standardise(x, epsilon as number).normalised_MD, scale), offset),
+    fusible(() => tf.add(tf.mul(standardise(x, epsilon as number).normalised_MD, scale), offset)),
   ],
   gradient: {
     inputsToSave: ['x', 'scale'],
     gradFunc: (dys, saved, { epsilon }) => {
       const [x_MD, scale_D] = saved as [tf.Tensor, tf.Tensor];
       const dy_MD = firstGradient(dys);
-      const { normalised_MD, inverseStd_M1 } = standardise(x_MD, epsilon as number);
-      return {
-        x: () => {
+      const [dx_MD, dScale_D, dOffset_D] = fusible(() =>
+        tf.tidy((): [tf.Tensor, tf.Tensor, tf.Tensor] => {
+          const { normalised_MD, inverseStd_M1 } = standardise(x_MD, epsilon as number);
           const scaled_MD = tf.mul(dy_MD, scale_D);
           const along_MD = tf.mul(normalised_MD, tf.mean(tf.mul(scaled_MD, normalised_MD), 1, true));
-          return tf.mul(tf.sub(tf.sub(scaled_MD, tf.mean(scaled_MD, 1, true)), along_MD), inverseStd_M1);
-        },
-        scale: () => tf.sum(tf.mul(dy_MD, normalised_MD), 0),
-        offset: () => tf.sum(dy_MD, 0),
-      };
+          return [
+            tf.mul(tf.sub(tf.sub(scaled_MD, tf.mean(scaled_MD, 1, true)), along_MD), inverseStd_M1),
+            tf.sum(tf.mul(dy_MD, normalised_MD), 0),
+            tf.sum(dy_MD, 0),
+          ];
+        }),
+      );
+      return { x: () => dx_MD, scale: () => dScale_D, offset: () => dOffset_D };
     },
   },
 };

@@ -1,5 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { composite } from './kernel.ts';
+import { fusible } from './fusible.ts';
+import { composite, firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
 // Shapes: B = images, T = tokens of an image, M = B · T, D = features, H, W = patches along the height and the width,
@@ -67,7 +68,27 @@ export function attention(
     tf.transpose(tf.reshape(x, [batch, -1, numHeads, dimension / numHeads]), [0, 2, 1, 3]);
   return composite('CircletAttention', { queries, keys: keys_MD, values: values_MD }, { numHeads }, () => {
     const scores = tf.matMul(byHead(queries), byHead(keys_MD), false, true);
-    const weights = fp32(() => tf.softmax(scores));
+    const weights = fp32(() => runKernel(SOFTMAX, { x: scores })[0] as tf.Tensor);
     return tf.reshape<tf.Rank.R2>(tf.transpose(tf.matMul(weights, byHead(values_MD)), [0, 2, 1, 3]), queries.shape);
   });
 }
+
+/**
+ * Softmax over the last axis. The gradient computes the softmax again, so that a fused forward pass need not write its float32
+ * result. Without XLA, TensorFlow merges the two and computes it once.
+ */
+const SOFTMAX: KernelDefinition<{ x: tf.Tensor }> = {
+  name: 'CircletSoftmax',
+  composed: ({ x }) => [fusible(() => tf.softmax(x))],
+  gradient: {
+    inputsToSave: ['x'],
+    gradFunc: (dys, [x]) => ({
+      x: () =>
+        fusible(() => {
+          const y = tf.softmax(x as tf.Tensor);
+          const weighted = tf.mul(firstGradient(dys), y);
+          return tf.sub(weighted, tf.mul(tf.sum(weighted, -1, true), y));
+        }),
+    }),
+  },
+};

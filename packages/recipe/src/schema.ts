@@ -211,7 +211,7 @@ const recipe = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'true compiles the forward and backward passes with XLA, between the collective ops. By default a GPU compiles only PReLU and the optimiser’s update, and false turns that off too.',
+      'true compiles the forward and backward passes with XLA, between the collective ops. By default a GPU compiles only PReLU, GELU, LayerNorm, softmax and the optimiser’s update, and false turns that off too.',
     ),
   seed: z
     .int()

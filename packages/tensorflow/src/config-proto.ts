@@ -1,16 +1,20 @@
+import protobuf from 'protobufjs/minimal.js';
 import { RuntimeOptionsError } from './errors.ts';
 
-/** How TensorFlow runs in this process; fixed at start. */
+/** TensorFlow's threads and GPU memory in this process. They cannot change after the runtime has started. */
 export interface SessionOptions {
-  /** Threads inside one op. 0 or absent: one per core. */
+  /** The number of threads inside one op. With 0 or by default, there is one for each core. */
   readonly intraOpThreads?: number;
-  /** Ops that may run at the same time. 0 or absent: TensorFlow's choice. */
+  /** The number of ops that may run at the same time. With 0 or by default, TensorFlow chooses. */
   readonly interOpThreads?: number;
-  /** Share of each visible GPU's memory, 0 to 1. Absent: nearly all. */
+  /** The fraction of each visible GPU's memory to use, from 0 to 1. Default: nearly all. */
   readonly gpuMemoryFraction?: number;
-  /** Take GPU memory as needed instead of nearly all at once, so that others find room on the same GPU. Default true. */
+  /** Whether GPU memory is allocated on demand instead of at once, so that processes can share a GPU. Default: true. */
   readonly gpuMemoryGrowth?: boolean;
-  /** Compile clusters of ops with XLA, on CPUs too. Programs with ports may then wait for ever (docs/design-notes.md#gpus-and-xla). Default false. */
+  /**
+   * Turns on XLA's automatic clustering, on CPUs too. Graphs with collective ops may then deadlock
+   * (docs/design-notes.md#gpus-and-xla). Default: false.
+   */
   readonly xla?: boolean;
 }
 
@@ -28,70 +32,44 @@ export function checkSessionOptions(options: SessionOptions): void {
   }
 }
 
+/** This is `Toggle.OFF` of rewriter_config.proto. */
 const OFF = 2;
 
 /**
- * TensorFlow's graph optimiser (tensorflow/core/protobuf/rewriter_config.proto). Programs are traced without loops, branches and
- * functions to inline, and share equal constants already: what looks for such things, and a second round of everything, takes seconds
- * of a start and changes nothing (docs/design-notes.md#start-up-time).
+ * Encodes the few fields of TensorFlow's ConfigProto that Circlet sets. The field numbers are those of config.proto and
+ * rewriter_config.proto in tensorflow/core/protobuf.
+ *
+ * @param channelsFirst - Lets TensorFlow's layout optimizer convert the graph's convolutions from NHWC to NCHW.
  */
-const REWRITER_OPTIONS: readonly number[] = [
-  // Programs are written with channels last, which is what GPUs multiply fastest in bf16: TensorFlow turns it round into channels first
-  // for any convolution but fp16's.
-  ...varintField(1, OFF), // layout_optimizer
-  ...varintField(4, 1), // memory_optimization: NO_MEM_OPT
-  ...varintField(9, OFF), // loop_optimization
-  ...varintField(12, 1), // meta_optimizer_iterations: ONE
-  ...varintField(22, OFF), // implementation_selector
-  ...varintField(32, 1), // disable_tfg_optimizer
-];
-
-/**
- * Encodes the fields of TensorFlow's ConfigProto (tensorflow/core/protobuf/config.proto) that Circlet sets. Six fields do
- * not warrant a generated codec; the numbers below are the .proto's.
- */
-export function encodeConfigProto(options: SessionOptions): Uint8Array {
-  const bytes: number[] = [];
-  if (options.intraOpThreads !== undefined) {
-    bytes.push(...varintField(2, options.intraOpThreads));
+export function encodeConfigProto(options: SessionOptions, channelsFirst: boolean = false): Uint8Array {
+  const { intraOpThreads, interOpThreads, gpuMemoryFraction, gpuMemoryGrowth = true, xla } = options;
+  const writer = protobuf.Writer.create();
+  const integer = (field: number, value: number): void => void writer.uint32(field << 3).uint32(value);
+  const message = (field: number, writeFields: () => void): void => {
+    writer.uint32((field << 3) | 2).fork();
+    writeFields();
+    writer.ldelim();
+  };
+  const graphOptions = (field: number, writeFields: () => void): void => message(10, () => message(field, writeFields));
+  if (intraOpThreads !== undefined) integer(2, intraOpThreads);
+  if (interOpThreads !== undefined) integer(5, interOpThreads);
+  if (gpuMemoryFraction !== undefined || gpuMemoryGrowth) {
+    // gpu_options
+    message(6, () => {
+      if (gpuMemoryFraction !== undefined) writer.uint32((1 << 3) | 1).double(gpuMemoryFraction);
+      if (gpuMemoryGrowth) integer(4, 1);
+    });
   }
-  if (options.interOpThreads !== undefined) {
-    bytes.push(...varintField(5, options.interOpThreads));
-  }
-  const gpu: number[] = [];
-  if (options.gpuMemoryFraction !== undefined) {
-    const fraction = new Uint8Array(Float64Array.of(options.gpuMemoryFraction).buffer);
-    gpu.push((1 << 3) | 1, ...fraction); // per_process_gpu_memory_fraction = 1, double
-  }
-  if (options.gpuMemoryGrowth ?? true) {
-    gpu.push(...varintField(4, 1)); // allow_growth = 4
-  }
-  if (gpu.length > 0) {
-    bytes.push(...messageField(6, gpu)); // gpu_options = 6
-  }
-  // graph_options = 10 { rewrite_options = 10 }
-  bytes.push(...messageField(10, messageField(10, REWRITER_OPTIONS)));
-  if (options.xla === true) {
-    // graph_options = 10 { optimizer_options = 3 { global_jit_level = 5: ON_1 = 1 } }
-    bytes.push(...messageField(10, messageField(3, varintField(5, 1))));
-  }
-  return Uint8Array.from(bytes);
-}
-
-function varintField(field: number, value: number): number[] {
-  return [...varint((field << 3) | 0), ...varint(value)];
-}
-
-function messageField(field: number, content: readonly number[]): number[] {
-  return [...varint((field << 3) | 2), ...varint(content.length), ...content];
-}
-
-function varint(value: number): number[] {
-  const bytes: number[] = [];
-  let rest = value;
-  while (rest > 127) {
-    bytes.push((rest & 127) | 128);
-    rest = Math.floor(rest / 128);
-  }
-  return [...bytes, rest];
+  // rewrite_options. Traced graphs have no loops, branches or functions to inline, and already share equal constants. The passes that
+  // look for those, and a second round of all passes, would only add seconds to the start (docs/design-notes.md#start-up-time).
+  graphOptions(10, () => {
+    if (!channelsFirst) integer(1, OFF); // layout_optimizer
+    integer(4, 1); // memory_optimization: NO_MEM_OPT
+    integer(9, OFF); // loop_optimization
+    integer(12, 1); // meta_optimizer_iterations: ONE
+    integer(22, OFF); // implementation_selector
+    integer(32, 1); // disable_tfg_optimizer
+  });
+  if (xla === true) graphOptions(3, () => integer(5, 1)); // optimizer_options.global_jit_level: ON_1
+  return writer.finish();
 }

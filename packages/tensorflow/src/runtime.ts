@@ -12,21 +12,22 @@ import { keepCompiledLoops } from './loop-cache.ts';
 import { checked } from './status.ts';
 
 export interface RuntimeOptions extends SessionOptions {
-  /** Folder with TensorFlow's shared libraries. Default: what `locateRuntime` finds. */
+  /** The folder with TensorFlow's shared libraries. By default, `locateRuntime` finds it. */
   readonly directory?: string;
-  /** Let GPUs round the operands of float32 products to 10 bits of mantissa (TF32). Default false. */
+  /** Lets GPUs round the operands of float32 products to a 10-bit mantissa (TF32). Default: false. */
   readonly tf32?: boolean;
   /**
-   * Compute bf16 programs in fp32, on operands rounded to bf16. Default: where there is neither a GPU nor a processor with bf16
-   * arithmetic, because TensorFlow is some ten times slower in bf16 than in fp32 there (docs/design-notes.md#mixed-precision).
+   * Computes bf16 graphs in fp32, on operands rounded to bf16. This is the default without a GPU or a CPU with bf16
+   * arithmetic, because TensorFlow's bf16 is some ten times slower than its fp32 there
+   * (docs/design-notes.md#mixed-precision).
    */
   readonly emulateBf16?: boolean;
   /**
-   * Of every op the form that gives the same bits from run to run, an error where it has none; on processors that is what they have
-   * anyway. Default false.
+   * Makes every op give the same bits from run to run, and fails for an op that cannot. CPU kernels are deterministic
+   * anyway. Default: false.
    */
   readonly deterministic?: boolean;
-  /** What TensorFlow's C++ code may print to stderr. Default: TF_CPP_MIN_LOG_LEVEL of the environment, else 3. */
+  /** The level below which TensorFlow's C++ code prints nothing to stderr. Default: TF_CPP_MIN_LOG_LEVEL, or else 3. */
   readonly logLevel?: LogLevel;
 }
 
@@ -36,33 +37,41 @@ export interface Device {
   readonly type: string;
 }
 
-/** Those that programs run on instead of the processor; none on most machines. */
+/** Returns the GPUs that TensorFlow has found. Graphs run on the first one, or on the CPU if there is none. */
 export function gpusOf({ devices }: Pick<Runtime, 'devices'>): readonly Device[] {
   return devices.filter(({ type }) => type === 'GPU');
 }
 
-/** TensorFlow in this process: the library and its one eager context. */
+/** The TensorFlow library of this process, and its one eager context. */
 export interface Runtime {
   readonly api: CApi;
   readonly context: Pointer;
   readonly version: string;
   readonly devices: readonly Device[];
-  /** Serialised ConfigProto; a function call needs it again as its attribute, the context's own is not applied there. */
+  /**
+   * The serialized ConfigProto. A function call needs it again as an attribute, because the context's does not apply
+   * there.
+   */
   readonly configProto: Uint8Array;
   readonly options: RuntimeOptions;
-  /** Whether bf16 programs are computed in fp32, on operands rounded to bf16. */
+  /** Whether bf16 graphs are computed in fp32, on operands rounded to bf16. */
   readonly emulatesBf16: boolean;
-  /** Shared by all programs of the process. */
+  /** Whether XLA would use TF32 against the options, because the GPU has it and this build of TensorFlow cannot turn it off. */
+  readonly hasUnwantedTf32?: boolean;
+  /** Limits how many libuv threads the graphs of this process may block together. */
   readonly threadBudget: ThreadBudget;
-  /** Cancellation managers of the runs that block a thread now. */
+  /** The cancellation managers of the graph executions that are blocking a thread. */
   readonly blocking: Set<Pointer>;
 }
+
+/** GPUs have TF32 from this compute capability (Ampere) on. */
+const FIRST_TF32_CAPABILITY = 8;
 
 let started: Runtime | undefined;
 
 /**
- * Starts TensorFlow. There is one runtime in a process, because the library keeps global state (thread pools, devices):
- * a second call with other options is an error, with the same ones it returns the first.
+ * Starts TensorFlow. A process has one runtime, because the library keeps its thread pools and devices in global state.
+ * A second call with the same options returns the first runtime.
  *
  * @throws RuntimeOptionsError naming every option out of its range
  * @throws RuntimeMissingError when no directory is given and TensorFlow is not installed
@@ -81,9 +90,12 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   setEnvironment(options);
   const directory = options.directory ?? locateRuntime().directory;
   preferBundledCompiler(directory);
-  const { api, version } = openLibrary(directory, effectiveLogLevel(options));
+  const { api, version, allowTf32 } = openLibrary(directory, effectiveLogLevel(options));
+  // Only NVIDIA's libraries read NVIDIA_TF32_OVERRIDE. The matrix products that XLA generates obey TensorFlow's own switch.
+  const wantsTf32 = options.tf32 === true && process.env['NVIDIA_TF32_OVERRIDE'] !== '0';
+  const hasTf32Switch = allowTf32(wantsTf32);
   keepCompiledLoops(version);
-  const budget = threadBudget(maxBlockedThreads(process.env['UV_THREADPOOL_SIZE']));
+  const blockingThreads = threadBudget(maxBlockedThreads(process.env['UV_THREADPOOL_SIZE']));
   const configProto = encodeConfigProto(options);
   const contextOptions = api.TFE_NewContextOptions();
   const context = checked(api, 'TFE_NewContext', (status) => {
@@ -92,53 +104,61 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   });
   api.TFE_DeleteContextOptions(contextOptions);
   const devices = listDevices(api, context);
-  const problem = gpusOf({ devices }).length > 0 ? driverProblem(cudaFacts()) : null;
+  const cuda = gpusOf({ devices }).length > 0 ? cudaFacts() : null;
+  const problem = cuda === null ? null : driverProblem(cuda);
   if (problem !== null) throw new DeviceError(problem);
   started = {
     api,
     context,
     version,
     devices,
-    emulatesBf16: options.emulateBf16 ?? !(gpusOf({ devices }).length > 0 || processorHasBf16()),
+    emulatesBf16: options.emulateBf16 ?? !(cuda !== null || processorHasBf16()),
+    hasUnwantedTf32: !wantsTf32 && !hasTf32Switch && (cuda?.capability ?? 0) >= FIRST_TF32_CAPABILITY,
     configProto,
     options,
-    threadBudget: budget,
+    threadBudget: blockingThreads,
     blocking: new Set(),
   };
   cancelAtExit(started);
   return started;
 }
 
-/** Node joins its pool's threads when it ends: a run that waits for peers there would keep the process for ever. */
+/**
+ * Cancels running graphs at exit. Node joins its pool threads then, so a graph that waits for its peers would hang the
+ * process.
+ */
 function cancelAtExit({ api, blocking }: Runtime): void {
   process.once('exit', () => blocking.forEach((cancellation) => api.TFE_CancellationManagerStartCancel(cancellation)));
 }
 
-/** What TensorFlow and CUDA's libraries take from the environment alone; what the user has set there stands. */
+/**
+ * Sets the options that TensorFlow and CUDA's libraries read only from the environment. The user's own values win over
+ * defaults.
+ */
 function setEnvironment({ xla, tf32, deterministic }: RuntimeOptions): void {
   if (xla === true) {
-    // Without it the option means GPUs only.
+    // Without this flag, automatic clustering applies only to GPUs.
     process.env['TF_XLA_FLAGS'] = `${process.env['TF_XLA_FLAGS'] ?? ''} --tf_xla_cpu_global_jit`.trim();
   }
   if (process.arch === 'x64') {
-    // TensorFlow leaves oneDNN off where it finds no AVX512-VNNI, yet convolutions gain from it there too, and two
-    // hosts of one training should not differ in whose kernels they run.
+    // TensorFlow leaves oneDNN off on CPUs without AVX512-VNNI. Convolutions gain from it there too, and all hosts of a
+    // run should use the same kernels.
     process.env['TF_ENABLE_ONEDNN_OPTS'] ??= '1';
   }
   if (deterministic === true) {
-    // What tf.config.experimental.enable_op_determinism does; the C API has no call for it.
+    // This does what tf.config.experimental.enable_op_determinism does, for which the C API has no call.
     process.env['TF_DETERMINISTIC_OPS'] = '1';
   }
   // The driver keeps the kernels that it compiles from PTX up to this size. 4 GiB is the most that it accepts.
   process.env['CUDA_CACHE_MAXSIZE'] ??= String(2 ** 32);
-  // cuDNN's faster batch norm, which PyTorch takes too.
+  // This selects cuDNN's faster batch norm, which PyTorch uses too.
   process.env['TF_USE_CUDNN_BATCHNORM_SPATIAL_PERSISTENT'] ??= '1';
   if (tf32 !== true) {
     process.env['NVIDIA_TF32_OVERRIDE'] ??= '0';
   }
 }
 
-/** Also written to the environment, from which parts of TensorFlow (XLA, TSL) and child processes take it. */
+/** Returns the log level, and writes it to the environment, where XLA, TSL and child processes read it. */
 function effectiveLogLevel(options: RuntimeOptions): LogLevel {
   const fromEnvironment = /^[0-3]$/.exec(process.env['TF_CPP_MIN_LOG_LEVEL'] ?? '')?.[0];
   const level = options.logLevel ?? ((fromEnvironment === undefined ? 3 : Number(fromEnvironment)) as LogLevel);

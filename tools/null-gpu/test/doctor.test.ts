@@ -14,6 +14,8 @@ it('doctor --gpus trains on every GPU, and reports that a GPU which computes not
   expect(block).toMatch(/^FAILED .*\(fp32\).*loss/m);
   expect(block).toMatch(/^FAILED .*\(bf16\).*loss/m);
   expect(block).toMatch(/^FAILED xla.*loss/m);
+  expect(block).toMatch(/^FAILED ViT.*loss/m);
+  expect(block).toMatch(/^FAILED .*TF32/m);
   expect(block).not.toMatch(/^ok/m);
   const trained = logs.filter(({ events }) => kernelsOf(events).some((kernel) => /^cudnn.*Backward/.test(kernel)));
   expect(new Set(trained.map(({ gpus }) => gpus.join()))).toEqual(new Set(['0', '1']));

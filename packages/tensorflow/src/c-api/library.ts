@@ -6,16 +6,18 @@ import { limitLog, type LogLevel } from './log-level.ts';
 import { withFilteredStderr } from './quiet-stderr.ts';
 import { declareCApi, type CApi, type NativeFunction, type TypeSpec } from './declarations.ts';
 
-/** The two shared libraries of a TensorFlow wheel, opened once per process. */
+/** The two shared libraries of a TensorFlow wheel, which a process opens once. */
 export interface LoadedLibrary {
   readonly api: CApi;
-  /** Folder that holds both shared libraries. */
+  /** The folder that holds both shared libraries. */
   readonly directory: string;
-  /** For example `2.21.0`, as the library itself reports it. */
+  /** The version that the library reports, such as `2.21.0`. */
   readonly version: string;
+  /** Sets TensorFlow's own TF32 switch. It returns false if this build of TensorFlow does not export the switch. */
+  readonly allowTf32: (isAllowed: boolean) => boolean;
 }
 
-// Linux values of dlfcn.h; macOS differs, see `dlopenFlags`.
+// These are the constants of dlfcn.h, which differ between Linux and macOS.
 const RTLD_LAZY = 0x1;
 const RTLD_GLOBAL_LINUX = 0x100;
 const RTLD_NODELETE_LINUX = 0x1000;
@@ -25,11 +27,11 @@ const RTLD_NODELETE_MAC = 0x80;
 /**
  * Opens TensorFlow's C API.
  *
- * The libraries are opened with RTLD_NODELETE before koffi sees them: unloading TensorFlow at process exit, while its
+ * The libraries are opened with RTLD_NODELETE before koffi sees them, because unloading TensorFlow at exit, while its
  * threads still run, crashes the process.
  *
- * @param directory folder with `libtensorflow_cc` and `libtensorflow_framework`
- * @param logLevel what the C++ code may print, from the moment it is loaded
+ * @param directory - The folder with `libtensorflow_cc` and `libtensorflow_framework`.
+ * @param logLevel - The level below which the C++ code prints nothing, from the moment it is loaded.
  * @throws RuntimeLoadError when a library is missing or cannot be opened
  */
 export function openLibrary(directory: string, logLevel: LogLevel): LoadedLibrary {
@@ -45,12 +47,25 @@ export function openLibrary(directory: string, logLevel: LogLevel): LoadedLibrar
     const api = declareCApi((name, result, parameters) =>
       resolveSymbol([mainLib, frameworkLib], name, result, parameters),
     );
-    return { api, directory, version: api.TF_Version() };
+    const allowTf32 = (isAllowed: boolean): boolean => setTf32Switch([frameworkLib, mainLib], isAllowed);
+    return { api, directory, version: api.TF_Version(), allowTf32 };
   } catch (cause) {
     throw new RuntimeLoadError(directory, cause instanceof Error ? cause.message : String(cause), { cause });
   }
 }
 
+/**
+ * Does what `tf.config.experimental.enable_tensor_float_32_execution` does in Python. The C API has no call for it, so this calls
+ * the C++ function by its mangled name, and returns false if no library exports that name.
+ */
+export function setTf32Switch(libraries: readonly LibraryHandle[], isAllowed: boolean): boolean {
+  try {
+    resolveSymbol(libraries, '_ZN3tsl32enable_tensor_float_32_executionEb', 'void', ['bool'])(isAllowed);
+    return true;
+  } catch {
+    return false;
+  }
+}
 /**
  * TensorFlow ignores all GPUs unless it can open each CUDA library by name. The run path of libtensorflow_framework names every
  * NVIDIA wheel except cuSOLVER's, so on a host with only a driver that library must already be open when TensorFlow asks for it.

@@ -3,6 +3,7 @@ import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
 import type { Collectives, HostArray, Program, ProgramDefinition, RunOptions, TensorSpec } from '../engine.ts';
 import { checkedInput } from '../checked-input.ts';
+import { encodeConfigProto } from '../config-proto.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { ProgramDefinitionError, RunAbandonedError } from '../errors.ts';
 import type { Runtime } from '../runtime.ts';
@@ -37,6 +38,7 @@ export function compileProgram(
     effects: traced.effects,
   });
   traced.graph.delete();
+  const configProto = encodeConfigProto(runtime.options, traced.channelsFirst);
   const server = createPortServer(runtime, functionName, traced.ports);
   const tokens = traced.hasCancellationPoints
     ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], -1)
@@ -116,7 +118,6 @@ export function compileProgram(
     api.TFE_CancellationManagerStartCancel(cancellation);
     try {
       const inputs = [...anything.map(({ handle }) => handle), ...variables, ...queues];
-      const { configProto } = runtime;
       await callAsync(runtime, functionName, inputs, traced.outputs.length, { configProto, cancellation });
     } finally {
       anything.forEach((tensor) => tensor[Symbol.dispose]());
@@ -176,10 +177,7 @@ export function compileProgram(
     { collectives = ALONE, onPort }: RunOptions,
     { stop, cancellation, fail }: Controls,
   ): Promise<Pointer[]> {
-    const body = callAsync(runtime, functionName, inputs, traced.outputs.length, {
-      configProto: runtime.configProto,
-      cancellation,
-    });
+    const body = callAsync(runtime, functionName, inputs, traced.outputs.length, { configProto, cancellation });
     const lanes = server.serve(collectives, stop, cancellation, onPort);
     [body, ...lanes].forEach((part) => void part.catch(fail));
     const [results] = await Promise.allSettled([body, ...lanes]);

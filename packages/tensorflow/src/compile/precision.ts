@@ -2,21 +2,15 @@ import { DT } from '../dtypes.ts';
 import type { Precision } from '../engine.ts';
 import type { GraphNode } from './graph.ts';
 
-/** The 16-bit type of a precision; null where there is none. tfjs knows neither: to it such values are float32. */
+/** The 16-bit type of each precision, or null for fp32. tfjs knows neither type, and sees such values as float32. */
 export const LOW_TYPE: Readonly<Record<Precision, number | null>> = {
   fp32: null,
   bf16: DT.BFLOAT16,
   fp16: DT.HALF,
 };
 
-/**
- * Which ops of a traced step compute in 16 bits. The tracer decides, not grappler: its oneDNN rewrite exists on x86 CPUs
- * only and silently casts the class head too (error 5.5e-2 against 3e-6).
- *
- * Convolutions and matrix products are cast; elementwise ops follow an operand that has 16 bits already; statistics,
- * reductions and everything inside `fp32(() => …)` stay fp32.
- */
-const CAST: ReadonlySet<string> = new Set([
+/** Convolutions and matrix products. Mixed precision casts their operands to 16 bits. */
+export const PRODUCT_OPS: ReadonlySet<string> = new Set([
   'Conv2D',
   'Conv2DBackpropInput',
   'Conv2DBackpropFilter',
@@ -25,7 +19,8 @@ const CAST: ReadonlySet<string> = new Set([
   'BatchMatMul',
 ]);
 
-const FOLLOW: ReadonlySet<string> = new Set([
+/** These ops compute in 16 bits if one of their operands already has 16 bits. */
+const FOLLOWING_OPS: ReadonlySet<string> = new Set([
   'AddV2',
   'Add',
   'BiasAdd',
@@ -49,15 +44,20 @@ const FOLLOW: ReadonlySet<string> = new Set([
   'Transpose',
 ]);
 
-/** Inputs that a mixed op (16-bit data, fp32 statistics) takes in 16 bits. */
-const MIXED: Readonly<Record<string, { readonly decides: readonly number[]; readonly low: readonly number[] }>> = {
-  FusedBatchNormV3: { decides: [0], low: [0] },
-  FusedBatchNormGradV3: { decides: [0, 1], low: [0, 1] },
+/** Batch norm takes its statistics in fp32. These are the positions of the inputs that may have 16 bits. */
+const LOW_PRECISION_INPUTS: Readonly<Record<string, readonly number[]>> = {
+  FusedBatchNormV3: [0],
+  FusedBatchNormGradV3: [0, 1],
 };
 
 /**
- * The element type of each input of an op, or null for those that are not floating point.
- * @param lowType the program's 16-bit type
+ * Applies the rules of mixed precision, as `torch.autocast` does: returns the type to which each input of an op is cast, or null for
+ * an input that is not floating point. Statistics, reductions and everything inside `fp32(() => …)` stay in fp32.
+ *
+ * TensorFlow's own rewrite is not used, because it exists only for x86 CPUs and also casts the class head (an error of 5.5e-2
+ * instead of 3e-6).
+ *
+ * @param lowType - The graph's 16-bit type.
  */
 export function inputTypes(
   op: string,
@@ -67,14 +67,8 @@ export function inputTypes(
 ): (number | null)[] {
   const isFloat = (node: GraphNode) => node.dtype === DT.FLOAT || node.dtype === lowType;
   const isLow = (index: number) => inputs[index]?.dtype === lowType;
-  const mixed = MIXED[op];
-  let low: (index: number) => boolean = () => false;
-  if (!fp32Scope) {
-    if (CAST.has(op) || (FOLLOW.has(op) && inputs.some((_, index) => isLow(index)))) {
-      low = () => true;
-    } else if (mixed !== undefined && mixed.decides.some(isLow)) {
-      low = (index) => mixed.low.includes(index);
-    }
-  }
-  return inputs.map((node, index) => (isFloat(node) ? (low(index) ? lowType : DT.FLOAT) : null));
+  const all = [...inputs.keys()];
+  const candidates = PRODUCT_OPS.has(op) || FOLLOWING_OPS.has(op) ? all : (LOW_PRECISION_INPUTS[op] ?? []);
+  const lowInputs = !fp32Scope && (PRODUCT_OPS.has(op) || candidates.some(isLow)) ? candidates : [];
+  return inputs.map((node, index) => (isFloat(node) ? (lowInputs.includes(index) ? lowType : DT.FLOAT) : null));
 }

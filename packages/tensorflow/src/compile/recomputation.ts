@@ -2,7 +2,7 @@ import type { Pointer } from '../c-api/declarations.ts';
 import type { OpAttribute } from '../native-binding.ts';
 import { type GraphNode, operationOf, type Predecessor } from './graph.ts';
 
-/** An op of a graph, as it can be added once more. */
+/** Everything that is needed to add an op to a graph, or to add it again. */
 export interface AddedOp {
   readonly type: string;
   readonly inputs: readonly (GraphNode | readonly GraphNode[])[];
@@ -10,43 +10,52 @@ export interface AddedOp {
   readonly numOutputs: number;
 }
 
-/** What was computed in one scope. */
+/** One checkpointed part of the forward pass. */
 interface Section {
-  /** From now on what was computed inside is computed again for whoever takes it, and not before `gradient` is there. */
+  /**
+   * Starts the section's backward pass. From now on its activations are recomputed, but not before `gradient` has been
+   * computed.
+   */
   begin(gradient: GraphNode): void;
 }
 
-interface Recorded extends AddedOp {
+interface RecordedOp extends AddedOp {
   readonly state: SectionState;
-  /** The outputs of its second form, once that was needed. */
-  again?: readonly GraphNode[];
+  /** The outputs of the op's recomputed copy, once an op has needed them. */
+  recomputed?: readonly GraphNode[];
 }
 
 interface SectionState {
-  /** Leaves the section: kept. */
+  /** The section's output, which is kept and never recomputed. */
   result: GraphNode | null;
-  /** Null during the forward pass. */
+  /** The gradient for which recomputed ops wait. It is null during the forward pass. */
   trigger: Predecessor | null;
 }
 
+/** Adds a copy of the op `original` to the graph, which waits for the predecessors. */
+type AddCopy = (op: AddedOp, predecessors: readonly Predecessor[], original: Pointer) => GraphNode[];
+
 /**
- * Recomputation of activations (Chen et al., "Training Deep Nets with Sublinear Memory Cost", 2016) in the graph itself: backward ops
- * that take something from inside a section get it from a second form of the section's ops, so that TensorFlow frees the first
- * form's values in the forward pass.
+ * Activation checkpointing (Chen et al., "Training Deep Nets with Sublinear Memory Cost", 2016) inside the graph. A backward op that
+ * needs an activation of a checkpointed section gets it from a copy of the section's ops, so TensorFlow frees the original during the
+ * forward pass.
  *
- * The first ops of the second form wait for the gradient at the section's end by a control edge. It is also what keeps
- * TensorFlow from merging the two forms: it takes ops for the same only where their control inputs are too.
+ * The first ops of the copy have a control edge from the gradient at the section's end. That edge also keeps TensorFlow from merging
+ * the copy with the original, because it merges only ops with equal control inputs.
  */
 export class Recomputation {
-  readonly #add: (op: AddedOp, predecessors: readonly Predecessor[]) => GraphNode[];
-  readonly #ops = new Map<Pointer, Recorded>();
+  readonly #addCopy: AddCopy;
+  readonly #ops = new Map<Pointer, RecordedOp>();
   #open: SectionState | null = null;
 
-  constructor(add: (op: AddedOp, predecessors: readonly Predecessor[]) => GraphNode[]) {
-    this.#add = add;
+  constructor(addCopy: AddCopy) {
+    this.#addCopy = addCopy;
   }
 
-  /** Ops that the body adds are one section; `resultOf` says which value leaves it. Sections do not nest: the outermost counts. */
+  /**
+   * Makes the ops that `body` adds one section, whose output `resultOf` returns. A section inside another one is part
+   * of it.
+   */
   scope<T>(body: () => T, resultOf: (value: T) => GraphNode): { readonly value: T; readonly section: Section } {
     const outer = this.#open;
     const state: SectionState = outer ?? { result: null, trigger: null };
@@ -60,31 +69,34 @@ export class Recomputation {
     }
   }
 
-  /** Told of every op that was added in the forward pass. */
-  note(op: AddedOp, [first]: readonly GraphNode[]): void {
+  /** Records an op of the forward pass, if it lies in a section. */
+  record(op: AddedOp, [first]: readonly GraphNode[]): void {
     if (this.#open !== null && first !== undefined) {
       this.#ops.set(first.output.oper, { ...op, state: this.#open });
     }
   }
 
-  /** What an op that is about to be added should take in place of a value. */
+  /** Returns the value that a new op should read: the recomputed copy during its section's backward pass, or else `node` itself. */
   insteadOf(node: GraphNode): GraphNode {
     const op = this.#ops.get(node.output.oper);
     if (op === undefined || op.state.trigger === null || isKept(node, op.state)) return node;
-    op.again ??= this.#addAgain(op, op.state.trigger);
-    return op.again[node.output.index] as GraphNode;
+    op.recomputed ??= this.#recompute(op, op.state.trigger, node.output.oper);
+    return op.recomputed[node.output.index] as GraphNode;
   }
 
-  #addAgain(op: Recorded, trigger: Predecessor): readonly GraphNode[] {
+  #recompute(op: RecordedOp, trigger: Predecessor, original: Pointer): readonly GraphNode[] {
     const inputs = op.inputs.map((input) =>
       isNode(input) ? this.insteadOf(input) : input.map((node) => this.insteadOf(node)),
     );
-    const waitsAnyway = inputs.flat().some((input, index) => input !== op.inputs.flat()[index]);
-    return this.#add({ ...op, inputs }, waitsAnyway ? [] : [trigger]);
+    const hasRecomputedInput = inputs.flat().some((input, index) => input !== op.inputs.flat()[index]);
+    return this.#addCopy({ ...op, inputs }, hasRecomputedInput ? [] : [trigger], original);
   }
 }
 
-/** Statistics of a batch norm are small, and without them its output need not be computed again where nobody takes it. */
+/**
+ * Vectors such as a batch norm's statistics are kept too. They are small, and the batch norm then need not run again
+ * for them alone.
+ */
 function isKept({ output, shape, isStatic }: GraphNode, { result }: SectionState): boolean {
   const isVector = isStatic && shape.length <= 1;
   return isVector || (output.oper === result?.output.oper && output.index === result.output.index);

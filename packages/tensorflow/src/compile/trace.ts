@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { CApi } from '../c-api/declarations.ts';
+import type { CApi, Pointer } from '../c-api/declarations.ts';
 import { bytesPerElement, DT, numElements } from '../dtypes.ts';
 import { TraceConstantError, TraceRandomError, TraceValueError } from '../errors.ts';
 import type { ProgramDefinition } from '../engine.ts';
@@ -92,9 +92,11 @@ export class Trace implements TensorBinding {
   readonly recomputation: Recomputation;
   readonly xla: XlaClusters;
   readonly directConvolutions: ReadonlySet<string>;
-  /** Those traced so far, by their keys. */
+  /** The convolutions so far that suit Winograd's algorithm, by their keys. */
   readonly tileableConvolutions: Map<string, TileableConvolution> = new Map();
-  /** Null in a program that computes in fp32 alone. */
+  /** The element types in which the convolutions so far compute. */
+  readonly convolutionTypes: Set<number | undefined> = new Set();
+  /** The 16-bit type of mixed precision, or null in fp32. */
   readonly #lowType: number | null;
   readonly #emulatesBf16: boolean;
   readonly #surroundings: TraceSurroundings;
@@ -113,7 +115,7 @@ export class Trace implements TensorBinding {
   ) {
     this.graph = new Graph(api);
     this.cancellation = new CancellationPoints(this.graph, cancellable);
-    this.recomputation = new Recomputation((op, predecessors) => this.#addOp(op, predecessors));
+    this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));
     this.xla = new XlaClusters(xla);
     this.directConvolutions = directConvolutions;
     this.#lowType = LOW_TYPE[precision];
@@ -283,11 +285,11 @@ export class Trace implements TensorBinding {
   run(
     name: string,
     attributes: readonly OpAttribute[],
-    taken: readonly GraphNode[],
+    originalInputs: readonly GraphNode[],
     numOutputs: number,
     predecessors: readonly Predecessor[] = [],
   ): GraphNode[] {
-    const inputs = taken.map((node) => this.recomputation.insteadOf(node));
+    const inputs = originalInputs.map((node) => this.recomputation.insteadOf(node));
     const operands = this.operands(name, inputs);
     const [first] = operands;
     const lowType = this.#lowType;
@@ -298,7 +300,7 @@ export class Trace implements TensorBinding {
         : attributes;
     const groups = inputGroups(name, operands.length);
     const grouped = groups === null ? operands : [operands.slice(...groups.list), ...operands.slice(groups.list[1])];
-    const outputs = this.#addNoted({ type: name, inputs: grouped, attributes: adapted, numOutputs }, predecessors);
+    const outputs = this.#addAndRecord({ type: name, inputs: grouped, attributes: adapted, numOutputs }, predecessors);
     this.#flops += productFlops(
       name,
       inputs.map(({ shape }) => shape),
@@ -307,17 +309,19 @@ export class Trace implements TensorBinding {
     return outputs;
   }
 
-  #addNoted(op: AddedOp, predecessors: readonly Predecessor[] = []): GraphNode[] {
+  #addAndRecord(op: AddedOp, predecessors: readonly Predecessor[] = []): GraphNode[] {
     const outputs = this.#addOp(op, predecessors);
-    this.recomputation.note(op, outputs);
+    this.recomputation.record(op, outputs);
     return outputs;
   }
 
-  #addOp(op: AddedOp, predecessors: readonly Predecessor[] = []): GraphNode[] {
+  #addOp(op: AddedOp, predecessors: readonly Predecessor[], original?: Pointer): GraphNode[] {
     const { type, inputs, numOutputs } = op;
     const before = [...predecessors, ...this.cancellation.before(type)];
-    const outputs = this.xla.mark(op, (attributes) => this.graph.add(type, inputs, attributes, numOutputs, before));
+    const add = (attributes: readonly OpAttribute[]) => this.graph.add(type, inputs, attributes, numOutputs, before);
+    const outputs = this.xla.mark(op, add, original);
     this.cancellation.after(type, outputs[0]);
+    if (type === 'Conv2D') this.convolutionTypes.add(outputs[0]?.dtype);
     return outputs;
   }
 
@@ -330,13 +334,14 @@ export class Trace implements TensorBinding {
     if (node.dtype === dtype) {
       return node;
     }
-    const key = castKey(node, dtype);
+    // A fused layer widens its own operands. If it shared that cast with its gradient, the float32 copy would be written and kept.
+    const key = castKey(node, dtype) + (dtype === DT.FLOAT ? (this.xla.layerCluster ?? '') : '');
     const known = this.#casts.get(key);
     if (known !== undefined) {
       return this.recomputation.insteadOf(known);
     }
     const attributes = [typeAttribute('SrcT', node.dtype), typeAttribute('DstT', dtype)];
-    const [cast] = this.#addNoted({ type: 'Cast', inputs: [node], attributes, numOutputs: 1 }) as [GraphNode];
+    const [cast] = this.#addAndRecord({ type: 'Cast', inputs: [node], attributes, numOutputs: 1 }) as [GraphNode];
     this.#casts.set(key, cast);
     return cast;
   }

@@ -3,7 +3,7 @@ import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT } from '../dtypes.ts';
 import type { ElementType, ProgramDefinition, ProgramScope, TensorSpec } from '../engine.ts';
-import { ProgramDefinitionError } from '../errors.ts';
+import { DeviceError, ProgramDefinitionError } from '../errors.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { type Graph, type GraphNode, typeAttribute } from './graph.ts';
 import { guarded, tracePosition } from './guards.ts';
@@ -22,6 +22,8 @@ export interface TracedProgram {
   readonly ports: readonly PortNode[];
   readonly hasCancellationPoints: boolean;
   readonly updatesVariables: boolean;
+  /** Whether TensorFlow's layout optimizer should convert the graph from NHWC to NCHW. */
+  readonly channelsFirst: boolean;
   readonly outputs: readonly { readonly name: string; readonly spec: TensorSpec; readonly node: GraphNode }[];
   /** Ops that run for their effect. */
   readonly effects: readonly Pointer[];
@@ -132,6 +134,7 @@ export function traceProgram(
       if (trace.refusedRead !== undefined) {
         throw trace.refusedRead;
       }
+      if (trace.xla.compilesProducts && runtime.hasUnwantedTf32 === true) throw new DeviceError(UNWANTED_TF32);
       const outputs = Object.entries(returned).map(([name, tensor]) => {
         const [id] = tfjs.backend.getInputTensorIds([tensor]);
         const node = trace.float32(id as number);
@@ -154,6 +157,7 @@ export function traceProgram(
         ports: ordered,
         hasCancellationPoints: queue !== null,
         updatesVariables: effects.length > 0,
+        channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
         outputs,
         flops: trace.flops,
         effects: [...effects, ...ordered.map((port) => port.enqueue), ...last],
@@ -173,6 +177,16 @@ export function traceProgram(
   }
 }
 
+const UNWANTED_TF32 =
+  'XLA would compute float32 products in TF32 on this GPU, because this build of TensorFlow does not export the switch that turns it off. Add --set=xla=false, accept TF32 with --set=tf32=true, or use the GPU build that Circlet downloads.';
+
+/**
+ * Graphs are traced in NHWC, in which GPUs compute 16-bit convolutions. In float32, TensorFlow's GPU kernels for convolutions and batch
+ * norm compute in NCHW, and each would transpose its input and its output. XLA chooses the layout of its convolutions itself.
+ */
+function prefersChannelsFirst({ convolutionTypes, xla }: Trace): boolean {
+  return convolutionTypes.size === 1 && convolutionTypes.has(DT.FLOAT) && !xla.compilesProducts;
+}
 function mustBeTensors(definition: ProgramDefinition, returned: unknown): Record<string, tf.Tensor> {
   if (returned instanceof Promise) {
     // Whatever it rejects with is the consequence of what is reported here.

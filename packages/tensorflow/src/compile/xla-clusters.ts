@@ -1,6 +1,8 @@
 import type { Pointer } from '../c-api/declarations.ts';
+import { DT } from '../dtypes.ts';
 import type { OpAttribute } from '../native-binding.ts';
 import { boolAttribute, type GraphNode, stringAttribute } from './graph.ts';
+import { PRODUCT_OPS } from './precision.ts';
 import type { AddedOp } from './recomputation.ts';
 
 /** TensorFlow packs and splits more tensors than this in one launch, and XLA would need long to compile such an op. */
@@ -13,18 +15,25 @@ const FILTER_GRADIENTS_PER_CLUSTER = 16;
 const VIEWS: ReadonlySet<string> = new Set(['Identity', 'Reshape']);
 
 /**
- * Marks ops for XLA. TensorFlow compiles connected ops with the same `_XlaScope` attribute as one cluster, and never joins two scopes.
+ * These ops join the cluster that computed their float32 operand, so that the operand need not be written to memory: the cast to 16
+ * bits for the next matrix product, and the sum that gives a bias's gradient.
+ */
+const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
+
+/**
+ * Decides which ops XLA compiles together. TensorFlow compiles connected ops with the same `_XlaScope` attribute as one cluster, and
+ * never joins two scopes. A scope is either one layer, such as a GELU, or with `xla: true` both passes and their matrix products.
  *
  * A cluster starts when all its inputs are there, and no edge of the graph leads through a collective op. A cluster that reached
  * across one would wait for itself. So each scope is a run of consecutive ops that ends at the next collective op, and constants,
- * which ops of several scopes share, belong to none.
+ * which ops of several scopes share, belong to none. An epilogue adds no input to its cluster, so it may join at any time.
  */
 export class XlaClusters {
   readonly #isEnabled: boolean;
-  /** The ops of the current scope. */
-  readonly #members = new Set<Pointer>();
+  readonly #clusterOfOp = new Map<Pointer, string>();
   #depth = 0;
   #reachesPorts = false;
+  #compilesProducts = false;
   #numScopes = 0;
   #numFilterGradients = 0;
 
@@ -47,32 +56,65 @@ export class XlaClusters {
     return this.#reachesPorts;
   }
 
+  /** Whether XLA compiles a convolution or a matrix product, and not only the layers between them. */
+  get compilesProducts(): boolean {
+    return this.#compilesProducts;
+  }
+
+  /** The cluster of the single layer that is being traced, if there is one. */
+  get layerCluster(): string | undefined {
+    return this.#compilesProducts ? undefined : this.#openCluster;
+  }
+
+  get #openCluster(): string | undefined {
+    return this.#isEnabled && this.#depth > 0 ? `scope${this.#numScopes}` : undefined;
+  }
+
   /** Ends the current cluster before a collective op. */
   cutAtPort(): void {
-    this.#reachesPorts ||= this.#isEnabled && this.#depth > 0;
+    this.#reachesPorts ||= this.#openCluster !== undefined;
     this.#cut();
   }
 
   #cut(): void {
     this.#numScopes++;
     this.#numFilterGradients = 0;
-    this.#members.clear();
   }
 
-  /** Calls `add` with the op's attributes, which include the mark if XLA is to compile the op. */
-  mark(op: AddedOp, add: (attributes: readonly OpAttribute[]) => GraphNode[]): GraphNode[] {
-    if (!this.#isEnabled || this.#depth === 0 || !this.#isWorthCompiling(op)) return add(op.attributes);
-    const scope = stringAttribute('_XlaScope', `scope${this.#numScopes}`);
-    const outputs = add([...op.attributes, boolAttribute('_XlaCompile', true), scope]);
-    for (const { output } of outputs) this.#members.add(output.oper);
+  /**
+   * Calls `add` with the op's attributes, which name a cluster if XLA is to compile the op.
+   *
+   * @param original - The op of the forward pass that this one repeats for activation checkpointing.
+   */
+  mark(op: AddedOp, add: (attributes: readonly OpAttribute[]) => GraphNode[], original?: Pointer): GraphNode[] {
+    const cluster = original === undefined || this.#compilesProducts ? this.#clusterFor(op) : this.#twinOf(original);
+    if (cluster === undefined) return add(op.attributes);
+    const outputs = add([...op.attributes, boolAttribute('_XlaCompile', true), stringAttribute('_XlaScope', cluster)]);
+    for (const { output } of outputs) this.#clusterOfOp.set(output.oper, cluster);
+    this.#compilesProducts ||= PRODUCT_OPS.has(op.type);
     if (op.type === 'Conv2DBackpropFilter' && ++this.#numFilterGradients === FILTER_GRADIENTS_PER_CLUSTER) this.#cut();
     return outputs;
   }
 
-  #isWorthCompiling({ type, inputs, numOutputs }: AddedOp): boolean {
+  /** A recomputed layer is fused as it was in the forward pass, whichever gradient asks for it first. */
+  #twinOf(original: Pointer): string | undefined {
+    const cluster = this.#clusterOfOp.get(original);
+    return cluster === undefined ? undefined : `${cluster}_recomputed`;
+  }
+
+  #clusterFor({ type, inputs, numOutputs }: AddedOp): string | undefined {
     const operands = inputs.flat();
-    if (Math.max(operands.length, numOutputs) > MAX_FUSED_PARTS) return false;
-    if (VIEWS.has(type)) return operands.some(({ output }) => this.#members.has(output.oper));
-    return !operands.every(({ isConstant }) => isConstant);
+    const open = this.#openCluster;
+    if (open === undefined) {
+      const [first, ...others] = operands;
+      const isEpilogue =
+        EPILOGUES.has(type) && first?.dtype === DT.FLOAT && others.every(({ isConstant }) => isConstant);
+      return isEpilogue && !this.#compilesProducts ? this.#clusterOfOp.get(first.output.oper) : undefined;
+    }
+    if (Math.max(operands.length, numOutputs) > MAX_FUSED_PARTS) return undefined;
+    const isWorthCompiling = VIEWS.has(type)
+      ? operands.some(({ output }) => this.#clusterOfOp.get(output.oper) === open)
+      : !operands.every(({ isConstant }) => isConstant);
+    return isWorthCompiling ? open : undefined;
   }
 }

@@ -1,0 +1,50 @@
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { type RunOptions, section } from '../../src/index.ts';
+import { run } from './run.ts';
+import { kernelsOf } from './this-process.ts';
+import type { Overrides } from './trainers.ts';
+
+interface StepSettings {
+  /** These apply to the recipe face-r100. */
+  readonly overrides: Overrides;
+  readonly numClasses?: number;
+  readonly worldSize?: number;
+}
+
+/** What one forward and backward pass does on the GPU. */
+interface StepMeasurement {
+  readonly kernels: readonly string[];
+  /** The bytes of all ops' outputs. An XLA cluster is one op, so its scratch memory is not counted. */
+  readonly writtenBytes: number;
+  /** The largest number of bytes in use at once, with weights and scratch memory, but without cuDNN's workspaces. */
+  readonly peakBytes: number;
+}
+
+/** These ops return their input's memory. */
+const VIEWS = /^(Reshape|Identity|ReadVariableOp|SplitV|Bitcast|Const|variable|_?arg)|merge_oidx/;
+const ELEMENT_BYTES: Readonly<Record<string, number>> = { BFLOAT16: 2, HALF: 2, BOOL: 1, UINT8: 1, INT64: 8 };
+
+/** Runs a step in a process of its own, and reads TensorFlow's log of every op's outputs and every allocation. */
+export async function measureStep(settings: StepSettings, options: RunOptions = {}): Promise<StepMeasurement> {
+  const program = join(import.meta.dirname, 'measured-step.mjs');
+  const { exitCode, stderr, logs } = await run([process.execPath, program, JSON.stringify(settings)], {
+    ...options,
+    timing: true,
+    env: { TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'log_memory=2,bfc_allocator=3', ...options.env },
+  });
+  expect(exitCode, stderr.slice(-3000)).toBe(0);
+  let [usedBytes, peakBytes, writtenBytes] = [0, 0, 0];
+  for (const line of stderr.split('\n')) {
+    if (line === 'MEASURED') [peakBytes, writtenBytes] = [0, 0];
+    const [, allocated = 0, freed = 0] =
+      /\] (?:AllocateRaw GPU_0_bfc +(\d+) 0x|DeallocateRaw GPU_0_bfc (\d+))/.exec(line) ?? [];
+    usedBytes += Number(allocated) - Number(freed);
+    peakBytes = Math.max(peakBytes, usedBytes);
+    const [, op, dtype = ''] = /TensorOutput .*kernel_name: "([^"]*)".*dtype: DT_(\w+).*GPU_0_bfc/.exec(line) ?? [];
+    if (op === undefined || VIEWS.test(op)) continue;
+    const sizes = Array.from(line.matchAll(/ size: (\d+)/g), ([, size]) => Number(size));
+    writtenBytes += sizes.reduce((product, size) => product * size, ELEMENT_BYTES[dtype] ?? 4);
+  }
+  return { kernels: kernelsOf(section(logs[0]?.events ?? [], 'gradients')), writtenBytes, peakBytes };
+}
