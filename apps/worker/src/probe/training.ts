@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import { type ImageBatch, keyedRandom } from '@circlet/data';
 import { applyOverrides, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
-import { type Engine, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
+import { type Engine, float32BitInProduct, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { allReduceCheck, buildNetwork, createTrainer, planShards, type Trainer } from '@circlet/training';
 import { probeGroup, type Rendezvous } from './group.ts';
 import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
@@ -47,11 +47,20 @@ precision: fp32
 epochs: 1
 `;
 
+/** This ViT has 24 features and 17 tokens. Its first three blocks use activation checkpointing. */
+const VIT = {
+  backbone: 'vit',
+  inputShape: [SIDE, SIDE, 3],
+  width: 0.125,
+  recompute: [1],
+  vit: { size: 'tiny', patchSize: 4, pretrainedImageSize: SIDE },
+};
+
 /** Each trial adds the kernels and collective ops that its name lists. */
 function trialsOf({ mixedPrecision, isReference }: TrialSettings): Record<string, Record<string, OverrideValue>> {
   const bf16Buckets = mixedPrecision === 'bf16' && !isReference ? { megabytes: 0.05 } : null;
   return {
-    'replicated head': {},
+    'replicated head, activation checkpointing': { 'model.recompute': [2, 3] },
     'sharded head, pair loss, SyncBatchNorm': {
       'head.sharded': true,
       'model.batchNorm': 'synchronised',
@@ -64,6 +73,7 @@ function trialsOf({ mixedPrecision, isReference }: TrialSettings): Record<string
       ? {}
       : { 'mixed precision': { precision: mixedPrecision, 'collective.bf16Buckets': bf16Buckets } }),
     'xla: true, sharded head': { xla: !isReference, 'head.sharded': true },
+    'ViT with fused GELU, LayerNorm and softmax': { model: VIT, precision: mixedPrecision ?? 'fp32' },
   };
 }
 
@@ -84,6 +94,9 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
     const recipe = applyOverrides(parseRecipe(RECIPE), { ...overrides, 'batch.global': global });
     trials.push({ name, ...(await train(engine, group, recipe)) });
   }
+  // TF32's error would pass the tolerances of a training. In this product it changes the result from 1 to 0.
+  const bits = [await float32BitInProduct(engine, false), await float32BitInProduct(engine, !settings.isReference)];
+  trials.push({ name: 'matrix products without TF32', precision: 'fp32', losses: bits, update: bits, weightsHash: '' });
   await group.barrier({ name: 'end' });
   return { ...runtimeInfo(runtime), trials };
 }
