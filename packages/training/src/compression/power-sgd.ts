@@ -70,7 +70,7 @@ export function powerSGD(
     const state: Record<string, tf.Tensor> = {};
     local.forEach(({ names, gradients, target_KMN, lastQ_KRM }, index) => {
       const [p_KRN, q_KRM] = [commonPs[index] as tf.Tensor, qs[index] as tf.Tensor];
-      const sum_KMN = tf.matMul(q_KRM, p_KRN, true, false);
+      const sum_KMN = reproducibleProduct(q_KRM, p_KRN);
       unpack(tf.reshape(sum_KMN, [-1]), gradients).forEach((sum, at) => (sums[names[at] as string] = sum));
       // PyTorch subtracts the mean over workers here. The buffers then have the same sum, which is all that later steps depend
       // on, but they drift apart, and losing one worker's buffer would be a large error.
@@ -81,6 +81,30 @@ export function powerSGD(
   });
 }
 
+/**
+ * Returns Qᵀ P with the same bits on every device and for any thread count.
+ *
+ * A matrix product may add its R terms in any order, with or without fused multiply-adds. So each factor is split into a high and a low
+ * part with so few significant bits that the parts' products round nothing (Ozaki et al., Numerical Algorithms 59, 2012). The
+ * product of the two low parts is below the rounding error of the rest, and is left out.
+ */
+function reproducibleProduct(q_KRM: tf.Tensor, p_KRN: tf.Tensor): tf.Tensor {
+  // A sum of R products of two parts must fit into float32's 24 bits, and each part into TF32's 11.
+  const bits = Math.min(11, Math.floor((24 - Math.log2(q_KRM.shape[1] as number)) / 2));
+  const split = (factor: tf.Tensor): [high: tf.Tensor, low: tf.Tensor] => {
+    const high = roundColumns(factor, bits);
+    return [high, roundColumns(tf.sub(factor, high), bits)];
+  };
+  const [[qHigh, qLow], [pHigh, pLow]] = [split(q_KRM), split(p_KRN)];
+  const product = (q: tf.Tensor, p: tf.Tensor): tf.Tensor => tf.matMul(q, p, true, false);
+  return tf.add(tf.add(product(qHigh, pLow), product(qLow, pHigh)), product(qHigh, pHigh));
+}
+
+/** Rounds each column to integer multiples, at most 2^bits, of one power of two. Adding and subtracting a large offset does that. */
+function roundColumns(x_KRN: tf.Tensor, bits: number): tf.Tensor {
+  const offset_K1N = tf.mul(tf.max(tf.abs(x_KRN), 1, true), 2 ** (25 - bits));
+  return tf.sub(tf.add(x_KRN, offset_K1N), offset_K1N);
+}
 /** The weight of the last warm start in the next one. It only matters where Q is zero, which would otherwise stay zero for good. */
 const LAST_Q_WEIGHT = 1e-14;
 

@@ -168,7 +168,11 @@ export function gradientStep(
         const overlap = overlapOf(ports);
         const readyMs = overlap?.backwardEndMs ?? endMs;
         const totals = (await sums[TOTALS]?.read()) as Float32Array;
-        const [backbone = NaN, head = NaN] = await readAndDispose(takenOut(sums, SQUARED_NORMS));
+        const [localBackbone = NaN, localHead = NaN] = await readAndDispose(takenOut(sums, SQUARED_NORMS));
+        const local = Float32Array.of(localBackbone, cachedHead?.squaredNorm ?? localHead, cached?.loss ?? 0);
+        const agreeBeginMs = performance.now();
+        const [backbone = NaN, head = NaN, cachedLoss = NaN] = await valuesOfRankZero(local, group, options);
+        const agreeMs = performance.now() - agreeBeginMs;
         const taken = sample ?? takenOut(sums, SIMILARITIES);
         sample = undefined;
         const similarities = await sampling.take(taken);
@@ -180,13 +184,13 @@ export function gradientStep(
             ...(plan.memory === null ? {} : { [BATCH_LABELS]: allLabels }),
             ...(plan.memory === null || cached === null ? {} : { [BATCH_EMBEDDINGS]: cached.embeddings }),
           },
-          loss: (totals[0] as number) + (cached?.loss ?? 0),
+          loss: (totals[0] as number) + cachedLoss,
           statistics: [...(cached?.statistics ?? totals.subarray(1, 1 + NUM_STATISTICS))],
-          squaredNorms: { backbone, head: cachedHead?.squaredNorm ?? head },
+          squaredNorms: { backbone, head },
           seconds: {
             forwardBackward: (readyMs - beginMs) / 1000,
             gatherWait: waitedMs / 1000,
-            allReduceWait: (endMs - readyMs) / 1000,
+            allReduceWait: (endMs - readyMs + agreeMs) / 1000,
             allReduce: overlap?.allReduceSeconds ?? 0,
             allReduceHidden: overlap?.hiddenSeconds ?? 0,
           },
@@ -212,6 +216,23 @@ export function gradientStep(
   };
 }
 
+/**
+ * Replaces `values` with those of rank 0, on every rank.
+ *
+ * The last bits of a reduction, such as a norm, depend on the thread count and the GPU model. The gradient norm scales the update
+ * under clipping, and the norm and the loss decide whether a step is skipped, so no rank may use its own. The other ranks add zeros,
+ * which keeps rank 0's bits. Unlike a broadcast, an all-reduce does not let rank 0 apply a step that no peer has finished.
+ */
+async function valuesOfRankZero(
+  values: Float32Array,
+  group: Group | null,
+  options: { signal?: AbortSignal },
+): Promise<Float32Array> {
+  if (group === null || group.size === 1) return values;
+  if (group.rank !== 0) values.fill(0);
+  await group.allReduce([values], { name: 'gradient norm', lane: 'urgent', wire: 'fp32', ...options });
+  return values;
+}
 function takenOut(outputs: Record<string, DeviceTensor>, name: string): DeviceTensor | undefined {
   const { [name]: output } = outputs;
   delete outputs[name];
