@@ -4,6 +4,9 @@
 
 #include "null-gpu.h"
 
+enum { PAGE_BYTES = 4096 };
+static const char ZERO_PAGE[PAGE_BYTES];
+
 // The log holds the first four bytes of each copy, so a test can recognise a buffer that it has filled.
 static uint32_t first_word(const void *memory, size_t bytes) {
   uint32_t word = 0;
@@ -19,13 +22,23 @@ static bool is_skipped(size_t bytes) {
   return timing != NULL && *timing != '\0';
 }
 
+// Writes only the pages that differ. Most tensors are zero, so they take no RAM, and the GPU can be larger than the host.
+// A null `from` writes zeros.
+static void write_changes(char *to, const char *from, size_t bytes) {
+  for (size_t offset = 0; offset < bytes; offset += PAGE_BYTES) {
+    size_t length = bytes - offset < PAGE_BYTES ? bytes - offset : PAGE_BYTES;
+    const char *source = from == NULL ? ZERO_PAGE : from + offset;
+    if (memcmp(to + offset, source, length) != 0) memmove(to + offset, source, length);
+  }
+}
+
 // The addresses decide the direction, as they do with CUDA's unified addressing.
 static Status copy(void *to, const void *from, size_t bytes) {
   if (bytes == 0) return SUCCESS;
   int to_gpu = gpu_of_address(to);
   int from_gpu = gpu_of_address(from);
   if (to_gpu < 0 && from_gpu < 0) return ERROR_INVALID_VALUE;
-  if (!is_skipped(bytes)) memmove(backing_of(to), backing_of(from), bytes);
+  if (!is_skipped(bytes)) write_changes(backing_of(to), backing_of(from), bytes);
 
   const char *kind = from_gpu < 0 ? "hostToDevice" : to_gpu < 0 ? "deviceToHost" : "deviceToDevice";
   bool pageable = (from_gpu < 0 && !is_pinned(from)) || (to_gpu < 0 && !is_pinned(to));
@@ -59,7 +72,9 @@ static Status fill(void *address, uint32_t value, size_t element_size, size_t co
   if (gpu < 0 && !is_pinned(address)) return ERROR_INVALID_VALUE;
   log_event("memset", gpu < 0 ? current_gpu() : gpu, "\"bytes\":%zu", element_size * count);
   if (is_skipped(element_size * count)) return SUCCESS;
-  if (element_size == 1 || value == 0) {
+  if (value == 0) {
+    write_changes(backing_of(address), NULL, element_size * count);
+  } else if (element_size == 1) {
     memset(backing_of(address), (int)value, element_size * count);
   } else {
     uint32_t *words = backing_of(address);

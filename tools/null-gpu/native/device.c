@@ -110,7 +110,7 @@ Status cuDeviceGetPCIBusId(char *id, int size, int ordinal) {
 
 Status cuDeviceTotalMem_v2(size_t *bytes, int ordinal) {
   REQUIRE_GPU(index, ordinal);
-  *bytes = GPU_MEMORY_BYTES;
+  *bytes = gpu_total_bytes(index);
   return SUCCESS;
 }
 
@@ -156,7 +156,7 @@ Status cudaGetDeviceProperties_v2(DeviceProperties *properties, int ordinal) {
 #define OF(attribute) attribute_of(attribute, index)
   *properties = (DeviceProperties){
       .name = GPU_NAME,
-      .total_memory = GPU_MEMORY_BYTES,
+      .total_memory = gpu_total_bytes(index),
       .shared_memory_per_block = (size_t)OF(MAX_SHARED_MEMORY_PER_BLOCK),
       .registers_per_block = OF(MAX_REGISTERS_PER_BLOCK),
       .warp_size = OF(WARP_SIZE),

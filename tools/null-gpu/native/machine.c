@@ -1,6 +1,7 @@
 // The simulated host, as the NULL_GPU_* variables describe it. The driver and nvidia-smi both read it here, so they agree.
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "null-gpu.h"
 
@@ -20,6 +21,18 @@ int gpu_count(void) {
 }
 
 int gpu_pci_bus(int index) { return 0x18 + 8 * index; }
+
+// NULL_GPU_MEMORY lists the sizes in GiB. The last one also holds for all further GPUs.
+size_t gpu_total_bytes(int index) {
+  const char *size = text_setting("NULL_GPU_MEMORY", "80");
+  for (; index > 0 && strchr(size, ',') != NULL; index--) size = strchr(size, ',') + 1;
+  return (size_t)atoi(size) << 30;
+}
+
+size_t gpu_free_bytes(int index) {
+  size_t total = gpu_total_bytes(index), used = (size_t)integer_setting("NULL_GPU_USED_MIB", 0) << 20;
+  return used < total ? total - used : 0;
+}
 
 // The first byte is 0xa0 plus the index, so "GPU-a1" abbreviates the UUID of GPU 1 and "GPU-a" is ambiguous.
 void gpu_uuid_bytes(int index, uint8_t uuid[16]) {

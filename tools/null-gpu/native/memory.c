@@ -52,7 +52,8 @@ static atomic_size_t used_bytes[MAX_GPUS];
 Status cuMemAlloc_v2(void **address, size_t bytes) {
   int gpu = current_gpu();
   if (gpu < 0) return ERROR_NO_DEVICE;
-  void *memory = used_bytes[gpu] + bytes > GPU_MEMORY_BYTES ? NULL : allocate_zeros(bytes);
+  size_t hidden_bytes = (size_t)integer_setting("NULL_GPU_HIDDEN_MIB", 0) << 20;
+  void *memory = hidden_bytes + used_bytes[gpu] + bytes > gpu_free_bytes(gpu) ? NULL : allocate_zeros(bytes);
   if (memory == NULL) return ERROR_OUT_OF_MEMORY;
   used_bytes[gpu] += bytes;
   *address = (void *)((uintptr_t)memory | (uintptr_t)(gpu + 1) << TAG_SHIFT);
@@ -73,8 +74,8 @@ Status cudaFree(void *address) { return cuMemFree_v2(address); }
 Status cuMemGetInfo_v2(size_t *free_bytes, size_t *total_bytes) {
   int gpu = current_gpu();
   if (gpu < 0) return ERROR_NO_DEVICE;
-  *free_bytes = GPU_MEMORY_BYTES - used_bytes[gpu];
-  *total_bytes = GPU_MEMORY_BYTES;
+  *free_bytes = gpu_free_bytes(gpu) - used_bytes[gpu];
+  *total_bytes = gpu_total_bytes(gpu);
   return SUCCESS;
 }
 

@@ -25,10 +25,12 @@ typedef void *Handle;
 enum { MAX_GPUS = 16, TEXT_SIZE = 64 };
 
 #define GPU_NAME "Null GPU"
-#define GPU_MEMORY_BYTES ((size_t)80 << 30)
 
 int gpu_count(void);
 int gpu_pci_bus(int index);
+size_t gpu_total_bytes(int index);
+// Returns the memory that other programs, such as a desktop, leave free.
+size_t gpu_free_bytes(int index);
 void gpu_uuid_bytes(int index, uint8_t uuid[16]);
 void gpu_uuid_text(int index, char text[TEXT_SIZE]);
 int capability_major(void);

@@ -31,8 +31,9 @@ static Cell cell_of(const char *field, int index) {
   else if (is(field, "compute_cap")) SET(NULL, "%d.%d", capability_major(), capability_minor());
   else if (is(field, "compute_mode")) SET(NULL, "Default");
   else if (is(field, "mig.mode.current")) SET(NULL, "Disabled");
-  else if (is(field, "memory.total") || is(field, "memory.free")) SET("MiB", "%zu", GPU_MEMORY_BYTES >> 20);
-  else if (is(field, "memory.used")) SET("MiB", "0");
+  else if (is(field, "memory.total")) SET("MiB", "%zu", gpu_total_bytes(index) >> 20);
+  else if (is(field, "memory.free")) SET("MiB", "%zu", gpu_free_bytes(index) >> 20);
+  else if (is(field, "memory.used")) SET("MiB", "%zu", (gpu_total_bytes(index) - gpu_free_bytes(index)) >> 20);
   else if (is(field, "utilization.gpu")) SET("%", "0");
   else if (is(field, "temperature.gpu")) SET(NULL, "30");
   else if (is(field, "power.draw")) SET("W", "70.00");

@@ -5,6 +5,12 @@ import type { Installation } from './install.ts';
 export interface NullGpuOptions {
   /** The number of GPUs, from 0 to 16. Default: 1. */
   readonly gpus?: number;
+  /** The memory of each GPU in GiB. The last size also holds for all further GPUs. Default: 80. */
+  readonly memoryGiB?: readonly number[];
+  /** The memory that other programs use on each GPU. Default: 0. */
+  readonly usedMiB?: number;
+  /** Memory that is reported as free but cannot be allocated, as if another program took it after the start. Default: 0. */
+  readonly hiddenMiB?: number;
   /**
    * Load NVIDIA's real cuBLAS, cuDNN and other libraries from the GPU installation, as on a host that has only a driver.
    * TensorFlow then discovers devices and copies memory, but cannot run those libraries' kernels. Default: false.
@@ -51,6 +57,9 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     XLA_FLAGS: '--xla_gpu_enable_command_buffer= --xla_gpu_autotune_level=0',
     NULL_GPU_HOME: cacheHome,
     NULL_GPU_COUNT: String(options.gpus ?? ''),
+    NULL_GPU_MEMORY: options.memoryGiB?.join() ?? '',
+    NULL_GPU_USED_MIB: String(options.usedMiB ?? ''),
+    NULL_GPU_HIDDEN_MIB: String(options.hiddenMiB ?? ''),
     NULL_GPU_DRIVER: options.driverVersion ?? '',
     NULL_GPU_CAPABILITY: options.computeCapability ?? '',
     NULL_GPU_INIT_ERROR: String(options.initError ?? ''),

@@ -13,6 +13,9 @@ const HELP = `Runs a command on GPUs that copy memory and compute nothing.
   node tools/null-gpu/dist/main.js [OPTIONS] -- COMMAND [ARGUMENTS]
 
   --gpus=N                  Number of GPUs, from 0 to 16 (default 1)
+  --memory=GIB[,GIB…]       Memory of all GPUs, or of each (default 80)
+  --used-memory=MIB         Memory that other programs use on each GPU (default 0)
+  --hidden-memory=MIB       Memory that is reported as free but cannot be allocated (default 0)
   --driver-only             Load NVIDIA's real libraries, as on a host that has only a driver
   --driver-version=VERSION  Version that the driver reports (default 580.65.06)
   --compute-capability=X.Y  Compute capability of all GPUs (default 9.0)
@@ -25,6 +28,9 @@ The first use downloads TensorFlow's GPU build (5 GB) and needs gcc. Without a c
 
 const FLAGS = {
   gpus: { type: 'string' },
+  memory: { type: 'string' },
+  'used-memory': { type: 'string' },
+  'hidden-memory': { type: 'string' },
   'driver-only': { type: 'boolean' },
   'driver-version': { type: 'string' },
   'compute-capability': { type: 'string' },
@@ -44,6 +50,9 @@ async function main(): Promise<number> {
   const logFolder = values.log === undefined ? '' : resolve(values.log);
   const options: NullGpuOptions = {
     gpus,
+    memoryGiB: (values.memory ?? '80').split(',').map((size) => integer('memory', size, 1024)),
+    usedMiB: integer('used-memory', values['used-memory'] ?? '0', 2 ** 20),
+    hiddenMiB: integer('hidden-memory', values['hidden-memory'] ?? '0', 2 ** 20),
     driverOnly: values['driver-only'] ?? false,
     driverVersion: version('driver-version', values['driver-version']),
     computeCapability: version('compute-capability', values['compute-capability']),
