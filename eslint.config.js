@@ -29,7 +29,7 @@ const mayImport = {
   inference: [
     'checkpoint',
     'storage',
-    'protocol',
+    'security',
     'recipe',
     'data',
     'evaluation',

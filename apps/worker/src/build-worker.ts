@@ -1,13 +1,4 @@
 import { basename } from 'node:path';
-import {
-  defaultDecoders,
-  locateTensorflow,
-  mayUseTf32,
-  openTrainingData,
-  startTensorflow,
-  type TrainingData,
-} from '@circlet/inference';
-import { selectedDevice } from '@circlet/inference/device';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import {
@@ -25,10 +16,15 @@ import {
   cudaFacts,
   type Engine,
   gpusOf,
+  locateTensorflow,
+  mayUseTf32,
   type Runtime,
+  startTensorflow,
   tensorflowEngine,
 } from '@circlet/tensorflow';
+import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
 import { createTrainer, type Trainer } from '@circlet/training';
+import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import type { ControlLink } from './control/control-link.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';

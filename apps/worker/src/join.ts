@@ -1,10 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { selectedDevice } from '@circlet/inference/device';
 import { MAX_CONTROL_BYTES } from '@circlet/protocol';
 import { decodeJoinToken, type JoinToken, registryText } from '@circlet/security';
-import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
-import { type BuildOptions, type BuiltWorker, buildWorker } from './build-worker.ts';
+import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
+import { type BuildOptions, buildWorker, type BuiltWorker } from './build-worker.ts';
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
 import { failureOf } from './control/failure.ts';
 import { hostForPeers } from './control/host-for-peers.ts';

@@ -7,7 +7,7 @@ import { whole } from '@circlet/inference/integer-flag';
 import type { SearchFlags } from '@circlet/inference/search';
 import { pageAccess, pageWarning, type PageFlags } from '@circlet/security';
 import { Command, CommanderError } from 'commander';
-import type { ApiFlags } from './api/serve-api.ts';
+import type { ApiFlags } from '@circlet/inference/api';
 import { readJoinToken, waitForFile } from './control/join-keys.ts';
 import { killSelf } from './kill-self.ts';
 import { isUserError } from './errors.ts';
@@ -63,7 +63,7 @@ const DEVICE_OPTION = ['--device <device>', 'auto, cpu or gpu; auto is a GPU whe
 
 /** Selects the device of a command that does not train. */
 async function useDevice(command: Command): Promise<void> {
-  const { selectDevice } = await import('@circlet/inference/device');
+  const { selectDevice } = await import('@circlet/tensorflow/hardware');
   await selectDevice(command.opts<{ device: string }>().device, { warn: (text) => process.stderr.write(`${text}\n`) });
 }
 
@@ -110,7 +110,7 @@ program
     const patienceMs = 1000 * whole('--patience', flags.patience, 1);
     if (flags.tokenFile !== undefined) await waitForFile(flags.tokenFile, patienceMs, leave);
     if (leave.aborted && isByHand) return;
-    const { selectDevice } = await import('@circlet/inference/device');
+    const { selectDevice } = await import('@circlet/tensorflow/hardware');
     await selectDevice(flags.device, { training: { threads }, warn: complain });
     const { joinRun } = await import('./join.ts');
     process.exitCode = await joinRun({
@@ -296,7 +296,7 @@ program
   .option('--threads <number>')
   .option(...DEVICE_OPTION)
   .hook('preAction', useDevice)
-  .action(async (flags: ApiFlags) => (await import('./api/serve-api.ts')).serveApi(flags));
+  .action(async (flags: ApiFlags) => (await import('@circlet/inference/api')).serveApi(flags));
 program
   .command('probe', { hidden: true })
   .description('tell circlet doctor, which starts this, what TensorFlow or the memory of this host can do')

@@ -1,5 +1,5 @@
+import { WorkerUsageError } from '@circlet/common';
 import { describe, expect, it } from 'vitest';
-import { WorkerUsageError } from '@circlet/inference/errors';
 import { naming } from '../../../vitest.matchers.ts';
 import { failureOf } from '../src/control/failure.ts';
 

@@ -3,12 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { bindLanes, connectGroup } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
-import type { TrainingData } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { createTrainer, stepBallot, type Trainer, type TrainerOptions } from '@circlet/training';
-import * as tf from '@tensorflow/tfjs-core';
+import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
 import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
 import { initialRankState } from '../src/elastic/rank-state.ts';
@@ -18,6 +17,7 @@ import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { type LoopExit, train } from '../src/loop/train.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
+import * as tf from '@tensorflow/tfjs-core';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
 // flipped through the trainer's own snapshot and restore.

@@ -1,11 +1,11 @@
-import type { TrainingData } from '@circlet/inference';
+import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { NotFiniteError } from '../src/errors.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { train, type TrainingLoop } from '../src/loop/train.ts';
-import { fakeTrainer, type FakeTrainer } from './support/fake-trainer.ts';
+import { type FakeTrainer, fakeTrainer } from './support/fake-trainer.ts';
 
 interface Script {
   readonly totalSteps: number;

@@ -13,6 +13,11 @@ export class UsageError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_USAGE';
 }
 
+/** An option of a worker process is wrong. */
+export class WorkerUsageError extends CircletError {
+  readonly code = 'CIRCLET_WORKER_USAGE';
+}
+
 /** An address that was asked for cannot be listened on. */
 export class PortInUseError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_PORT_IN_USE';

@@ -11,7 +11,7 @@ export {
 export { formatBytes } from './bytes.ts';
 export { decodeText, decodeUtf8OrWindows } from './decode-text.ts';
 export { duration } from './duration.ts';
-export { CircletError, EXIT, isStorageOutage, PortInUseError, UsageError } from './errors.ts';
+export { CircletError, EXIT, isStorageOutage, PortInUseError, UsageError, WorkerUsageError } from './errors.ts';
 export { expandHome, expandHomeInArgument } from './home-path.ts';
 export { isAlive, POOL_THREADS, programPath, WORKER_PIPES } from './programs.ts';
 export { readable } from './readable.ts';

@@ -1,7 +1,7 @@
-export { BLOCK, type Embedded, type EmbeddingOptions, embedItems } from './data/embed-items.ts';
-export { type HeldOut, openTrainingData, type TrainingData } from './data/training-data.ts';
-export { defaultDecoders } from './device/decoders.ts';
-export { locateTensorflow, mayUseTf32, startTensorflow } from './device/start-tensorflow.ts';
+export { BLOCK, type Embedded, type EmbeddingOptions, embedItems } from './embed/embed-items.ts';
+export { type HeldOut, openTrainingData, type TrainingData } from '@circlet/training/loader';
+export { defaultDecoders } from '@circlet/tensorflow/hardware';
+export { locateTensorflow, mayUseTf32, startTensorflow } from '@circlet/tensorflow';
 export { embeddingFiles, type EmbeddingSettings } from './embed/about.ts';
 export { openEmbeddings } from './embed/unfinished.ts';
 export { calibrateOnImages } from './evaluate/calibrate.ts';

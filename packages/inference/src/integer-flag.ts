@@ -1,4 +1,4 @@
-import { WorkerUsageError } from './errors.ts';
+import { WorkerUsageError } from '@circlet/common';
 
 /** @throws WorkerUsageError unless the text is a whole number of at least `min` */
 export function whole(flag: string, text: string, min: number): number {

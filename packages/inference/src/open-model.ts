@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readable } from '@circlet/protocol';
+import { readable, WorkerUsageError } from '@circlet/common';
 import { activePlugins } from '@circlet/plugins';
 import { applyOverrides, MAX_RECIPE_BYTES, mustBeDefined, parseStoredRecipe, type Recipe } from '@circlet/recipe';
-import { tensorflowEngine } from '@circlet/tensorflow';
+import { startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import {
   createTrainer,
   type ExpectedTensor,
@@ -15,8 +15,6 @@ import {
   type SafetensorsFile,
   type Trainer,
 } from '@circlet/training';
-import { startTensorflow } from './device/start-tensorflow.ts';
-import { WorkerUsageError } from './errors.ts';
 
 /** A model file, with the recipe that a run keeps beside it. */
 export interface FoundModel {

@@ -6,7 +6,7 @@ import type { ImageDataset } from '@circlet/data';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { failure, naming, workerUsageError } from '../../../vitest.matchers.ts';
-import type { Embedded } from '../src/data/embed-items.ts';
+import type { Embedded } from '../src/embed/embed-items.ts';
 import { distractorsProtocol } from '../src/evaluate/distractors-protocol.ts';
 import { type DistractorShare, distractorShareOf } from '../src/evaluate/protocol-flags.ts';
 import { testRuntime } from './support/runtime.ts';

@@ -203,3 +203,20 @@ export class RuntimeOptionsError extends TensorFlowError {
     this.problems = problems;
   }
 }
+
+/** The process was given a GPU, and TensorFlow does not compute on it. */
+export class GpuUnusableError extends CircletError {
+  readonly code = 'CIRCLET_WORKER_GPU_UNUSABLE';
+
+  constructor(
+    gpu: { readonly id: string; readonly name: string },
+    reason: string,
+    remedy: string,
+    options?: ErrorOptions,
+  ) {
+    super(
+      `TensorFlow cannot use GPU ${gpu.id} (${gpu.name}): ${reason}. ${remedy}, or pass --device=cpu to compute on the CPU.`,
+      options,
+    );
+  }
+}

@@ -25,6 +25,7 @@ export {
 export { processorHasBf16 } from './hardware/bf16.ts';
 export { type ProductChain, productRate } from './product-rate.ts';
 export { gpusOf, startRuntime, type Device, type Runtime, type RuntimeOptions } from './runtime.ts';
+export { locateTensorflow, mayUseTf32, startTensorflow } from './start-tensorflow.ts';
 export { tensorflowEngine } from './tensorflow-engine.ts';
 export { float32BitInProduct } from './tf32-check.ts';
 export { isCpuBuild, locateRuntime, type RuntimeLocation } from './install/location.ts';

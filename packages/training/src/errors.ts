@@ -78,3 +78,27 @@ export class AllReduceCheckError extends TrainingError {
     );
   }
 }
+
+export interface DataProblem {
+  readonly code:
+    | 'CIRCLET_DATA_NO_POSITIVES'
+    | 'CIRCLET_DATA_ONE_IMAGE_PER_CLASS'
+    | 'CIRCLET_DATA_TOO_FEW_CLASSES'
+    | 'CIRCLET_DATA_TOO_FEW_IMAGES';
+  /** The cause and a way out. */
+  readonly text: string;
+}
+
+/** The recipe cannot train on this data. The message lists all problems, and the code is that of the first. */
+export class TrainingDataError extends CircletError {
+  readonly code: DataProblem['code'];
+
+  /** @param warnings What would not stop the run, but is best fixed along with the problems. */
+  constructor(problems: readonly DataProblem[], warnings: readonly string[]) {
+    const lines = [...problems.map(({ text }) => text), ...warnings];
+    super(
+      `the recipe cannot train on this data:${lines.map((line) => `${lines.length === 1 ? ' ' : '\n  '}${line}`).join('')}`,
+    );
+    this.code = problems[0]?.code ?? 'CIRCLET_DATA_NO_POSITIVES';
+  }
+}

@@ -1,4 +1,4 @@
-import { WorkerUsageError } from '@circlet/inference/errors';
+import { WorkerUsageError } from '@circlet/common';
 import { isIPv6Address, MAX_CONTROL_BYTES } from '@circlet/protocol';
 import { heartbeat, type JoinToken } from '@circlet/security';
 import { Dealer } from 'zeromq';

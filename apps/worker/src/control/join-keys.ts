@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { WorkerUsageError } from '@circlet/inference/errors';
+import { WorkerUsageError } from '@circlet/common';
 import { decodeJoinToken, type JoinToken, readPrivateFile } from '@circlet/security';
 
 export interface JoinTokenSources {

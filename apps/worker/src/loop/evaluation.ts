@@ -8,13 +8,12 @@ import {
   type Embedded,
   type EmbeddingOptions,
   embedItems,
-  type HeldOut,
   pixelKeeper,
   scoreUnseen,
-  type TrainingData,
 } from '@circlet/inference';
 import { type ControlBodies, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
 import type { Trainer } from '@circlet/training';
+import type { HeldOut, TrainingData } from '@circlet/training/loader';
 
 interface HeldOutOptions extends Required<EmbeddingOptions> {
   /**

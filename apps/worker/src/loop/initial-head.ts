@@ -1,8 +1,8 @@
 import type { Group } from '@circlet/collective';
 import { imageLoader, type Item, sampleEachClass } from '@circlet/data';
-import type { TrainingData } from '@circlet/inference';
 import type { Recipe } from '@circlet/recipe';
 import { initializeHeadFromEmbeddings, type Trainer } from '@circlet/training';
+import type { TrainingData } from '@circlet/training/loader';
 
 const DEFAULT_IMAGES_PER_CLASS = 4;
 

@@ -1,5 +1,5 @@
-import type { TrainingData } from '@circlet/inference';
 import type { StepBallot, Trainer, Vote } from '@circlet/training';
+import type { TrainingData } from '@circlet/training/loader';
 import type { Checkpoints } from '../checkpoint/checkpoints.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { WorkerUsageError } from '@circlet/inference/errors';
+import { WorkerUsageError } from '@circlet/common';
 import { type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
 import type { Registry } from 'prom-client';
 

@@ -1,7 +1,7 @@
 import type { RetrievalScores } from '@circlet/evaluation';
-import type { TrainingData } from '@circlet/inference';
 import { secondsWaited } from '@circlet/prediction';
 import type { Recipe } from '@circlet/recipe';
+import type { TrainingData } from '@circlet/training/loader';
 import type { ControlLink } from '../control/control-link.ts';
 import { scoresMessage } from '../loop/evaluation.ts';
 import type { StepResult } from '../loop/step-result.ts';

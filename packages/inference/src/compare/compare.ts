@@ -1,11 +1,11 @@
 import { readFileSync, statSync } from 'node:fs';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
+import { WorkerUsageError } from '@circlet/common';
 import { formatErrorRates, formatPairCounts, type Threshold } from '@circlet/common/threshold';
 import { bytesDecoder, MAX_IMAGE_BYTES } from '@circlet/data';
 import { unitEmbeddings } from '@circlet/evaluation';
-import { shapeOf } from '../data/recipe-options.ts';
-import { locateTensorflow } from '../device/start-tensorflow.ts';
-import { WorkerUsageError } from '../errors.ts';
+import { locateTensorflow } from '@circlet/tensorflow';
+import { shapeOf } from '@circlet/training/loader';
 import { whole } from '../integer-flag.ts';
 import { findModel, loadModel, readEmbeddingTensors } from '../open-model.ts';
 import { type Comparison, decide, decisionRule, type ThresholdChoice } from './decide.ts';

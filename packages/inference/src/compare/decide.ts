@@ -1,5 +1,5 @@
+import { WorkerUsageError } from '@circlet/common';
 import { formatRate, MIN_FALSE_ACCEPTS, type OperatingPoint, type Threshold } from '@circlet/common/threshold';
-import { WorkerUsageError } from '../errors.ts';
 
 /** The user's choice of a threshold, as text. Without one, the model's balanced threshold applies. */
 export interface ThresholdChoice {

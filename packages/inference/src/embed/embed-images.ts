@@ -1,12 +1,11 @@
 import { type ImageDataset, type ImageLoader, imageLoader, type ImageShape, type Item } from '@circlet/data';
 import { unitEmbeddings } from '@circlet/evaluation';
 import type { Recipe } from '@circlet/recipe';
-import { usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
+import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import type { Trainer } from '@circlet/training';
-import { withMirrorImages } from '../data/mirror-images.ts';
-import { rowsAt } from '../data/rows-at.ts';
-import { shapeOf } from '../data/recipe-options.ts';
-import { decodersThatFit } from '../device/decoders.ts';
+import { shapeOf } from '@circlet/training/loader';
+import { withMirrorImages } from './mirror-images.ts';
+import { rowsAt } from './rows-at.ts';
 import type { EmbeddedItem } from './layout.ts';
 
 // Shapes: B = embedded images of a block, D = dimension.

@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { readable } from '@circlet/common';
 import type { LabelFlags } from '@circlet/data';
-import { readable } from '@circlet/protocol';
-import { locateTensorflow } from '../device/start-tensorflow.ts';
+import { locateTensorflow } from '@circlet/tensorflow';
+import { pluginOptionsOf } from '@circlet/training/loader';
 import { whole } from '../integer-flag.ts';
-import { pluginOptionsOf } from '../data/recipe-options.ts';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
 import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
-import { type EmbeddedBlock, embedDataset } from './embed-images.ts';
+import { embedDataset, type EmbeddedBlock } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, placeOf } from './open-images.ts';

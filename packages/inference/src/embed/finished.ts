@@ -1,8 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncFolder } from '@circlet/common';
-import { WorkerUsageError } from '../errors.ts';
+import { syncFolder, WorkerUsageError } from '@circlet/common';
 import { differenceOf, type EmbeddingFiles, type EmbeddingsAbout, type EmbeddingSettings, readAbout } from './about.ts';
 
 /** Files in the folder of what is not finished. The description is there when all others are whole, and only then. */

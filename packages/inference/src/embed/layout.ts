@@ -1,4 +1,4 @@
-import { WorkerUsageError } from '../errors.ts';
+import { WorkerUsageError } from '@circlet/common';
 import { NPY_HEADER_BYTES, npyHeader } from './npy.ts';
 import { SAFETENSORS_HEADER_BYTES, safetensorsHeader } from './safetensors.ts';
 

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { WorkerUsageError } from '@circlet/common';
 import {
   type ImageDataset,
   type LabelFlags,
@@ -11,7 +12,6 @@ import {
 import { activePlugins } from '@circlet/plugins';
 import { DATA_KINDS } from '@circlet/recipe';
 import { isS3Url } from '@circlet/storage';
-import { WorkerUsageError } from '../errors.ts';
 
 export interface LinkFlags {
   /** Links in a folder of images may lead out of it. */

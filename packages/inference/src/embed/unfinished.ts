@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { WorkerUsageError } from '@circlet/common';
 import { READER_VERSION, type ReaderVersion } from '@circlet/data';
-import { EmbeddingsDamagedError, EmbeddingsWriteError, WorkerUsageError } from '../errors.ts';
+import { EmbeddingsDamagedError, EmbeddingsWriteError } from '../errors.ts';
 import {
   ABOUT_FORMAT,
   differenceOf,
@@ -22,8 +23,8 @@ import {
   freshProgress,
   readProgress,
   type SavedProgress,
-  writeProgress,
   writeJson,
+  writeProgress,
 } from './saved-progress.ts';
 
 /** A file of embeddings in the making: killed at any time, it goes on where it last saved. */

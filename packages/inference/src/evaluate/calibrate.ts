@@ -1,11 +1,11 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { writeModelThreshold } from '@circlet/checkpoint';
+import { WorkerUsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
 import type { DatasetPairs, ImageDataset, Item } from '@circlet/data';
 import { calibrateThreshold, calibrateThresholdOnPairs } from '@circlet/evaluation';
-import { type Embedded, labelled } from '../data/embed-items.ts';
-import { WorkerUsageError } from '../errors.ts';
+import { type Embedded, labelled } from '../embed/embed-items.ts';
 import { maybeCamerasOf } from './measured-items.ts';
 
 /**

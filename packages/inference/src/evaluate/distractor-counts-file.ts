@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { WorkerUsageError } from '@circlet/common';
 import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
-import { WorkerUsageError } from '../errors.ts';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
 import { writeOutput } from './output-file.ts';
 

@@ -1,3 +1,4 @@
+import { WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import {
   countDistractors,
@@ -9,8 +10,7 @@ import {
   mergeDistractorCounts,
   mustCountAll,
 } from '@circlet/evaluation';
-import { labelled } from '../data/embed-items.ts';
-import { WorkerUsageError } from '../errors.ts';
+import { labelled } from '../embed/embed-items.ts';
 import { readCounts, writeCounts } from './distractor-counts-file.ts';
 import { itemsOfPart } from './measured-items.ts';
 import { mustBeWritable } from './output-file.ts';

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { WorkerUsageError } from '@circlet/common';
 import {
   countTrainedClasses,
   evaluatedParts,
@@ -13,9 +14,8 @@ import {
 } from '@circlet/data';
 import { activePlugins } from '@circlet/plugins';
 import { mustBeDefined, type Recipe } from '@circlet/recipe';
-import { datasetOptionsOf, pluginOptionsOf } from '../data/recipe-options.ts';
+import { datasetOptionsOf, pluginOptionsOf } from '@circlet/training/loader';
 import { dataKind } from '../embed/open-images.ts';
-import { WorkerUsageError } from '../errors.ts';
 
 /** The flags that decide which images are evaluated, and with which labels. */
 export interface DataSelection {

@@ -1,6 +1,6 @@
 import { evaluatedParts, type ImageDataset, type Part } from '@circlet/data';
-import type { Embedded } from '../data/embed-items.ts';
-import { rowsAt } from '../data/rows-at.ts';
+import type { Embedded } from '../embed/embed-items.ts';
+import { rowsAt } from '../embed/rows-at.ts';
 
 // Shapes: N = embedded images, D = dimension.
 

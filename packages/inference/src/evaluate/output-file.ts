@@ -1,6 +1,5 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
-import { replaceFileSync } from '@circlet/common';
-import { WorkerUsageError } from '../errors.ts';
+import { replaceFileSync, WorkerUsageError } from '@circlet/common';
 
 /** Writes the file that a flag such as `--gallery` asks for. @throws WorkerUsageError */
 export function writeOutput(flag: string, path: string, content: string | Uint8Array): void {

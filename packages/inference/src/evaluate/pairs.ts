@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
-import { decodeText } from '@circlet/common';
+import { decodeText, WorkerUsageError } from '@circlet/common';
 import { type DatasetPairs, type ImageDataset, parsePathPairs } from '@circlet/data';
 import {
   evaluateListedPairs,
@@ -10,7 +10,6 @@ import {
   PairListError,
   parsePairList,
 } from '@circlet/evaluation';
-import { WorkerUsageError } from '../errors.ts';
 import { pathPairs } from './path-pairs.ts';
 import type { Protocol, Scoring } from './scoring.ts';
 import { videoPairs } from './video-pairs.ts';

@@ -1,5 +1,5 @@
+import { WorkerUsageError } from '@circlet/common';
 import type { ReRanking } from '@circlet/evaluation';
-import { WorkerUsageError } from '../errors.ts';
 
 /** `1,10,100`. @throws WorkerUsageError */
 export function kList(text: string | undefined): number[] | undefined {

@@ -1,4 +1,4 @@
-import { readable } from '@circlet/common';
+import { readable, WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import {
   type CameraEmbeddings,
@@ -7,8 +7,7 @@ import {
   type ReIdentificationScores,
   type ReRanking,
 } from '@circlet/evaluation';
-import { type Embedded, labelled, labelsOf } from '../data/embed-items.ts';
-import { WorkerUsageError } from '../errors.ts';
+import { type Embedded, labelled, labelsOf } from '../embed/embed-items.ts';
 import { distractorsProtocol } from './distractors-protocol.ts';
 import { maybeCamerasOf, measuredItems, queriesAndGallery } from './measured-items.ts';
 import { ownPairs, pairsProtocol } from './pairs.ts';

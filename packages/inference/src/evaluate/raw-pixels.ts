@@ -1,6 +1,6 @@
 import { rawPixelEmbeddings } from '@circlet/evaluation';
-import type { Embedded } from '../data/embed-items.ts';
-import type { TrainingData } from '../data/training-data.ts';
+import type { TrainingData } from '@circlet/training/loader';
+import type { Embedded } from '../embed/embed-items.ts';
 
 /** Pixels, as float32, that may be held in memory: 1 GiB. */
 const MOST_VALUES = 2 ** 28;

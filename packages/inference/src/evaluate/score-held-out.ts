@@ -1,6 +1,6 @@
 import type { ImageDataset } from '@circlet/data';
 import { evaluateRetrieval, type RetrievalScores } from '@circlet/evaluation';
-import { type Embedded, labelled } from '../data/embed-items.ts';
+import { type Embedded, labelled } from '../embed/embed-items.ts';
 import { maybeCamerasOf, queriesAndGallery } from './measured-items.ts';
 import { engineSimilarity } from './similarity.ts';
 

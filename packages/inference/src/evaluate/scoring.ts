@@ -8,7 +8,7 @@ import type {
   TemplateVerificationScores,
   VerificationScores,
 } from '@circlet/evaluation';
-import type { Embedded } from '../data/embed-items.ts';
+import type { Embedded } from '../embed/embed-items.ts';
 
 /** What is told of a part: its scores are those of all. */
 export interface CountedPart {

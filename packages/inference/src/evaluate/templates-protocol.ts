@@ -1,16 +1,16 @@
+import { WorkerUsageError } from '@circlet/common';
 import { readIdentification, readIjbImages, readTemplatePairs, type TemplateSubjects } from '@circlet/data';
 import {
   evaluateIdentification,
   evaluateTemplatePairs,
   type IdentificationScores,
   type LabelledEmbeddings,
-  type TemplateEmbeddings,
   templateEmbeddings,
+  type TemplateEmbeddings,
   type TemplateOptions,
   type TemplateVerificationScores,
 } from '@circlet/evaluation';
-import { rowsAt } from '../data/rows-at.ts';
-import { WorkerUsageError } from '../errors.ts';
+import { rowsAt } from '../embed/rows-at.ts';
 import type { Printable, Protocol, ProtocolInput } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 

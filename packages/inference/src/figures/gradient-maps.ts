@@ -1,6 +1,5 @@
 import { amSoftmaxLoss, classCircleLoss, type ClassLevelLoss, tripletLoss } from '@circlet/loss';
-import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
-import { locateTensorflow, startTensorflow } from '../device/start-tensorflow.ts';
+import { type Engine, locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { classGradients, pairGradients, type State, type ToyGradients } from './toy-gradients.ts';
 

@@ -1,10 +1,10 @@
 import { existsSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { isCount } from '@circlet/common';
+import { isCount, WorkerUsageError } from '@circlet/common';
 import { embeddingFiles, type EmbeddingsAbout, fieldsOf, metadataOf, readAbout } from '../embed/about.ts';
 import { jsonLines } from '../embed/json-lines.ts';
 import { type EmbeddedItem, LAYOUTS } from '../embed/layout.ts';
-import { EmbeddingsDamagedError, WorkerUsageError } from '../errors.ts';
+import { EmbeddingsDamagedError } from '../errors.ts';
 
 // Shapes: G = rows of a block, D = dimension.
 

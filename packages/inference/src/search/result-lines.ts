@@ -1,4 +1,4 @@
-import { readable } from '@circlet/protocol';
+import { readable } from '@circlet/common';
 import type { SearchResult } from './search-queries.ts';
 
 const MOST_NAME = 200;

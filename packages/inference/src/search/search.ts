@@ -1,14 +1,14 @@
 import { resolve } from 'node:path';
+import { WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
+import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
-import { locateTensorflow } from '../device/start-tensorflow.ts';
+import { pluginOptionsOf } from '@circlet/training/loader';
 import type { EmbedDependencies } from '../embed/embed.ts';
 import { embedDataset, type EmbedDatasetOptions } from '../embed/embed-images.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
 import { dataKind, type LinkFlags, openImages } from '../embed/open-images.ts';
 import { count } from '../embed/progress-line.ts';
-import { pluginOptionsOf } from '../data/recipe-options.ts';
-import { WorkerUsageError } from '../errors.ts';
 import { mustBeWritable } from '../evaluate/output-file.ts';
 import { whole } from '../integer-flag.ts';
 import { MAX_SEARCH_RESULTS } from '../limits.ts';

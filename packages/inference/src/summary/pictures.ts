@@ -6,9 +6,9 @@ import {
   retrievalExtremes,
   type SimilarityBlock,
 } from '@circlet/evaluation';
-import type { Embedded } from '../data/embed-items.ts';
-import { rowsAt } from '../data/rows-at.ts';
-import type { TrainingData } from '../data/training-data.ts';
+import type { TrainingData } from '@circlet/training/loader';
+import type { Embedded } from '../embed/embed-items.ts';
+import { rowsAt } from '../embed/rows-at.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
 
 // Shapes: N = embedded images, S = images of the map, D = dimension.

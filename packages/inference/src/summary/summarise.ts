@@ -1,20 +1,19 @@
+import { WorkerUsageError } from '@circlet/common';
 import { imageLoader, openDataset, splitDataset } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
+import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
-import { type Embedded, embedItems, labelsOf } from '../data/embed-items.ts';
-import { featureCache } from '../data/feature-cache.ts';
-import { datasetOptionsOf, shapeOf } from '../data/recipe-options.ts';
-import { locateTensorflow } from '../device/start-tensorflow.ts';
+import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
+import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
 import { progressTeller } from '../embed/progress-line.ts';
-import { WorkerUsageError } from '../errors.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { putInitialWeights } from '../load-pretrained.ts';
 import { findModel, modelHash, putWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
-import { type PairScores, pairScores } from './pair-scores.ts';
-import { type Gallery, gallery, type ImageMap, imageMap } from './pictures.ts';
+import { pairScores, type PairScores } from './pair-scores.ts';
+import { gallery, type Gallery, type ImageMap, imageMap } from './pictures.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
 
 /** What a report needs of a model's embeddings, worked out once. */

@@ -1,8 +1,9 @@
 // What a host offers to a training. Nothing here loads TensorFlow or tfjs, so the installer and the coordinator can import it.
-export { DeviceError } from '../errors.ts';
+export { DeviceError, GpuUnusableError } from '../errors.ts';
 export { processorFlags } from '../processor-flags.ts';
 export { gpuHasBf16, hasNativeBf16, x86HasBf16 } from './bf16.ts';
 export { type CgroupLimits, cgroupLimits, usableCores, usableMemoryBytes } from './cgroup.ts';
+export { decodersThatFit, defaultDecoders } from './decoders.ts';
 export {
   chooseGpus,
   DEVICE_CHOICES,
@@ -13,3 +14,4 @@ export {
   listGpus,
 } from './gpus.ts';
 export { type Gpu, installedGpus, runNvidiaSmi } from './nvidia-smi.ts';
+export { selectDevice, type SelectedDevice, selectedDevice, type SelectOptions } from './select-device.ts';

@@ -1,7 +1,8 @@
 import { type ImageDataset, pictureSheet } from '@circlet/data';
 import type { SimilarityBlock } from '@circlet/evaluation';
-import type { Embedded, TrainingData } from '@circlet/inference';
+import type { Embedded } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
+import type { TrainingData } from '@circlet/training/loader';
 
 // Shapes: N = images with an embedding; D = dimension; Q = queries.
 

@@ -1,6 +1,6 @@
 import type { ImageBatch, ImageDataset } from '@circlet/data';
 import { expect, it } from 'vitest';
-import { featureCaches } from '../src/data/feature-caches.ts';
+import { featureCaches } from '../../src/loader/feature-caches.ts';
 
 it('keeps features through a resize, and computes further ones with the new trainer', async () => {
   const images = {} as ImageDataset;

@@ -1,13 +1,8 @@
 import { cpus, totalmem } from 'node:os';
-import {
-  chooseGpus,
-  type Gpu,
-  gpuEnvironment,
-  isDeviceChoice,
-  usableCores,
-  usableMemoryBytes,
-} from '@circlet/tensorflow/hardware';
-import { WorkerUsageError } from '../errors.ts';
+import { WorkerUsageError } from '@circlet/common';
+import { chooseGpus, gpuEnvironment, isDeviceChoice } from './gpus.ts';
+import type { Gpu } from './nvidia-smi.ts';
+import { usableCores, usableMemoryBytes } from './cgroup.ts';
 import { claimAssignedGpu, claimFreeGpu } from './gpu-claim.ts';
 
 /** What this process computes on. A process has one, because CUDA reads its environment once. */

@@ -1,6 +1,7 @@
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DeviceError, type Gpu } from '@circlet/tensorflow/hardware';
+import { DeviceError } from '../errors.ts';
+import type { Gpu } from './nvidia-smi.ts';
 
 // A worker claims a GPU by listening on an abstract Unix socket named after the GPU's UUID. The kernel grants a name to one
 // process at a time and frees it when that process ends, however it ends. Claims hold across users and runs, within one

@@ -1,5 +1,6 @@
 import { type ImageDataset, type ImageLoader, placeOfStep, type PlannedSampler } from '@circlet/data';
-import type { RankShards, TrainingBatch } from '@circlet/training';
+import type { RankShards } from '../plan/micro-batch-plan.ts';
+import type { TrainingBatch } from '../trainer.ts';
 import type { FeatureCache } from './feature-cache.ts';
 import { type ReplacedImage, replacedImages } from './replaced-images.ts';
 

@@ -4,13 +4,11 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { applyOverrides, parseRecipe, presetText } from '@circlet/recipe';
-import type { Gpu } from '@circlet/tensorflow/hardware';
 import { describe, expect, it } from 'vitest';
-import { openTrainingData } from '../src/data/training-data.ts';
-import { defaultDecoders } from '../src/device/decoders.ts';
-import { claimAssignedGpu, claimFreeGpu } from '../src/device/gpu-claim.ts';
-import { bindToCpus, numaBindingOf } from '../src/device/numa.ts';
+import type { Gpu } from '../src/hardware/nvidia-smi.ts';
+import { defaultDecoders } from '../src/hardware/decoders.ts';
+import { claimAssignedGpu, claimFreeGpu } from '../src/hardware/gpu-claim.ts';
+import { bindToCpus, numaBindingOf } from '../src/hardware/numa.ts';
 
 const isLinux = process.platform === 'linux';
 
@@ -50,7 +48,7 @@ describe.runIf(isLinux)('GPU claims', () => {
 
   it('end with a process that is killed', async () => {
     const gpus = newGpus(1);
-    const module = new URL('../dist/device/gpu-claim.js', import.meta.url).href;
+    const module = new URL('../dist/hardware/gpu-claim.js', import.meta.url).href;
     const script = `await (await import('${module}')).claimFreeGpu(${JSON.stringify(gpus)}); console.log(); process.stdin.resume();`;
     const holder = spawn(process.execPath, ['--input-type=module', '-e', script], { env: {} });
     await once(holder.stdout, 'data');
@@ -89,28 +87,6 @@ describe('decoder processes', () => {
       defaultDecoders({ gpu, cores, memoryBytes, numaNode: null });
     expect([count(1), count(12), count(128), count(128, 4e9)]).toEqual([1, 3, 8, 2]);
     expect(defaultDecoders({ gpu: null, cores: 64, memoryBytes: 1e11, numaNode: null })).toBe(1);
-  });
-
-  it('do not change the batches', async () => {
-    const image = (seed: number): Buffer =>
-      Buffer.concat([Buffer.from('P6 8 8 255\n'), Buffer.from(Array.from({ length: 192 }, (_, at) => at * seed))]);
-    using images = folderWith(
-      Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`class${at % 4}/${at}.ppm`, image(at + 1)])),
-    );
-    const recipe = applyOverrides(parseRecipe(presetText('emoji-quickstart')), {
-      'data.unseenEvery': 0,
-      'data.unseenBy': 'class',
-      'data.sampler': { P: 4, K: 2 },
-      'batch.global': 8,
-    });
-    const batchesWith = async (decoders: number): Promise<unknown[]> => {
-      await using data = await openTrainingData(recipe, images.path, 2, undefined, decoders);
-      data.deal({ first: 0, count: 2 });
-      const batches = [];
-      for (let position = 0; position < 12; position++) batches.push(await data.batches(position));
-      return batches;
-    };
-    expect(await batchesWith(3)).toEqual(await batchesWith(1));
   });
 });
 

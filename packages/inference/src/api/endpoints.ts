@@ -1,8 +1,10 @@
 import type { Threshold } from '@circlet/common/threshold';
 import type { BytesDecoder, ImageShape } from '@circlet/data';
 import { unitEmbeddings } from '@circlet/evaluation';
-import { decide, decisionRule, mirrorImages, type ResidentIndex } from '@circlet/inference/serving';
 import type { Trainer } from '@circlet/training';
+import { decide, decisionRule } from '../compare/decide.ts';
+import { mirrorImages } from '../embed/mirror-images.ts';
+import type { ResidentIndex } from '../search/resident-index.ts';
 import { batcher } from './batcher.ts';
 import type { ApiMetrics } from './instruments.ts';
 import { MAX_NEIGHBOURS } from './limits.ts';

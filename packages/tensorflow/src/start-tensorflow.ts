@@ -1,18 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { commandLine, programPath } from '@circlet/common';
-import { readable } from '@circlet/protocol';
-import {
-  gpusOf,
-  isCpuBuild,
-  locateRuntime,
-  type Runtime,
-  type RuntimeLocation,
-  startRuntime,
-} from '@circlet/tensorflow';
-import { type Gpu, gpuHasBf16 } from '@circlet/tensorflow/hardware';
-import { GpuUnusableError } from '../errors.ts';
-import { selectedDevice } from './select-device.ts';
+import { commandLine, programPath, readable } from '@circlet/common';
+import { gpusOf, type Runtime, startRuntime } from './runtime.ts';
+import { isCpuBuild, locateRuntime, type RuntimeLocation } from './install/location.ts';
+import type { Gpu } from './hardware/nvidia-smi.ts';
+import { gpuHasBf16 } from './hardware/bf16.ts';
+import { GpuUnusableError } from './errors.ts';
+import { selectedDevice } from './hardware/select-device.ts';
 
 export interface StartOptions {
   readonly directory: string;

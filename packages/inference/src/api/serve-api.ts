@@ -1,20 +1,15 @@
 import { once } from 'node:events';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
+import { WorkerUsageError } from '@circlet/common';
 import { bytesDecoder, DecoderStartError } from '@circlet/data';
-import { findModel, locateTensorflow } from '@circlet/inference';
-import { WorkerUsageError } from '@circlet/inference/errors';
-import { whole } from '@circlet/inference/integer-flag';
-import {
-  decodersThatFit,
-  loadModel,
-  loadResidentIndex,
-  modelHash,
-  readEmbeddingTensors,
-  shapeOf,
-} from '@circlet/inference/serving';
 import { isLoopback, pageAccess } from '@circlet/security';
-import { usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
+import { locateTensorflow } from '@circlet/tensorflow';
+import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
+import { shapeOf } from '@circlet/training/loader';
 import { collectDefaultMetrics } from 'prom-client';
+import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
+import { whole } from '../integer-flag.ts';
+import { loadResidentIndex } from '../search/resident-index.ts';
 import { modelEndpoints } from './endpoints.ts';
 import { apiMetrics } from './instruments.ts';
 import { startApiServer } from './server.ts';

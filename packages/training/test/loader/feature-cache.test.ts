@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { featureCache } from '../src/data/feature-cache.ts';
+import { featureCache } from '../../src/loader/feature-cache.ts';
 
 /** An image is one pixel that holds its index, and image 7 is corrupt and replaced by image 8. */
 function cacheOfIndices() {

@@ -1,9 +1,11 @@
 import type { ImageDataset, Loader } from '@circlet/data';
-import type { Trainer } from '@circlet/training';
-import type { EmbeddingOptions } from './embed-items.ts';
-import { type FeatureCache, featureCache } from './feature-cache.ts';
+import type { Trainer } from '../trainer.ts';
+import { featureCache, type FeatureCache } from './feature-cache.ts';
 
-export interface FillOptions extends Required<EmbeddingOptions> {
+export interface FillOptions {
+  readonly signal: AbortSignal;
+  /** Receives the fraction of the work that is done. */
+  readonly onShare: (fraction: number) => void;
   /** Ends the work early, because the run will stop after its next step. */
   readonly isStopped: () => boolean;
 }

@@ -1,3 +1,4 @@
+import type { JsonValue } from '@circlet/checkpoint';
 import {
   type DatasetSplit,
   type ImageBatch,
@@ -11,7 +12,7 @@ import {
   type SamplerState,
 } from '@circlet/data';
 import { type Recipe, totalSteps } from '@circlet/recipe';
-import type { JsonValue, Trainer, TrainingBatch } from '@circlet/training';
+import type { Trainer, TrainingBatch } from '../trainer.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';

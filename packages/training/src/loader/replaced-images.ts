@@ -1,8 +1,13 @@
 import type { Item } from '@circlet/data';
-import type { ControlBodies } from '@circlet/protocol';
 
-/** A broken image, its place in the global order since the start of training, and what was trained there instead. */
-export type ReplacedImage = ControlBodies['imagesReplaced']['images'][number];
+/** A corrupt image, and the image that was trained in its place. */
+export interface ReplacedImage {
+  /** The position in the global sample order since the start of training. */
+  readonly position: number;
+  readonly image: string;
+  readonly replacement: string;
+  readonly reason: string;
+}
 
 /**
  * Compares what a shard asked for with what it got.

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseRecipe } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { replacedImages } from '../src/data/replaced-images.ts';
-import { openTrainingData } from '../src/data/training-data.ts';
+import { replacedImages } from '../../src/loader/replaced-images.ts';
+import { openTrainingData } from '../../src/loader/training-data.ts';
 
 const items = ['a', 'b', 'c', 'd'].map((id) => ({ id }));
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { applyOverrides, type OverrideValue, parseRecipe } from '@circlet/recipe';
 import { afterAll, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
-import { openTrainingData } from '../src/data/training-data.ts';
+import { failure, naming } from '../../../../vitest.matchers.ts';
+import { openTrainingData } from '../../src/loader/training-data.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'circlet-checks-'));
 afterAll(() => rmSync(root, { recursive: true }));

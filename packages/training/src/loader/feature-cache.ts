@@ -1,5 +1,5 @@
 import type { Loader } from '@circlet/data';
-import type { Trainer, TrainingBatch } from '@circlet/training';
+import type { Trainer, TrainingBatch } from '../trainer.ts';
 
 /** Images are decoded and passed through the backbone in blocks of this size. */
 const BLOCK = 64;

@@ -1,0 +1,1 @@
+export { selectDevice, type SelectedDevice, selectedDevice, type SelectOptions } from '@circlet/tensorflow/hardware';
