@@ -41,7 +41,15 @@ async function joined(members: readonly boolean[], standings = members.map(initi
     const keepEvidence = (seen: ReplicaEvidence): string => `evidence ${evidence.push(seen)}`;
     const none = () => Promise.reject(new Error('somebody has the state'));
     const standing = standings[rank] ?? initialRankState();
-    const care = { trainer, group, standing, ended, onDifference: () => undefined, keepEvidence };
+    const care = {
+      trainer,
+      group,
+      rankState: standing,
+      gpuName: '',
+      ended,
+      onDifference: () => undefined,
+      keepEvidence,
+    };
     const { settle } = replicaCheck(care);
     const how = { settle, restoreCheckpoint: none, initialize: none, onProgress: () => undefined };
     await syncRankState(standing, trainer, group, { ...record, rank, receivers: [holders.length] }, how).catch(

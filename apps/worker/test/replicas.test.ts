@@ -11,8 +11,7 @@ import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
 import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
 import { initialRankState } from '../src/elastic/rank-state.ts';
-import { replicaCheck, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
-import { replicaEvidence } from '../src/elastic/replica-evidence.ts';
+import { replicaCheck, replicaEvidence, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { type LoopExit, train } from '../src/loop/train.ts';
@@ -76,7 +75,15 @@ interface Training {
 
 async function training(
   numWorkers: number,
-  { flips = [], numReplicaSlices = 1 }: { readonly flips?: readonly Flip[]; readonly numReplicaSlices?: number } = {},
+  {
+    flips = [],
+    numReplicaSlices = 1,
+    gpuNames = [],
+  }: {
+    readonly flips?: readonly Flip[];
+    readonly numReplicaSlices?: number;
+    readonly gpuNames?: readonly string[];
+  } = {},
 ): Promise<Training> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-replicas-'));
   const lanes = await Promise.all(Array.from({ length: numWorkers }, () => bindLanes()));
@@ -132,7 +139,8 @@ async function training(
           replicas: replicaCheck({
             trainer,
             group,
-            standing: initialRankState(),
+            rankState: initialRankState(),
+            gpuName: gpuNames[rank] ?? '',
             ended: ended.signal,
             onDifference: (difference) => differences.push(difference),
             keepEvidence: replicaEvidence(sharedRunFolder(folder)),
@@ -254,6 +262,29 @@ describe('three workers', () => {
     }
     expect(weights[0]).toBe(weights[1]);
     expect(weights[2]).not.toBe(weights[0]);
+  });
+});
+
+describe('the message about a divergence', () => {
+  const twice = [2, 4].map((step) => ({ rank: 2, step, tensor: WEIGHT }));
+  it.each([
+    [
+      'two unlike GPUs',
+      ['A100', 'H100'],
+      [{ rank: 1, step: 2, tensor: WEIGHT }],
+      'likely cause is that the workers use different devices (A100, H100)',
+    ],
+    [
+      'the only GPU of its model',
+      ['A100', 'A100', 'H100'],
+      twice,
+      'likely cause is that the workers use different devices (A100, H100)',
+    ],
+    ['a GPU that disagrees with one of its own model', ['A100', 'H100', 'H100'], twice, "Test its host's RAM"],
+  ])('names the likely cause for %s', async (_what, gpuNames, flips, cause) => {
+    const { outcomes, evidence } = await training(gpuNames.length, { flips, gpuNames });
+    expect(outcomes.at(-1)).toMatchObject({ reason: { message: expect.stringContaining(cause) as string } });
+    expect(evidence[0]?.devices).toEqual(gpuNames);
   });
 });
 

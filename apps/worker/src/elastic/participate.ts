@@ -30,8 +30,7 @@ import { reportStepTiming } from '../telemetry/step-timing/report-step-timing.ts
 import { runMembership, type GenerationWork } from './run-membership.ts';
 import { formGroup } from './generation.ts';
 import { initialRankState, syncRankState, trainingPosition } from './rank-state.ts';
-import { type ReplicaCheck, replicaCheck } from './replica-check.ts';
-import { replicaEvidence } from './replica-evidence.ts';
+import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
 
 export interface ParticipateOptions {
   /** The address at which peers reach this host, or undefined if all peers are on this host. */
@@ -164,7 +163,8 @@ export async function participate(
         const check = replicaCheck({
           trainer: rankTrainer,
           group: formed,
-          standing: rankState,
+          rankState,
+          gpuName: worker.compute.gpuName,
           ended: signal,
           onDifference: (difference) => link.send('replicasDiffered', difference),
           keepEvidence: replicaEvidence(runFolder),

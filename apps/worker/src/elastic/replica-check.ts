@@ -1,47 +1,62 @@
+import { writeFile } from 'node:fs/promises';
+import { cpus } from 'node:os';
+import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
-import { compareReplicas, copyState, type ReplicaComparison, type TensorRange, type Trainer } from '@circlet/training';
+import {
+  broadcastJson,
+  compareReplicas,
+  copyState,
+  type ReplicaComparison,
+  type TensorRange,
+  type Trainer,
+} from '@circlet/training';
 import { ReplicasUndecidedError, ReplicaUnsoundError } from '../errors.ts';
 import type { RankState } from './rank-state.ts';
-import { judgeReplicas } from './replica-verdict.ts';
+import { judgeReplicas, type ReplicaVerdict } from './replica-verdict.ts';
 
 /**
- * Keeps the replicas of all ranks equal: what follows when hashes differ at a vote, before every checkpoint, and before somebody gets
- * a copy.
+ * Keeps the replicas (each rank's copy of the weights and the optimizer state) equal. The check runs when a step's commit flags show
+ * different hashes, before every checkpoint, and before the state is copied to a new worker.
  */
 export interface ReplicaCheck {
   /**
-   * Compares whole replicas and settles what differs. Every rank must call it at the same step.
+   * Compares the complete replicas, and overwrites a minority's with the majority's. Every rank must call it at the same step. It
+   * returns once all replicas are equal, or when another rank is quarantined.
    *
-   * @param newcomers ranks that have no replica yet, and no say. Default: none
-   * @returns once all replicas are equal, or on the others when a rank is set aside
-   * @throws ReplicaUnsoundError on a rank that differed again; ReplicasUndecidedError on all but newcomers where no majority agrees
+   * @param newcomers - The ranks that have no replica yet and are not compared. Default: none.
+   * @throws ReplicaUnsoundError on a rank that has diverged for the second time
+   * @throws ReplicasUndecidedError on all ranks but the newcomers if no majority agrees
    */
   settle(newcomers?: readonly number[]): Promise<void>;
 }
 
-export interface ReplicaCareDependencies {
+export interface ReplicaCheckDependencies {
   readonly trainer: Trainer;
   readonly group: Group;
-  /** Outlives the group: with more or fewer workers a bad memory is no better. */
-  readonly standing: Pick<RankState, 'healedAt'>;
+  /** This state outlives the process group, because a resize does not mend faulty memory. */
+  readonly rankState: Pick<RankState, 'healedAt'>;
+  /** The model of this worker's GPU, or '' if it trains on the CPU. */
+  readonly gpuName: string;
   readonly ended: AbortSignal;
-  /** Tells all who want to know of a difference; of one rank, because all see the same. */
+  /** Reports a divergence. Only rank 0 calls it, because all ranks see the same. */
   readonly onDifference: (difference: ControlBodies['replicasDiffered']) => void;
-  /** Writes what was seen into the run's folder. @returns the file's path */
+  /** Writes the evidence into the run's folder, and returns the file's path. */
   readonly keepEvidence: (evidence: ReplicaEvidence) => Promise<string>;
 }
 
-/** What a difference looked like, for whoever looks for its cause. */
+/** The record of a divergence, from which a user can find its cause. */
 export interface ReplicaEvidence {
   readonly format: 1;
   readonly step: number;
   readonly generation: number;
   readonly verdict: string;
-  /** Those of the verdict. */
+  /** The ranks that are healed or quarantined. */
   readonly ranks: readonly number[];
+  /** Each rank's GPU or CPU model. */
+  readonly devices: readonly string[];
   readonly numSlices: number;
-  /** The slices that differ, with what they are made of and the hashes by rank; a newcomer's is empty. */
+  /** The slices that differ, with their tensors and each rank's hash. A newcomer's hash is empty. */
   readonly slices: readonly {
     readonly slice: number;
     readonly tensors: readonly TensorRange[];
@@ -49,51 +64,37 @@ export interface ReplicaEvidence {
   }[];
 }
 
-/** A rank that differs twice within so many steps has no bad luck: it has a bad memory. */
+/** What each rank tells the others after a divergence. */
+interface RankReport {
+  readonly device: string;
+  readonly wasHealedLately: boolean;
+}
+
+/** A rank that diverges twice within this many steps is quarantined, because that is no longer a random bit flip. */
 const WINDOW_STEPS = 1_000;
 
-export function replicaCheck(dependencies: ReplicaCareDependencies): ReplicaCheck {
-  const { trainer, group, standing, ended, onDifference, keepEvidence } = dependencies;
+export function replicaCheck(dependencies: ReplicaCheckDependencies): ReplicaCheck {
+  const { trainer, group, rankState, gpuName, ended, onDifference, keepEvidence } = dependencies;
 
-  /** Whether each rank was healed within the window. */
-  const healedLately = async (): Promise<readonly boolean[]> => {
-    const own = Int32Array.of(trainer.step - standing.healedAt <= WINDOW_STEPS ? 1 : 0);
-    const counts = new Array<number>(group.size).fill(1);
-    const all = await group.allGather(own, counts, { name: 'healed lately', lane: 'urgent', signal: ended });
-    return [...all].map((flag) => flag === 1);
-  };
+  async function gatherReports(): Promise<RankReport[]> {
+    const local: RankReport = {
+      device: gpuName || (cpus()[0]?.model ?? process.arch),
+      wasHealedLately: trainer.step - rankState.healedAt <= WINDOW_STEPS,
+    };
+    const reports: RankReport[] = [];
+    for (let rank = 0; rank < group.size; rank++)
+      reports.push(await broadcastJson(group, rank, local, 'replica report', ended));
+    return reports;
+  }
 
-  return {
-    async settle(newcomers = []) {
-      if (group.size - newcomers.length <= 1) return;
-      const compare = (): Promise<ReplicaComparison> =>
-        compareReplicas(trainer, group, ended, (rank) => !newcomers.includes(rank));
-      const giveUp = ({ hashes }: ReplicaComparison): void => {
-        // It has nothing to say of it, and sees the others go.
-        if (newcomers.includes(group.rank)) return;
-        throw new ReplicasUndecidedError(trainer.step, hashes.map(fingerprint));
-      };
-      const comparison = await compare();
-      if (judge(comparison).kind === 'equal') return;
-      const verdict = judge(comparison, await healedLately());
-      const evidence = evidenceOf(verdict, comparison);
-      if (group.rank === 0) onDifference(differenceOf(evidence, await keepEvidence(evidence)));
-      if (verdict.kind === 'set aside' && verdict.ranks.includes(group.rank)) {
-        throw new ReplicaUnsoundError(group.rank, trainer.step, WINDOW_STEPS);
-      }
-      if (verdict.kind === 'undecided') return giveUp(comparison);
-      if (verdict.kind !== 'heal') return;
-      await copyState(trainer, group, verdict.source, verdict.ranks);
-      if (verdict.ranks.includes(group.rank)) standing.healedAt = trainer.step;
-      const healed = await compare();
-      if (judge(healed).kind !== 'equal') giveUp(healed);
-    },
-  };
-
-  function evidenceOf(verdict: ReturnType<typeof judge>, { step, hashes }: ReplicaComparison): ReplicaEvidence {
+  function evidenceOf(
+    verdict: ReplicaVerdict,
+    { step, hashes }: ReplicaComparison,
+    devices: readonly string[],
+  ): ReplicaEvidence {
     const { numSlices, tensorsOf } = trainer.replica;
     const differing = Array.from({ length: numSlices }, (_, slice) => slice).filter(
-      (slice) => new Set(hashes.flatMap((of) => of[slice] ?? [])).size > 1,
+      (slice) => new Set(hashes.flatMap((rankHashes) => rankHashes[slice] ?? [])).size > 1,
     );
     return {
       format: 1,
@@ -101,33 +102,96 @@ export function replicaCheck(dependencies: ReplicaCareDependencies): ReplicaChec
       generation: group.generation,
       verdict: verdict.kind,
       ranks: 'ranks' in verdict ? verdict.ranks : [],
+      devices,
       numSlices,
       slices: differing.map((slice) => ({
         slice,
         tensors: tensorsOf(slice),
-        hashes: hashes.map((of) => of[slice] ?? ''),
+        hashes: hashes.map((rankHashes) => rankHashes[slice] ?? ''),
       })),
     };
   }
+
+  return {
+    async settle(newcomers = []) {
+      if (group.size - newcomers.length <= 1) return;
+      const compare = (): Promise<ReplicaComparison> =>
+        compareReplicas(trainer, group, ended, (rank) => !newcomers.includes(rank));
+      const comparison = await compare();
+      if (judge(comparison).kind === 'equal') return;
+
+      const reports = await gatherReports();
+      const devices = reports.map(({ device }) => device);
+      const verdict = judge(comparison, reports);
+      const evidence = evidenceOf(verdict, comparison, devices);
+      if (group.rank === 0) onDifference(differenceOf(evidence, await keepEvidence(evidence)));
+      const giveUp = ({ hashes }: ReplicaComparison): void => {
+        // A newcomer has nothing to report. It stops when the others leave.
+        if (newcomers.includes(group.rank)) return;
+        throw new ReplicasUndecidedError(trainer.step, hashes.map(fingerprint), unlikeDevices(hashes, devices));
+      };
+      if (verdict.kind === 'set aside' && verdict.ranks.includes(group.rank)) {
+        throw new ReplicaUnsoundError(
+          group.rank,
+          trainer.step,
+          WINDOW_STEPS,
+          unlikeDevices(comparison.hashes, devices),
+        );
+      }
+      if (verdict.kind === 'undecided') return giveUp(comparison);
+      if (verdict.kind !== 'heal') return;
+      await copyState(trainer, group, verdict.source, verdict.ranks);
+      if (verdict.ranks.includes(group.rank)) rankState.healedAt = trainer.step;
+      const healed = await compare();
+      if (judge(healed).kind !== 'equal') giveUp(healed);
+    },
+  };
 }
 
-function judge({ hashes }: ReplicaComparison, healedLately: readonly boolean[] = []) {
+/** Returns a function that writes a file such as `replicas-step-000120.json`. A failed write must not hide the divergence itself. */
+export function replicaEvidence(runFolder: RunFolder): (evidence: ReplicaEvidence) => Promise<string> {
+  return (evidence) => {
+    const name = `replicas-step-${String(evidence.step).padStart(6, '0')}.json`;
+    return runFolder
+      .saveFile(name, (path) => writeFile(path, `${JSON.stringify(evidence, null, 2)}\n`))
+      .catch((error: Error) => `nowhere: ${error.message}`);
+  };
+}
+
+function judge({ hashes }: ReplicaComparison, reports: readonly RankReport[] = []): ReplicaVerdict {
   return judgeReplicas(
-    hashes.flatMap((of, rank) =>
-      of.length === 0 ? [] : [{ rank, fingerprint: of.join(), wasHealedLately: healedLately[rank] ?? false }],
+    hashes.flatMap((rankHashes, rank) =>
+      rankHashes.length === 0
+        ? []
+        : [{ rank, fingerprint: rankHashes.join(), wasHealedLately: reports[rank]?.wasHealedLately ?? false }],
     ),
   );
 }
 
-/** Short enough for a message: the XOR of a rank's hashes. */
-function fingerprint(hashes: readonly string[]): string {
-  if (hashes.length === 0) return 'none yet';
-  const all = hashes.reduce((sum, hash) => sum ^ BigInt(`0x${hash}`), 0n);
-  return all.toString(16).padStart(16, '0');
+/**
+ * Returns the workers' device models if they explain a divergence, and otherwise none. They explain it if all ranks with the same model
+ * agree: the optimizer's elementwise arithmetic (square roots, divisions, fused multiply-adds) may round differently on another model.
+ */
+function unlikeDevices(hashes: ReplicaComparison['hashes'], devices: readonly string[]): string[] {
+  const replicaByDevice = new Map<string, string>();
+  for (const [rank, device] of devices.entries()) {
+    const replica = hashes[rank]?.join() ?? '';
+    if (replica === '') continue;
+    if ((replicaByDevice.get(device) ?? replica) !== replica) return [];
+    replicaByDevice.set(device, replica);
+  }
+  return [...replicaByDevice.keys()];
 }
 
-/** Tensors that a message names; the evidence has them all. */
-const MOST_TENSORS = 8;
+/** Returns the XOR of a rank's hashes, which is short enough for a message. */
+function fingerprint(hashes: readonly string[]): string {
+  if (hashes.length === 0) return 'none yet';
+  const combined = hashes.reduce((sum, hash) => sum ^ BigInt(`0x${hash}`), 0n);
+  return combined.toString(16).padStart(16, '0');
+}
+
+/** A message names at most this many tensors. The evidence file lists them all. */
+const MAX_TENSORS_IN_MESSAGE = 8;
 
 function differenceOf(
   { step, verdict, ranks, numSlices, slices }: ReplicaEvidence,
@@ -140,7 +204,7 @@ function differenceOf(
     ranks: [...ranks],
     slices: slices.map(({ slice }) => slice),
     numSlices,
-    tensors: tensors.slice(0, MOST_TENSORS),
+    tensors: tensors.slice(0, MAX_TENSORS_IN_MESSAGE),
     evidence,
   };
 }

@@ -1,35 +1,35 @@
-/** What all ranks know of one of them when replicas are compared. */
+/** One rank's replica in a comparison. Every rank has the same list of these. */
 export interface ComparedReplica {
   readonly rank: number;
-  /** Equal for equal replicas. */
+  /** Equal replicas have equal fingerprints. */
   readonly fingerprint: string;
-  /** Whether it was healed within the window in which a second difference is one too many. */
+  /** Whether the rank was healed so recently that another divergence gets it quarantined. */
   readonly wasHealedLately: boolean;
 }
 
 export type ReplicaVerdict =
   | { readonly kind: 'equal' }
-  /** `ranks` get the state of `source`, which most ranks have. */
+  /** `ranks` receive the state of `source`, which belongs to the majority. */
   | { readonly kind: 'heal'; readonly ranks: readonly number[]; readonly source: number }
-  /** `ranks` differ again: their hosts are not to be trusted. */
+  /** `ranks` have diverged again, so they are quarantined. */
   | { readonly kind: 'set aside'; readonly ranks: readonly number[] }
-  /** Nobody can say who is right. */
+  /** No majority agrees. */
   | { readonly kind: 'undecided' };
 
 /**
- * Decides from the replicas of all ranks that have one who is wrong. Pure, so that all ranks decide alike.
+ * Decides which ranks have a wrong replica. The function is pure, so all ranks reach the same verdict.
  *
- * Only more than half of them are believed: with two workers, or with three that all differ, nobody is.
+ * A replica counts as correct only if more than half of the ranks have it. Two workers that differ have no majority.
  */
 export function judgeReplicas(replicas: readonly ComparedReplica[]): ReplicaVerdict {
-  const numBy = new Map<string, number>();
-  for (const { fingerprint } of replicas) numBy.set(fingerprint, (numBy.get(fingerprint) ?? 0) + 1);
-  if (numBy.size <= 1) return { kind: 'equal' };
-  const source = replicas.find(({ fingerprint }) => 2 * (numBy.get(fingerprint) ?? 0) > replicas.length);
+  const counts = new Map<string, number>();
+  for (const { fingerprint } of replicas) counts.set(fingerprint, (counts.get(fingerprint) ?? 0) + 1);
+  if (counts.size <= 1) return { kind: 'equal' };
+  const source = replicas.find(({ fingerprint }) => 2 * (counts.get(fingerprint) ?? 0) > replicas.length);
   if (source === undefined) return { kind: 'undecided' };
-  const others = replicas.filter(({ fingerprint }) => fingerprint !== source.fingerprint);
-  const again = others.filter(({ wasHealedLately }) => wasHealedLately);
-  return again.length > 0
-    ? { kind: 'set aside', ranks: again.map(({ rank }) => rank) }
-    : { kind: 'heal', ranks: others.map(({ rank }) => rank), source: source.rank };
+  const minority = replicas.filter(({ fingerprint }) => fingerprint !== source.fingerprint);
+  const repeated = minority.filter(({ wasHealedLately }) => wasHealedLately);
+  return repeated.length > 0
+    ? { kind: 'set aside', ranks: repeated.map(({ rank }) => rank) }
+    : { kind: 'heal', ranks: minority.map(({ rank }) => rank), source: source.rank };
 }
