@@ -1,6 +1,6 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
-import { noCycle } from './eslint.no-cycle.js';
+import { folderOrder, noCycle } from './eslint.no-cycle.js';
 
 /** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common` and `plugins`. */
 const mayImport = {
@@ -74,6 +74,32 @@ const mayImport = {
   circlet: ['coordinator', 'worker', 'recipe', 'backbone', 'loss', 'data', 'ops', 'training'],
 };
 
+/** The folders and files of apps/coordinator/src, from top to bottom. Each may import only those below it, types included. */
+const coordinatorFolders = [
+  ...['main', 'index', 'call-command', 'parsers', 'simulation'], // The entry points.
+  'commands', // One file for each command, with its flags and help.
+  'cli', // The flag parser, and flags that several commands share.
+  'operations', // The functions that both the commands and the library call.
+  'figures', // Plans and trains the runs of `circlet figures`.
+  'auto-recipe', // Chooses the recipe of `circlet train`.
+  'launchers', // Slurm, torchrun, MPI, Kubernetes and ssh.
+  'pretrained', // Fills a recipe from a pretrained model's configuration.
+  'job', // Runs one training job, and connects everything below.
+  'dashboard', // Serves the live dashboard.
+  'report', // Builds the HTML report from a run folder.
+  'failover', // The state from which another coordinator takes over.
+  'health', // Detects hangs, stragglers and collapsed embeddings.
+  'telemetry', // Prometheus metrics, TensorBoard, training curves and traces.
+  'output', // Terminal text and JSON logs.
+  'settings', // The effective recipe, the resume point and hardware defaults.
+  'processes', // Starts and stops worker processes, and handles signals.
+  'storage', // Mirrors runs to and from S3.
+  'security', // Keys and join tokens.
+  'run-folder', // The names of a run's files, and their readers and writers.
+  'membership', // The pure state machine of elastic training.
+  ...['caller', 'errors', 'error-codes', 'environment-variables'],
+];
+
 export default tseslint.config(
   { ignores: ['**/dist/**', '**/generated/**', '**/node_modules/**', '.nx/**', '**/runs/**'] },
   ...tseslint.configs.recommended,
@@ -121,9 +147,10 @@ export default tseslint.config(
   },
   {
     files: ['{packages,apps,tools}/*/src/**/*.ts'],
-    plugins: { circlet: { rules: { 'no-cycle': noCycle } } },
+    plugins: { circlet: { rules: { 'no-cycle': noCycle, 'folder-order': folderOrder } } },
     rules: { 'circlet/no-cycle': 'error' },
   },
+  { files: ['apps/coordinator/src/**/*.ts'], rules: { 'circlet/folder-order': ['error', coordinatorFolders] } },
   {
     // Apps parse process state once and pass options down; packages never look at it.
     files: ['packages/*/src/**/*.ts'],

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, relative, resolve } from 'node:path';
+import { basename, dirname, relative, resolve, sep } from 'node:path';
 import ts from 'typescript';
 
 /** Maps the text of a file to its imports, so that an edited file is scanned again and no other is. */
@@ -38,6 +38,36 @@ export const noCycle = {
         if (files === null) continue;
         const chain = files.map((file) => relative(dirname(filename), file)).join(' → ');
         context.report({ loc: sourceCode.getLocFromIndex(pos), messageId: 'cycle', data: { chain } });
+      }
+    },
+  }),
+};
+
+/**
+ * An ESLint rule that keeps the folders of one `src` in layers. Its option lists them from top to bottom, and each may import only
+ * those below it. A file directly in `src` is listed by its name without `.ts`.
+ */
+export const folderOrder = {
+  meta: {
+    type: 'problem',
+    schema: [{ type: 'array', items: { type: 'string' } }],
+    messages: {
+      unlisted: "'{{from}}' is not in the order of folders. Add it in eslint.config.js.",
+      upward: "'{{from}}' may not import '{{to}}', which is above it in eslint.config.js. Move the shared code down.",
+    },
+  },
+  create: (context) => ({
+    Program(node) {
+      const { filename, sourceCode } = context;
+      const [order] = context.options;
+      const root = filename.slice(0, filename.lastIndexOf(`${sep}src${sep}`)) + `${sep}src`;
+      const folderOf = (file) => basename(relative(root, file).split(sep)[0], '.ts');
+      const from = folderOf(filename);
+      if (!order.includes(from)) return context.report({ node, messageId: 'unlisted', data: { from } });
+      for (const { target, pos } of importsOf(filename, sourceCode.text)) {
+        const to = folderOf(target);
+        if (!order.slice(0, order.indexOf(from)).includes(to)) continue;
+        context.report({ loc: sourceCode.getLocFromIndex(pos), messageId: 'upward', data: { from, to } });
       }
     },
   }),

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { parserOf } from '../../apps/coordinator/src/cli/command.ts';
-import { COMMAND_NAMES, loadCommand } from '../../apps/coordinator/src/cli/commands.ts';
-import { overriddenRecipe, readRecipe, type RecipeFlags } from '../../apps/coordinator/src/cli/effective-recipe.ts';
+import { COMMAND_NAMES, loadCommand } from '../../apps/coordinator/src/commands.ts';
+import {
+  overriddenRecipe,
+  readRecipe,
+  type RecipeFlags,
+} from '../../apps/coordinator/src/settings/effective-recipe.ts';
 import { circletCommands, handWritten, read } from './support/markdown.ts';
 
 const commands = handWritten.flatMap((page) =>

@@ -1,2 +1,2 @@
-export { callCommand } from './cli/call-command.ts';
+export { callCommand } from './call-command.ts';
 export type { Report } from './output/report.ts';

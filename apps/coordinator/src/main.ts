@@ -2,7 +2,7 @@
 import { CIRCLET_VERSION, EXIT } from '@circlet/common';
 import { CommanderError } from 'commander';
 import { parserOf } from './cli/command.ts';
-import { loadCommand } from './cli/commands.ts';
+import { loadCommand } from './commands.ts';
 import { exitCodeOf } from './errors.ts';
 
 // The reader of the output may be gone (npx was killed, or a pipe closed). The run still reaches its orderly end.

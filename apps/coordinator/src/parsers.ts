@@ -1,9 +1,8 @@
 // What reads bytes of others, for those who feed it hostile ones (tools/campaign). This program's own way in is main.ts.
-export { resumePoint } from './cli/options.ts';
 export { decodeMessage, type DoctorMessage, encodeMessage } from '@circlet/diagnostics';
 export { networkFindings } from '@circlet/diagnostics';
 export type { DurableState } from './failover/durable-state.ts';
-export { KEYS_FILE, writeKeys } from './failover/keys-file.ts';
+export { writeKeys } from './failover/keys-file.ts';
 export { readPredecessor } from './failover/predecessor.ts';
 export { stateFile } from './failover/state-file.ts';
 export { LedgerVersionError } from '@circlet/ledger';
@@ -16,3 +15,5 @@ export { livePageRoutes } from './dashboard/page-routes.ts';
 export { formatFindings } from '@circlet/diagnostics';
 export { readRun } from './report/read-run.ts';
 export { pageStyle, writeReport } from './report/write-report.ts';
+export { KEYS_FILE } from './run-folder/file-names.ts';
+export { resumePoint } from './settings/resume-point.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { naming, usageError } from '../../../vitest.matchers.ts';
-import { accessOptions, accessWarning } from '../src/security/access-flags.ts';
+import { accessOptions, accessWarning } from '../src/operations/access-flags.ts';
 
 const flags = { metricsHost: '127.0.0.1', tokenMinutes: '60' };
 const modeOf = (bind: string | null, security?: string): string =>

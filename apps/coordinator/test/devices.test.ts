@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { numWorkersOf } from '../src/cli/derive.ts';
-import { deviceWarnings, workerDevices } from '../src/job/worker-devices.ts';
+import { numWorkersOf } from '../src/settings/defaults.ts';
+import { deviceWarnings, workerDevices } from '../src/run-folder/worker-devices.ts';
 import { type Decision, initialState, type MembershipState } from '../src/membership/state.ts';
 import { step } from '../src/membership/step.ts';
 import { emptyReady, settingsOf } from './support/scenario.ts';

@@ -10,8 +10,9 @@ import {
   mustHaveInitialWeights,
   readRecipe,
   shardsFor,
-} from '../src/cli/effective-recipe.ts';
-import { listenAddress, resumePoint, wholeNumber } from '../src/cli/options.ts';
+} from '../src/settings/effective-recipe.ts';
+import { listenAddress, wholeNumber } from '../src/settings/parse-values.ts';
+import { resumePoint } from '../src/settings/resume-point.ts';
 
 const quickstart = readRecipe('emoji-quickstart');
 

@@ -1,6 +1,6 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
-import { type Hearers, hearing } from '../src/job/hear.ts';
+import { type Hearers, hearing } from '../src/job/route-messages.ts';
 import { initialState, type MembershipEvent } from '../src/membership/state.ts';
 import { settingsOf } from './support/scenario.ts';
 

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import type { ProcessFacts, ProcessTree } from '../src/job/process-tree.ts';
-import { startersOf } from '../src/job/process-tree.ts';
-import { onStopRequests } from '../src/job/stop-requests.ts';
+import type { ProcessFacts, ProcessTree } from '../src/processes/process-tree.ts';
+import { startersOf } from '../src/processes/process-tree.ts';
+import { onStopRequests } from '../src/processes/stop-requests.ts';
 
 /** A made-up host: pid → facts. */
 function treeOf(processes: Record<number, ProcessFacts>): ProcessTree {

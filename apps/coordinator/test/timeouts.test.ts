@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseTimeouts } from '../src/cli/timeout-flags.ts';
+import { parseTimeouts } from '../src/operations/timeout-flags.ts';
 import type { Hang } from '../src/health/hang/find-hang.ts';
 import { hangWatch } from '../src/health/hang/hang-watch.ts';
 import { peerTimeoutMs, silenceTimeouts } from '../src/membership/timeouts.ts';

@@ -1,9 +1,9 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { watchForTrouble } from '../src/health/trouble.ts';
+import { watchForTrouble } from '../src/health/health-monitor.ts';
 import { listeningTime } from '../src/job/listening-time.ts';
-import type { RunDirectory } from '../src/job/run-directory.ts';
+import type { RunDirectory } from '../src/run-folder/run-directory.ts';
 import { initialState, type MembershipEvent, type MembershipState } from '../src/membership/state.ts';
 import { step } from '../src/membership/step.ts';
 import { jsonReporter } from '../src/output/json-reporter.ts';

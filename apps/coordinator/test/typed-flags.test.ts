@@ -4,8 +4,8 @@ import type { Recipe } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { parserOf } from '../src/cli/command.ts';
-import { loadCommand } from '../src/cli/commands.ts';
-import { overriddenRecipe, type RecipeFlags, writtenRecipe } from '../src/cli/effective-recipe.ts';
+import { loadCommand } from '../src/commands.ts';
+import { overriddenRecipe, type RecipeFlags, writtenRecipe } from '../src/settings/effective-recipe.ts';
 
 const launch = await loadCommand('launch');
 

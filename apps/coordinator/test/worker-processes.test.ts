@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Router } from 'zeromq';
 import { naming } from '../../../vitest.matchers.ts';
-import { hostProcessTree } from '../src/job/process-tree.ts';
-import { startWorkers } from '../src/job/worker-processes.ts';
+import { hostProcessTree } from '../src/processes/process-tree.ts';
+import { startWorkers } from '../src/processes/worker-processes.ts';
 
 const tree = hostProcessTree(process.platform);
 

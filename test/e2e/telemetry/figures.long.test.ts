@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatRecipe } from '@circlet/recipe';
 import { expect, it } from 'vitest';
-import { effectiveRecipe, readRecipe } from '../../../apps/coordinator/src/cli/effective-recipe.ts';
+import { effectiveRecipe, readRecipe } from '../../../apps/coordinator/src/settings/effective-recipe.ts';
 import { planFigures } from '../../../apps/coordinator/src/figures/plan.ts';
 import { trainedRun } from '../../../apps/coordinator/test/support/trained-run.ts';
 import { temporaryPlace } from '../support/place.ts';

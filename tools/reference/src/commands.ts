@@ -1,5 +1,5 @@
 import type { Command, Flag } from '../../../apps/coordinator/src/cli/command.ts';
-import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/cli/commands.ts';
+import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/commands.ts';
 import { code, groupBy, page, prose, table } from './markdown.ts';
 
 export async function commandsPage(): Promise<string> {

@@ -1,5 +1,6 @@
 import { UsageError } from '@circlet/common';
 import { Command as Parser, Option } from 'commander';
+import type { Caller } from '../caller.ts';
 import { normalizeArguments } from './flag-spellings.ts';
 
 /** One flag of a command. The parser, the help and the library's options are all made from it. */
@@ -35,16 +36,6 @@ export interface Command<Flags = never> {
   readonly examples: readonly string[];
   /** Runs the command with its flags in camel case, and returns the exit code. */
   run(flags: Flags, args: readonly string[], caller?: Caller): Promise<number>;
-}
-
-/** A program that runs a command through the library. The command then prints nothing and throws its errors. */
-export interface Caller {
-  /** Stops the command. */
-  readonly signal: AbortSignal;
-  /** Whether Ctrl-C and SIGTERM stop a training too, as they do on the command line. */
-  readonly handlesSignals: boolean;
-  /** Receives what `--log-format=json` would print, and the result. */
-  emit(event: string, fields: object): void;
 }
 
 /** Puts flags under a heading of the help. */

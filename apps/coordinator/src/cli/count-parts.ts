@@ -2,8 +2,8 @@ import { EXIT, UsageError } from '@circlet/common';
 import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
 import { RunFailedError } from '../errors.ts';
 import { prepareReporter } from '../output/prepare-progress.ts';
-import { deviceChoice } from './options.ts';
-import { mustEndWell, SIGNALS, spawnWorker } from './worker-program.ts';
+import { deviceChoice } from '../settings/parse-values.ts';
+import { mustEndWell, SIGNALS, spawnWorker } from '../processes/worker-program.ts';
 
 /** What a process tells of the images that it embeds. */
 interface PartProgress {

@@ -1,6 +1,6 @@
 import { type Command, section } from '../cli/command.ts';
 import { DEVICE, LATEST_MODEL, OUTSIDE_LINKS, PLUGIN, THREADS } from '../cli/shared-flags.ts';
-import { serveInWorker } from '../cli/worker-program.ts';
+import { serveInWorker } from '../processes/worker-program.ts';
 
 export const command: Command<object> = {
   group: 'Use a model',

@@ -20,10 +20,10 @@ import {
   writeTinyRecipe,
 } from '@circlet/diagnostics';
 import type { Command } from '../cli/command.ts';
-import { overriddenRecipe, readRecipe } from '../cli/effective-recipe.ts';
-import { deviceChoice, wholeNumber } from '../cli/options.ts';
+import { overriddenRecipe, readRecipe } from '../settings/effective-recipe.ts';
+import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, SET, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
-import { parseTimeouts, type TimeoutFlags } from '../cli/timeout-flags.ts';
+import { parseTimeouts, type TimeoutFlags } from '../operations/timeout-flags.ts';
 import { silenceTimeouts, type Timeouts } from '../membership/timeouts.ts';
 
 /** Flags of `chaos`, as text. */

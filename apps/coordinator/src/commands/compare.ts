@@ -1,7 +1,8 @@
 import { commandLine, UsageError } from '@circlet/common';
-import type { Caller, Command } from '../cli/command.ts';
+import type { Caller } from '../caller.ts';
+import type { Command } from '../cli/command.ts';
 import { DEVICE, LATEST_MODEL, PLUGIN, THREADS } from '../cli/shared-flags.ts';
-import { runInWorker } from '../cli/worker-program.ts';
+import { runInWorker } from '../processes/worker-program.ts';
 
 export const command: Command<object> = {
   group: 'Use a model',

@@ -19,7 +19,7 @@ import {
 } from '@circlet/diagnostics';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
-import { listenAddress, wholeNumber } from '../cli/options.ts';
+import { listenAddress, wholeNumber } from '../settings/parse-values.ts';
 
 /** Flags of `doctor`, as text. */
 export interface DoctorFlags {

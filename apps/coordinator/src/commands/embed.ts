@@ -1,7 +1,8 @@
 import { EXIT } from '@circlet/common';
-import type { Caller, Command } from '../cli/command.ts';
+import type { Caller } from '../caller.ts';
+import type { Command } from '../cli/command.ts';
 import { DEVICE, FLIP, KIND, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, PLUGIN, THREADS } from '../cli/shared-flags.ts';
-import { runInWorker } from '../cli/worker-program.ts';
+import { runInWorker } from '../processes/worker-program.ts';
 
 /** Flags of `embed`, as text. */
 export interface EmbedFlags {

@@ -3,13 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { isS3Url } from '@circlet/storage';
-import type { Caller, Command } from '../cli/command.ts';
+import type { Caller } from '../caller.ts';
+import type { Command } from '../cli/command.ts';
 import { countParts } from '../cli/count-parts.ts';
-import { threadsOf } from '../cli/derive.ts';
-import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
-import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { threadsOf } from '../settings/defaults.ts';
+import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
+import { MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, FLIP, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, PLUGIN, THREADS } from '../cli/shared-flags.ts';
-import { runInWorker } from '../cli/worker-program.ts';
+import { runInWorker } from '../processes/worker-program.ts';
 import { localModel } from '../storage/download-run.ts';
 
 /** Flags of `evaluate`, as text. */

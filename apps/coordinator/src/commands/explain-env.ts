@@ -1,13 +1,14 @@
-import { styleFor } from '@circlet/common';
+import { commandLine, type Style, styleFor } from '@circlet/common';
 import { chooseGpus, type DeviceChoice, type GpuSelection } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
-import { DEFAULT_RECIPE } from '../cli/coordinate.ts';
-import { autoPrecision, numWorkersOf, threadsOf } from '../cli/derive.ts';
-import { overriddenRecipe, type RecipeFlags, readRecipe } from '../cli/effective-recipe.ts';
-import { deviceChoice, resumePoint } from '../cli/options.ts';
-import { explainEnvironment } from '../launchers/explain.ts';
+import { DEFAULT_RECIPE } from '../operations/coordinate.ts';
+import { autoPrecision, numWorkersOf, threadsOf } from '../settings/defaults.ts';
+import { overriddenRecipe, type RecipeFlags, readRecipe } from '../settings/effective-recipe.ts';
+import { deviceChoice } from '../settings/parse-values.ts';
+import { type Derivation, explainEnvironment, type Explanation } from '../launchers/explain.ts';
+import type { LauncherHint } from '../launchers/launchers.ts';
 import type { TaskFlags } from '../launchers/task.ts';
-import { formatExplanation } from '../output/explanation-text.ts';
+import { resumePoint } from '../settings/resume-point.ts';
 import { command as launchCommand } from './launch.ts';
 
 /** Flags of `explain-env`, as text: those of `launch` that change what is explained. */
@@ -75,4 +76,33 @@ function reasonFor(device: DeviceChoice, { numInstalled, problem }: GpuSelection
   }
   if (visible === undefined) return 'nvidia-smi shows them, and CUDA_VISIBLE_DEVICES is not set';
   return problem ?? `CUDA_VISIBLE_DEVICES=${visible} selects these out of ${numInstalled}`;
+}
+
+/** Formats what a launch would have, then the variables behind it. */
+export function formatExplanation({ derived, hints, used, warnings }: Explanation, style: Style): string {
+  return [
+    style.bold(`A run started here with ${commandLine('launch')} would use`),
+    ...rows(derived),
+    '',
+    ...(used.length === 0 ? [] : [style.bold('Environment variables in use'), ...rows(used), '']),
+    ...(hints.length === 0
+      ? ["No launcher's variables are set."]
+      : [style.bold('Launchers whose variables are set, the innermost first'), ...hints.flatMap(hintLines)]),
+    ...warnings.map((text) => `${style.warning('warning:')} ${text}`),
+  ].join('\n');
+}
+
+function rows(derivations: readonly Derivation[]): string[] {
+  const width = Math.max(...derivations.map(({ what }) => what.length)) + 2;
+  return derivations.map(({ what, value, because }) => `  ${what.padEnd(width)}${value}: ${because}`);
+}
+
+function hintLines({ launcher, variables, rank, worldSize, localRank, meetingPoint }: LauncherHint): string[] {
+  const of = worldSize === null ? '' : ` of ${worldSize}`;
+  const says = [
+    ...(rank === null ? (worldSize === null ? [] : [`${worldSize} processes`]) : [`rank ${rank}${of}`]),
+    ...(localRank === null ? [] : [`local rank ${localRank}`]),
+    ...(meetingPoint === null ? [] : [`rendezvous at ${meetingPoint}`]),
+  ];
+  return [`  ${launcher}: ${says.length === 0 ? 'no rank' : says.join(', ')}`, `    from ${variables.join(', ')}`];
 }

@@ -2,7 +2,7 @@ import { styleText } from 'node:util';
 import { commandLine } from '@circlet/common';
 import { Command as Parser, type HelpConfiguration, Option } from 'commander';
 import { type Command, parserOf } from '../cli/command.ts';
-import { COMMAND_NAMES, loadCommand } from '../cli/commands.ts';
+import { COMMAND_NAMES, loadCommand } from '../commands.ts';
 
 const FORMAT: HelpConfiguration = {
   commandUsage: (parser) => `${commandLine(parser.name())} ${parser.usage()}`,

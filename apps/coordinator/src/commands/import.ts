@@ -6,9 +6,15 @@ import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, hubUrlOf } from '@circlet/storage';
 import type { Command } from '../cli/command.ts';
-import { overriddenRecipe, readRecipe, recipeText, writtenRecipe, writtenRecipeOf } from '../cli/effective-recipe.ts';
+import {
+  overriddenRecipe,
+  readRecipe,
+  recipeText,
+  writtenRecipe,
+  writtenRecipeOf,
+} from '../settings/effective-recipe.ts';
 import { importedThreshold } from '../cli/model-metadata.ts';
-import { withPlugins } from '../cli/recipe-plugins.ts';
+import { withPlugins } from '../settings/recipe-plugins.ts';
 import { PLUGIN, SET } from '../cli/shared-flags.ts';
 import { namesOf } from '../cli/weight-names.ts';
 import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';

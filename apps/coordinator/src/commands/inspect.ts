@@ -17,7 +17,7 @@ import {
 } from '@circlet/data';
 import { DATA_KINDS } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { wholeNumber } from '../cli/options.ts';
+import { wholeNumber } from '../settings/parse-values.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
 import { type Inspection, inspectionLines } from '../output/inspect-text.ts';
 

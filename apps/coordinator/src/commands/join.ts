@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { EXIT } from '@circlet/common';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
-import { threadsOf } from '../cli/derive.ts';
-import { deviceChoice, MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { threadsOf } from '../settings/defaults.ts';
+import { deviceChoice, MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, METRICS_ACCESS_FLAGS, PLUGIN } from '../cli/shared-flags.ts';
-import { ensureTensorflow } from '../cli/ensure-tensorflow.ts';
-import { SIGNALS, spawnWorker } from '../cli/worker-program.ts';
+import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
+import { SIGNALS, spawnWorker } from '../processes/worker-program.ts';
 
 interface JoinFlags {
   readonly plugin?: readonly string[];

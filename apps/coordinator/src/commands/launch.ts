@@ -1,7 +1,8 @@
 import { commandLine, styleFor, UsageError } from '@circlet/common';
 import { presetNames } from '@circlet/recipe';
-import { type Caller, type Command, section } from '../cli/command.ts';
-import { coordinate, type LaunchFlags } from '../cli/coordinate.ts';
+import type { Caller } from '../caller.ts';
+import { type Command, section } from '../cli/command.ts';
+import { coordinate, type LaunchFlags } from '../operations/coordinate.ts';
 import { DEVICE, LABEL_FLAGS, OUTPUT_FLAGS, PLUGIN, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { type ScheduledJob } from '../job/job-options.ts';
 import { runTask } from '../launchers/run-task.ts';

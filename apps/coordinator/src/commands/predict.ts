@@ -13,7 +13,7 @@ import {
   type StepProfile,
 } from '@circlet/prediction';
 import type { Command } from '../cli/command.ts';
-import { wholeNumber } from '../cli/options.ts';
+import { wholeNumber } from '../settings/parse-values.ts';
 import { link, rate, share } from '../cli/quantity.ts';
 import { formatPredictions } from '../output/prediction-table.ts';
 

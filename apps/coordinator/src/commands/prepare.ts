@@ -4,8 +4,7 @@ import { type Plugins, usePlugins } from '@circlet/plugins';
 import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS, PLUGIN } from '../cli/shared-flags.ts';
-import { prepareReporter } from '../output/prepare-progress.ts';
-import { preparedLines } from '../output/prepare-text.ts';
+import { count, prepareReporter } from '../output/prepare-progress.ts';
 
 /** Flags of `prepare`, as text. */
 export interface PrepareFlags extends LabelFlags {
@@ -139,4 +138,18 @@ function shapeOf(text: string): ImageShape | null {
   const found = /^(\d{1,5}),(\d{1,5}),([13])$/.exec(text);
   if (found === null) return null;
   return { height: Number(found[1]), width: Number(found[2]), channels: Number(found[3]) as 1 | 3 };
+}
+
+/** What was made, in a few lines. */
+function preparedLines(manifest: PreparedManifest, fingerprint: string, folder: string): string[] {
+  const { images, classes, broken, duplicates, duplicatesAcrossClasses: across, shards, from } = manifest;
+  const bytes = shards.reduce((sum, shard) => sum + shard.bytes, 0);
+  return [
+    `prepared ${count(images)} images of ${count(classes)} classes (${from.stored}) in ${folder}: ` +
+      `${count(bytes)} bytes in ${shards.length} files`,
+    `Corrupt images: ${count(broken)}${broken > 0 ? ' (skipped, and listed in broken.jsonl)' : ''}`,
+    'Duplicates: ' +
+      `${count(duplicates)}${duplicates > 0 ? ` (${count(across)} of them in another class; duplicates.jsonl lists all)` : ''}`,
+    `Fingerprint: ${fingerprint}`,
+  ];
 }

@@ -1,6 +1,6 @@
 import type { Command } from '../cli/command.ts';
 import { DEVICE, OUTSIDE_LINKS, PLUGIN, THREADS } from '../cli/shared-flags.ts';
-import { runInWorker } from '../cli/worker-program.ts';
+import { runInWorker } from '../processes/worker-program.ts';
 
 /** Flags of `search`, as text. */
 export interface SearchFlags {

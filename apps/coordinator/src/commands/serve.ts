@@ -1,5 +1,5 @@
 import type { Command } from '../cli/command.ts';
-import type { LaunchFlags } from '../cli/coordinate.ts';
+import type { LaunchFlags } from '../operations/coordinate.ts';
 import { command as launchCommand, launch, MULTI_NODE } from './launch.ts';
 
 export const command: Command<LaunchFlags> = {

@@ -3,7 +3,7 @@ import { commandLine, EXIT, UsageError } from '@circlet/common';
 import type { SyntheticKind, SyntheticSize } from '@circlet/data';
 import { paperNames, type Recipe } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { readRecipe } from '../cli/effective-recipe.ts';
+import { readRecipe } from '../settings/effective-recipe.ts';
 
 /** Flags of `synthesize`, as text. */
 export interface SynthesizeFlags {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { ObservedRun } from '../job/observe-run.ts';
-import { type LoggedEvent, readEvents } from '../report/run-events.ts';
+import type { ObservedRun } from '../failover/durable-state.ts';
+import { type LoggedEvent, readEvents } from '../run-folder/run-events.ts';
 import type { RunHistory } from '../telemetry/history/history-format.ts';
 import { earlierHistory } from '../telemetry/history/keep-history.ts';
 import { keptPictures } from './keep-pictures.ts';

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeWhole } from '@circlet/common';
-import { formatPictures, NO_PICTURES, type PagePictures, PICTURES_FILE, readPictures } from './pictures-format.ts';
+import { PICTURES_FILE } from '../run-folder/file-names.ts';
+import { formatPictures, NO_PICTURES, type PagePictures, readPictures } from './pictures-format.ts';
 
 /** Keeps what the live page shows of the last evaluation and of the pairs, for the page of whoever goes on with the run. */
 export interface PictureKeeper {

@@ -9,7 +9,7 @@ import {
 } from '@circlet/dashboard';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
-import type { ObservedRun } from '../job/observe-run.ts';
+import type { ObservedRun } from '../failover/durable-state.ts';
 import {
   agreedBy,
   hasCommitted,

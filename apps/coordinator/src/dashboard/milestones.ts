@@ -1,5 +1,5 @@
 import type { Marker } from '@circlet/dashboard';
-import { eventWords, type EventWords } from './event-words.ts';
+import { eventWords, type EventWords } from '../output/event-text.ts';
 
 /** What has happened in a run so far, as the page has it: sentences, and marks on the curves. */
 export interface Milestones {

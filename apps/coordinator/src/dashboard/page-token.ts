@@ -3,7 +3,7 @@ import { lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { join } from 'node:path';
 import { type PageAccess, writePrivateFile } from '@circlet/security';
-import { hostProcessTree } from '../job/process-tree.ts';
+import { hostProcessTree } from '../processes/process-tree.ts';
 
 /** What the buttons of the live page ask for. */
 export interface PageToken extends Disposable {

@@ -1,11 +1,8 @@
 import type { PairDensity } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import * as z from 'zod';
-import { readJsonFile } from '../report/json-file.ts';
+import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_PICTURES_BYTES } from './limits.ts';
-
-/** In a run's folder. */
-export const PICTURES_FILE = 'live-page.json';
 
 /** What the live page shows that no other file of the run has. */
 export interface PagePictures {

@@ -1,8 +1,10 @@
-import type { LocalWorkers } from '../job/job-options.ts';
-import type { ObservedRun } from '../job/observe-run.ts';
-import type { StartedProcess } from '../job/started-process.ts';
+import type { ControlBodies } from '@circlet/protocol';
+import type { WorkerDevice } from '../run-folder/worker-devices.ts';
+import type { LocalWorkers, StartedProcess } from '../processes/worker-processes.ts';
 import type { MembershipState } from '../membership/state.ts';
-import type { AccessOptions } from '../security/access-options.ts';
+import type { Report } from '../output/report.ts';
+import type { Progress, RunShape } from '../output/reporter.ts';
+import type { AccessOptions } from '../security/job-security.ts';
 
 /** All that a coordinator's successor has to know. Keys are in a file of their own, what was trained is in the ledger. */
 export interface DurableState {
@@ -26,4 +28,16 @@ export interface DurableJob {
   readonly access: AccessOptions;
   /** Of its live page and /metrics. */
   readonly pagePort: number;
+}
+
+/** What was seen of a run. Plain data. */
+export interface ObservedRun {
+  readonly shape: RunShape | null;
+  readonly first: ControlBodies['ready'] | null;
+  readonly last: Progress | null;
+  readonly lastMs: number;
+  readonly evaluations: Readonly<Record<string, ControlBodies['evaluation']>>;
+  readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
+  readonly checkpoints: Report['checkpoints'];
+  readonly devices?: readonly WorkerDevice[];
 }

@@ -4,9 +4,7 @@ import { writeDurably } from '@circlet/common';
 import { isPublicKey, type JobKeys, type MintedToken } from '@circlet/security';
 import * as z from 'zod';
 import { StateDamagedError } from '../errors.ts';
-
-/** In a run's folder while the run lasts: whoever has it is the run's coordinator. */
-export const KEYS_FILE = 'coordinator.keys';
+import { KEYS_FILE } from '../run-folder/file-names.ts';
 
 export interface KeptKeys {
   readonly keys: JobKeys;

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import type { DurableState } from './durable-state.ts';
 import { type KeptKeys, readKeys } from './keys-file.ts';
 import { readState } from './state-file.ts';
@@ -24,9 +23,4 @@ export function aliveSlots(
   isAlive: (process: DurableState['processes'][number]) => boolean,
 ): number[] {
   return state.processes.filter(isAlive).map(({ slot }) => slot);
-}
-
-/** Of an adopted folder: so many files of this kind are there, and the next number is free. */
-export function nextNumber(folder: string, nameOf: (number: number) => string): number {
-  for (let number = 1; ; number++) if (!existsSync(`${folder}/${nameOf(number)}`)) return number;
 }

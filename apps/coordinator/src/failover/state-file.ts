@@ -2,7 +2,7 @@ import { existsSync, linkSync, readdirSync, readFileSync, rmSync, statSync } fro
 import { dirname, join } from 'node:path';
 import { syncFolder, UsageError, writeDurably, writePartial } from '@circlet/common';
 import { StateDamagedError, SupersededError } from '../errors.ts';
-import { STATE_FILE_NAME } from '../job/run-directory.ts';
+import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import type { DurableState } from './durable-state.ts';
 import { MAX_COORDINATOR_STATE_BYTES } from './limits.ts';
 import { decodeState, encodeState } from './state-format.ts';

@@ -1,6 +1,6 @@
 import type { GradientFacts } from '@circlet/report';
 import * as z from 'zod';
-import { readJsonFile } from '../report/json-file.ts';
+import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_GRADIENTS_BYTES } from './limits.ts';
 
 /** In the folder of the figures. A worker process writes it: this program never loads TensorFlow. */

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EXIT, programPath, UsageError } from '@circlet/common';
 import { formatRecipe } from '@circlet/recipe';
-import { hostProcessTree } from '../job/process-tree.ts';
-import { onStopRequests } from '../job/stop-requests.ts';
+import { hostProcessTree } from '../processes/process-tree.ts';
+import { onStopRequests } from '../processes/stop-requests.ts';
 import type { PlannedRun } from './plan.ts';
 
 export interface TrainRunOptions {

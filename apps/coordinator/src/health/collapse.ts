@@ -7,9 +7,6 @@ const COLLAPSED = { negative: 0.95, gap: 0.01 };
 /** They count as collapsed until these wider limits are left, so that noise does not repeat the warning. */
 const STILL_COLLAPSED = { negative: 0.9, gap: 0.03 };
 
-export const COLLAPSE_ADVICE =
-  'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
-
 type StepSimilarities = Pick<ControlBodies['progress'], 'meanPositive' | 'meanNegative'>;
 
 /** The embeddings have collapsed, or have recovered. The similarities are means over the window. */

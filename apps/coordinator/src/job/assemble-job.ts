@@ -4,21 +4,21 @@ import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-
 import { keepPictures } from '../dashboard/keep-pictures.ts';
 import { liveRun } from '../dashboard/live-run.ts';
 import { stateFile } from '../failover/state-file.ts';
-import { succession } from '../failover/succession.ts';
+import { succession } from './failover-writer.ts';
 import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
-import { watchForTrouble } from '../health/trouble.ts';
+import { watchForTrouble } from '../health/health-monitor.ts';
 import { withFixedSize } from '../membership/sharded-head.ts';
 import { initialState, type MembershipSettings, type MembershipState } from '../membership/state.ts';
 import { silenceTimeouts } from '../membership/timeouts.ts';
 import { runMirror } from '../storage/run-mirror.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
 import { tensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
-import { hearing } from './hear.ts';
+import { hearing } from './route-messages.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
 import { formatJobRecipe } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
 import { observeRun } from './observe-run.ts';
-import type { RunDirectory } from './run-directory.ts';
+import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { directoryOf } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 

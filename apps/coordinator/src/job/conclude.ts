@@ -5,7 +5,7 @@ import { StorageError } from '@circlet/storage';
 import { RunFailedError } from '../errors.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
-import { finalPage, type FinalPageOptions } from '../report/final-page.ts';
+import { finalPage, type FinalPageOptions } from './final-report.ts';
 import type { Job } from './job.ts';
 import { leave } from './local-workers.ts';
 import { storeThreshold } from './store-threshold.ts';

@@ -2,10 +2,15 @@ import { formatRecipe, type Recipe, type WrittenRecipe, withBf16Buckets } from '
 import type { PageAccess } from '@circlet/security';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Timeouts } from '../membership/timeouts.ts';
-import type { AccessOptions } from '../security/access-options.ts';
+import type { AccessOptions } from '../security/job-security.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
-import type { StopHandlers } from './stop-requests.ts';
-import type { WorkerProcesses, WorkerProcessesHandlers, WorkerProcessesOptions } from './worker-processes.ts';
+import type { StopHandlers } from '../processes/stop-requests.ts';
+import type {
+  LocalWorkers,
+  WorkerProcesses,
+  WorkerProcessesHandlers,
+  WorkerProcessesOptions,
+} from '../processes/worker-processes.ts';
 
 export interface JobOptions {
   readonly recipe: Recipe;
@@ -91,16 +96,6 @@ export interface MembershipOptions {
   readonly mostFailures: number;
   /** Whether the head is sharded. The run then does not grow, and all workers go back to a checkpoint when one is lost. */
   readonly isFixed: boolean;
-}
-
-export interface LocalWorkers {
-  /** Of each. */
-  readonly threads: number;
-  readonly gpus: readonly string[];
-  /** TensorFlow's own log is shown. */
-  readonly verbose: boolean;
-  /** How many of the workers run in this task, if the job has other tasks too. */
-  readonly numOwn?: number;
 }
 
 /** Returns the recipe as the workers get it and the run's folder keeps it. */

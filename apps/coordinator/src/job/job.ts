@@ -4,9 +4,9 @@ import type { PictureKeeper } from '../dashboard/keep-pictures.ts';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import type { StateFile } from '../failover/state-file.ts';
-import type { Succession } from '../failover/succession.ts';
+import type { Succession } from './failover-writer.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
-import type { Trouble } from '../health/trouble.ts';
+import type { Trouble } from '../health/health-monitor.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
 import type { RunMirror } from '../storage/run-mirror.ts';
@@ -20,10 +20,10 @@ import type { JobOptions } from './job-options.ts';
 import { listeningTime } from './listening-time.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
-import { hostProcessTree, type ProcessTree } from './process-tree.ts';
-import type { RunDirectory } from './run-directory.ts';
+import { hostProcessTree, type ProcessTree } from '../processes/process-tree.ts';
+import type { RunDirectory } from '../run-folder/run-directory.ts';
 import type { RunLedger, RunLedgerOptions } from './run-ledger.ts';
-import type { WorkerProcesses } from './worker-processes.ts';
+import type { WorkerProcesses } from '../processes/worker-processes.ts';
 
 /** The parts of a job that exist before it opens a port or writes a file. */
 export interface JobContext {

@@ -1,11 +1,15 @@
 import { peerTimeoutMs } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
-import type { JobOptions, LocalWorkers } from './job-options.ts';
+import type { JobOptions } from './job-options.ts';
 import type { MembershipDriver } from './membership-driver.ts';
-import type { ProcessTree } from './process-tree.ts';
-import type { StartedProcess } from './started-process.ts';
-import { startWorkers, type WorkerProcesses } from './worker-processes.ts';
+import type { ProcessTree } from '../processes/process-tree.ts';
+import {
+  type LocalWorkers,
+  type StartedProcess,
+  startWorkers,
+  type WorkerProcesses,
+} from '../processes/worker-processes.ts';
 
 /**
  * What a worker says, the end of its connection and the end of its process are seen in any order. Whichever tells most is

@@ -3,16 +3,18 @@ import { readTextFile } from '@circlet/common';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
-import { COLLAPSE_ADVICE, collapseDetector, describeCollapse } from '../health/collapse.ts';
+import { COLLAPSE_ADVICE } from '../output/event-text.ts';
+import type { ObservedRun } from '../failover/durable-state.ts';
+import { collapseDetector, describeCollapse } from '../health/collapse.ts';
 import { agreedBy, goneBetween, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';
-import type { Progress, Reporter, RunShape } from '../output/reporter.ts';
-import { MAX_REPORT_BYTES } from '../report/limits.ts';
+import type { Progress, Reporter } from '../output/reporter.ts';
+import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { refusedBatches } from './refused-batches.ts';
-import type { RunDirectory } from './run-directory.ts';
-import { describeDevices, deviceWarnings, type WorkerDevice, workerDevices } from './worker-devices.ts';
+import type { RunDirectory } from '../run-folder/run-directory.ts';
+import { describeDevices, deviceWarnings, type WorkerDevice, workerDevices } from '../run-folder/worker-devices.ts';
 
 /** Tells what happens to the user, the metrics and the run's log; decides nothing. */
 export interface RunObserver {
@@ -40,18 +42,6 @@ export interface RunObserver {
   readonly checkpoints: Report['checkpoints'];
   /** Batches that no worker applied. */
   readonly refusedBatches: number;
-}
-
-/** What was seen of a run. Plain data. */
-export interface ObservedRun {
-  readonly shape: RunShape | null;
-  readonly first: ControlBodies['ready'] | null;
-  readonly last: Progress | null;
-  readonly lastMs: number;
-  readonly evaluations: Readonly<Record<string, ControlBodies['evaluation']>>;
-  readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
-  readonly checkpoints: Report['checkpoints'];
-  readonly devices?: readonly WorkerDevice[];
 }
 
 /** @param before what the coordinator had seen whose place this one takes, and its membership; null: the run begins */

@@ -1,13 +1,14 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile, removePartials } from '@circlet/common';
-import { KEYS_FILE, removeKeys } from '../failover/keys-file.ts';
+import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
-import { MAX_REPORT_BYTES } from '../report/limits.ts';
+import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
+import { KEYS_FILE, STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
-import { createRunDirectory, type RunDirectory, runDirectoryAt, STATE_FILE_NAME } from './run-directory.ts';
+import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-folder/run-directory.ts';
 
 // What a run has on the disk beside what it trains: its folder, what it was begun with, and what lets another coordinator take over.
 

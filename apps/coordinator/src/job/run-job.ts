@@ -1,7 +1,7 @@
 import { addAbortListener } from 'node:events';
 import { commandLine, EXIT, hostForOthers } from '@circlet/common';
 import { hostAndPort, tcpAddress } from '@circlet/protocol';
-import type { Caller } from '../cli/command.ts';
+import type { Caller } from '../caller.ts';
 import { pageToken } from '../dashboard/page-token.ts';
 import { SupersededError } from '../errors.ts';
 import { aliveSlots, type Predecessor } from '../failover/predecessor.ts';
@@ -14,7 +14,7 @@ import { createJobContext, type Job } from './job.ts';
 import type { JobOptions } from './job-options.ts';
 import { leave, startLocalWorkers } from './local-workers.ts';
 import { describeRun, forget } from './run-files.ts';
-import { onStopRequests } from './stop-requests.ts';
+import { onStopRequests } from '../processes/stop-requests.ts';
 
 const TICK_MS = 500;
 const TICKS_PER_SECOND = 2;

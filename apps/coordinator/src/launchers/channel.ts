@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { connect, createServer } from 'node:tls';
 import { PortInUseError } from '@circlet/common';
-import type { WorkerProcessesOptions } from '../job/worker-processes.ts';
+import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from './placement.ts';
 
 /** What the tasks of a job say to each other. The leader is the task that runs the coordinator. */

@@ -1,4 +1,5 @@
 import { UsageError } from '@circlet/common';
+import type { Reasoned } from '../settings/defaults.ts';
 import { type LauncherHint, launcherHints } from './launchers.ts';
 import { resolveTask, type Task, type TaskFlags } from './task.ts';
 
@@ -24,11 +25,6 @@ export interface LaunchFacts {
   readonly threads: Reasoned<number>;
   readonly gpus: Reasoned<readonly string[]>;
   readonly precision: Reasoned<string>;
-}
-
-export interface Reasoned<T> {
-  readonly value: T;
-  readonly because: string;
 }
 
 /** Variables that Circlet itself, or TensorFlow in its workers, goes by. */

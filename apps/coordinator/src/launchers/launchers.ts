@@ -1,5 +1,3 @@
-import { firstHost } from './host-list.ts';
-
 /** What a launcher tells each of its processes by variables of the environment. Null: it does not say. */
 export interface LauncherHint {
   readonly launcher: string;
@@ -202,4 +200,11 @@ function master({ MASTER_ADDR: host, MASTER_PORT: port }: Environment): string |
 
 function join(host: string | undefined, port: string | undefined): string | null {
   return host === undefined ? null : port === undefined ? host : `${host}:${port}`;
+}
+
+/** The first host of a list as Slurm writes it: `node[03-05,9],login1` → `node03`. Null: there is none. */
+export function firstHost(list: string): string | null {
+  const [, prefix = '', first = '', suffix = ''] = /^([^[,]*)(?:\[(\d+)[^\]]*\])?([^[,]*)/.exec(list) ?? [];
+  const host = `${prefix}${first}${suffix}`;
+  return host === '' ? null : host;
 }

@@ -2,7 +2,7 @@ import { EXIT, UsageError } from '@circlet/common';
 import { isLoopback } from '@circlet/security';
 import { RendezvousError } from '../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
-import { startWorkers } from '../job/worker-processes.ts';
+import { startWorkers } from '../processes/worker-processes.ts';
 import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
 import type { Leader } from './follower.ts';
 import { type Offer, type Placement, placeWorkers } from './placement.ts';

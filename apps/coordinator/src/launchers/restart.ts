@@ -7,9 +7,9 @@ import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { hostAndPort } from '@circlet/protocol';
 import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
-import { readStoredRecipe } from '../cli/effective-recipe.ts';
-import { type ResumePoint, resumePoint } from '../cli/options.ts';
+import { readStoredRecipe } from '../settings/effective-recipe.ts';
 import { readState } from '../failover/state-file.ts';
+import { type ResumePoint, resumePoint } from '../settings/resume-point.ts';
 import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 
 // Under a launcher, the same command with the same --run-dir resumes the run in that folder.

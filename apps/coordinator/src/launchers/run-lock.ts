@@ -6,7 +6,8 @@ import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UsageError } from '@circlet/common';
 import { isS3Url } from '@circlet/storage';
-import { LOCK_FILE, makeFolder } from '../job/run-directory.ts';
+import { makeFolder } from '../run-folder/run-directory.ts';
+import { LOCK_FILE } from '../run-folder/file-names.ts';
 import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 
 // The holder of a lock advances its modification time. Others watch for a change, so the hosts' clocks need not agree.

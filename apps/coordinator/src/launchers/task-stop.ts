@@ -1,8 +1,8 @@
 import { addAbortListener } from 'node:events';
 import { EXIT } from '@circlet/common';
-import type { Caller } from '../cli/command.ts';
-import { hostProcessTree } from '../job/process-tree.ts';
-import { onStopRequests, type StopHandlers } from '../job/stop-requests.ts';
+import type { Caller } from '../caller.ts';
+import { hostProcessTree } from '../processes/process-tree.ts';
+import { onStopRequests, type StopHandlers } from '../processes/stop-requests.ts';
 
 /** The requests to stop a job, from signals to this task and from the other tasks. */
 export interface TaskStop extends Disposable {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
-import { MOST_WORKERS, wholeNumber } from '../cli/options.ts';
+import { MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { launcherHints } from './launchers.ts';
 
 /** The flags that say, or override, which task of a job this process is. */

@@ -1,4 +1,3 @@
-import { isScoring } from '../health/hang/find-hang.ts';
 import { lossOfAway } from './away.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
@@ -17,6 +16,7 @@ import {
   andThen,
   type Restart,
 } from './state.ts';
+import { isScoring } from './timeouts.ts';
 
 /** A step is thrown away in milliseconds, but whoever scores or saves may have to come to the end of what it does. */
 const ABANDON_MS = 30_000;

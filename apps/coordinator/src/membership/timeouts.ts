@@ -27,3 +27,8 @@ export function silenceTimeouts({ heartbeatTimeoutMs, hangTimeoutMs }: Timeouts)
   const silenceMs = Math.max(30_000, 2 * heartbeatTimeoutMs, 2 * hangTimeoutMs);
   return { silenceMs, buildingSilenceMs: Math.max(300_000, silenceMs) };
 }
+
+/** In these a worker's own event loop computes: scores, what raw pixels alone would tell. It then says nothing, and is busy. */
+export function isScoring(phase: string): boolean {
+  return phase === 'validation' || phase === 'evaluation';
+}

@@ -2,7 +2,6 @@ import { duration } from '@circlet/common';
 import type { PrepareProgress } from '@circlet/data';
 import { bar } from './bar.ts';
 import { liveRegion } from './live-region.ts';
-import { count } from './prepare-text.ts';
 
 type ProgressStream = Pick<NodeJS.WriteStream, 'write'> & {
   readonly isTTY?: boolean;
@@ -59,4 +58,8 @@ function partsOf({ numDone, numItems, numBroken, numDuplicates, numBefore }: Pre
     ...(numBroken > 0 ? [`${count(numBroken)} corrupt`] : []),
     ...(numDuplicates > 0 ? [`${count(numDuplicates)} duplicates`] : []),
   ];
+}
+
+export function count(value: number): string {
+  return value.toLocaleString('en');
 }

@@ -1,8 +1,7 @@
 import { commandLine, duration, type Style } from '@circlet/common';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
 import { type ControlBodies, hasTrainedClasses, REFUSED_FILE, SELECTION } from '@circlet/protocol';
-import type { Cause } from '../health/stragglers/judge.ts';
-import { describeDevices, type WorkerDevice } from '../job/worker-devices.ts';
+import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';
 
 /** What report.json holds. Scores are shares from 0 to 1. */
 export interface Report {
@@ -255,3 +254,5 @@ export interface ReportedStraggler {
   /** Null: until the end. */
   readonly lastStep: number | null;
 }
+
+export type Cause = 'compute' | 'host' | 'input' | 'network';

@@ -1,7 +1,7 @@
 import type { Style } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
-import { eventWords } from '../dashboard/event-words.ts';
+import { eventWords } from './event-text.ts';
 import { liveRegion } from './live-region.ts';
 import { liveProgress, plainProgress } from './progress-line.ts';
 import { formatReport } from './report.ts';

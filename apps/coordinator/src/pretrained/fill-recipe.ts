@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expandHome, isRecord } from '@circlet/common';
 import { formatRecipe, overrideWritten, readYaml, type Recipe, type WrittenRecipe } from '@circlet/recipe';
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
-import { overridesOf, readStoredRecipe, type RecipeFlags, writtenRecipeOf } from '../cli/effective-recipe.ts';
+import { overridesOf, readStoredRecipe, type RecipeFlags, writtenRecipeOf } from '../settings/effective-recipe.ts';
 import type { Preprocessing } from './preprocessing.ts';
 import { isDescribed, openPretrained, type PretrainedModel, type PretrainedOptions } from './pretrained-model.ts';
 

@@ -1,6 +1,6 @@
 import type { ClusterHistory, Fact, HistoryEvent } from '@circlet/report';
-import { eventWords } from '../dashboard/event-words.ts';
-import type { LoggedEvent } from './run-events.ts';
+import { eventWords } from '../output/event-text.ts';
+import type { LoggedEvent } from '../run-folder/run-events.ts';
 
 /** Events in a report, the last ones: how a run ended is what is looked for. More nobody reads. */
 const MOST_EVENTS = 200;

@@ -1,6 +1,6 @@
 import type { Fact } from '@circlet/report';
 import { isBuiltIn, type Recipe } from '@circlet/recipe';
-import { describeDevices } from '../job/worker-devices.ts';
+import { describeDevices } from '../run-folder/worker-devices.ts';
 import type { StoredReport, StoredStart } from './run-files-format.ts';
 
 /** Lists the training setup for the report. Unknown values are omitted. */

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { isThreshold, type Threshold } from '@circlet/common/threshold';
 import * as z from 'zod';
-import type { WorkerDevice } from '../job/worker-devices.ts';
+import type { WorkerDevice } from '../run-folder/worker-devices.ts';
 import type { Report } from '../output/report.ts';
-import { readJsonFile } from './json-file.ts';
-import { MAX_REPORT_BYTES } from './limits.ts';
+import { readJsonFile } from '../run-folder/json-file.ts';
+import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
 /** What a report needs of report.json; earlier releases wrote less of it. */
 export type StoredReport = Pick<

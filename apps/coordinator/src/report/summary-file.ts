@@ -2,8 +2,8 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GalleryRow, ModelSummary, PairScores } from '@circlet/report';
 import * as z from 'zod';
-import { readJsonFile } from './json-file.ts';
-import { MAX_SUMMARY_BYTES } from './limits.ts';
+import { readJsonFile } from '../run-folder/json-file.ts';
+import { MAX_SUMMARY_BYTES } from '../run-folder/limits.ts';
 
 /** In a run's folder, beside its model. A worker process writes it. */
 export const SUMMARY_FILE = 'summary.json';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
-import { mustEndWell, spawnWorker } from '../cli/worker-program.ts';
+import { mustEndWell, spawnWorker } from '../processes/worker-program.ts';
 import { SUMMARY_FILE } from './summary-file.ts';
 
 export interface SummaryOptions {

@@ -8,6 +8,15 @@ import {
   tokenMint,
 } from '@circlet/security';
 
+/** Who may join a job. */
+export interface AccessOptions {
+  readonly mode: SecurityMode;
+  /** Where workers that come on their own find the join token; undefined: where it is by default. */
+  readonly tokenFile: string | undefined;
+  /** How long a join token is valid. */
+  readonly tokenMs: number;
+}
+
 /** Who may talk to the coordinator of one job. */
 export interface JobSecurity extends Disposable {
   readonly mode: SecurityMode;

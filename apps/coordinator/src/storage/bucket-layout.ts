@@ -1,5 +1,5 @@
 import type { S3Object } from '@circlet/storage';
-import { TENSORBOARD_FOLDER } from '../telemetry/tensorboard/tensorboard-log.ts';
+import { TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
 
 // A run in a bucket has the layout of a run folder, so any S3 tool can copy it either way.
 

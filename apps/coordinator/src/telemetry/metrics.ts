@@ -2,7 +2,6 @@ import { type ControlBodies, SCORE_NAMES, SIMILARITY_QUANTILES, STEP_PHASES } fr
 import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ERROR_CODES } from '../error-codes.ts';
-import type { Straggler } from '../health/stragglers/judge.ts';
 import { type ClusterMetrics, clusterMetrics, knownOf } from './cluster-metrics.ts';
 import { type WorkerTotals, workerTotals } from './worker-totals.ts';
 
@@ -25,7 +24,7 @@ export interface CoordinatorMetrics {
   /** 0: nothing hangs. */
   hangLasts(seconds: number): void;
   /** Null: nobody holds the others up. */
-  straggler(straggler: Pick<Straggler, 'rank' | 'cause' | 'ratio'> | null): void;
+  straggler(straggler: { readonly rank: number; readonly cause: string; readonly ratio: number } | null): void;
 }
 
 /** What followed when replicas differed. */

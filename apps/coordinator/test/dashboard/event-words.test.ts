@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { eventWords } from '../../src/dashboard/event-words.ts';
+import { eventWords } from '../../src/output/event-text.ts';
 
 /** Milestones that others tell better: curves, the report, the run's files. */
 const TOLD_ELSEWHERE = ['evaluation', 'flight record', 'generation formed', 'note', 'training'];

@@ -5,7 +5,8 @@ import { type FeedMessage, MAX_DENSITIES } from '@circlet/dashboard';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { keepPictures, keptPictures } from '../../src/dashboard/keep-pictures.ts';
 import { MAX_PICTURES_BYTES } from '../../src/dashboard/limits.ts';
-import { NO_PICTURES, PICTURES_FILE } from '../../src/dashboard/pictures-format.ts';
+import { NO_PICTURES } from '../../src/dashboard/pictures-format.ts';
+import { PICTURES_FILE } from '../../src/run-folder/file-names.ts';
 import { serveLiveRun, type ServedRun } from '../support/live-page.ts';
 import { density, retrievals } from '../support/worker-messages.ts';
 

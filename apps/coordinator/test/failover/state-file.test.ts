@@ -9,7 +9,7 @@ import type { DurableState } from '../../src/failover/durable-state.ts';
 import { readKeys, removeKeys, writeKeys } from '../../src/failover/keys-file.ts';
 import { claimIncarnation, readState, stateFile } from '../../src/failover/state-file.ts';
 import { decodeState, encodeState } from '../../src/failover/state-format.ts';
-import { runDirectoryAt } from '../../src/job/run-directory.ts';
+import { runDirectoryAt } from '../../src/run-folder/run-directory.ts';
 import { forget } from '../../src/job/run-files.ts';
 import { initialState } from '../../src/membership/state.ts';
 import { settingsOf } from '../support/scenario.ts';

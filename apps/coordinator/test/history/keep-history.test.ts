@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { naming, usageError } from '../../../../vitest.matchers.ts';
-import { HISTORY_FILE, parseHistory } from '../../src/telemetry/history/history-format.ts';
+import { HISTORY_FILE } from '../../src/run-folder/file-names.ts';
+import { parseHistory } from '../../src/telemetry/history/history-format.ts';
 import { keepHistory } from '../../src/telemetry/history/keep-history.ts';
 import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from '../../src/telemetry/history/limits.ts';
 import { initialState } from '../../src/membership/state.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { usageError } from '../../../../vitest.matchers.ts';
-import { allocatedCores } from '../../src/cli/derive.ts';
+import { allocatedCores } from '../../src/settings/defaults.ts';
 import { idleNodesWarning, parseRendezvous, resolveTask } from '../../src/launchers/task.ts';
 
 const batch = {

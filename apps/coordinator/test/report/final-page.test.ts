@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
 import type { Report } from '../../src/output/report.ts';
 import type { Reporter } from '../../src/output/reporter.ts';
-import { finalPage } from '../../src/report/final-page.ts';
+import { finalPage } from '../../src/job/final-report.ts';
 import { type TrainedRun, trainedRun } from '../support/trained-run.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));

@@ -6,7 +6,7 @@ import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { report } from '../../src/commands/report.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import { readRun } from '../../src/report/read-run.ts';
-import { HISTORY_FILE } from '../../src/telemetry/history/history-format.ts';
+import { HISTORY_FILE } from '../../src/run-folder/file-names.ts';
 import { trainedRun } from '../support/trained-run.ts';
 
 const NAMES = ['gradient-norm', 'learning-rate', 'loss', 'recall', 'similarities', 'speed'];

@@ -1,4 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { isScoring } from '../../membership/timeouts.ts';
 import { FLOOR_SECONDS } from './deadline.ts';
 
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
@@ -67,11 +68,6 @@ export function isNobodyLate({ cause }: Hang): boolean {
 
 export function sameCause(a: Hang['cause'], b: Hang['cause']): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
-}
-
-/** In these a worker's own event loop computes: scores, what raw pixels alone would tell. It then says nothing, and is busy. */
-export function isScoring(phase: string): boolean {
-  return phase === 'validation' || phase === 'evaluation';
 }
 
 /** The event loop of a worker that says nothing while it neither scores nor traces a program stands still, whatever the phase may take. */

@@ -1,6 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { isScoring } from '../../membership/timeouts.ts';
 import { FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
-import { findHang, type Hang, isNobodyLate, isScoring, sameCause } from './find-hang.ts';
+import { findHang, type Hang, isNobodyLate, sameCause } from './find-hang.ts';
 
 /** Looks every second whether the run hangs, and tells when it begins and ends. */
 export interface HangWatch {

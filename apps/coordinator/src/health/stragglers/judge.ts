@@ -1,6 +1,5 @@
+import type { Cause } from '../../output/report.ts';
 import type { RankPace } from './rank-pace.ts';
-
-export type Cause = 'compute' | 'host' | 'input' | 'network';
 
 /** Whom all others wait for, and why. */
 export interface Straggler {

@@ -1,4 +1,4 @@
-import type { RunDirectory } from '../../job/run-directory.ts';
+import type { RunDirectory } from '../../run-folder/run-directory.ts';
 import type { ReportedStraggler } from '../../output/report.ts';
 import type { Reporter } from '../../output/reporter.ts';
 import type { CoordinatorMetrics } from '../../telemetry/metrics.ts';

@@ -1,12 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Columns, SCORE_COLUMNS, type SeriesData, shortColumns } from '@circlet/dashboard';
 import * as z from 'zod';
-import { parseJson } from '../../report/json-file.ts';
+import { parseJson } from '../../run-folder/json-file.ts';
 import { HISTORY_COLUMNS } from './columns.ts';
 import { MAX_HISTORY_ROWS } from './limits.ts';
-
-/** In a run's folder. */
-export const HISTORY_FILE = 'history.json';
 
 /** What a run leaves of its steps: curves, thinned, and what they took. */
 export interface RunHistory {

@@ -4,9 +4,10 @@ import { readTextFile, writeWhole } from '@circlet/common';
 import { MAX_SCORE_ROWS, SCORE_COLUMNS, thinnedSeries } from '@circlet/dashboard';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import { hasCommitted, isInGeneration, type MembershipState } from '../../membership/state.ts';
+import { HISTORY_FILE } from '../../run-folder/file-names.ts';
 import type { WorkerTotals } from '../worker-totals.ts';
 import { HISTORY_COLUMNS, historyRow } from './columns.ts';
-import { formatHistory, HISTORY_FILE, NO_WORK, parseHistory, type RunHistory } from './history-format.ts';
+import { formatHistory, NO_WORK, parseHistory, type RunHistory } from './history-format.ts';
 import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from './limits.ts';
 
 /** Keeps the curves of a run, bounded however long it is, for its report; decides nothing. */

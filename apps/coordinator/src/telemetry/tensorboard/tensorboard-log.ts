@@ -4,11 +4,8 @@ import { replaceFileSync } from '@circlet/common';
 import type { ControlMessage } from '@circlet/protocol';
 import type { Report } from '../../output/report.ts';
 import { stepRate } from '../../output/step-rate.ts';
+import { EVENT_FILE_NAME, TENSORBOARD_FOLDER } from '../../run-folder/file-names.ts';
 import { readRecords, restartRecord, scalarsRecord, type StoredRecord, versionRecord } from './event-file.ts';
-
-/** The event files are in this folder of a run. TensorBoard reads them in the order of their names. */
-export const TENSORBOARD_FOLDER = 'tensorboard';
-export const EVENT_FILE_NAME: RegExp = /^events\.out\.tfevents\.(\d{6})\.circlet$/;
 
 /** A new file begins after this size, so that a mirror uploads little at each checkpoint and a resume rewrites little. */
 const FILE_BYTES = 8 * 2 ** 20;

@@ -16,12 +16,13 @@ export const runFolderParser: FuzzedParser = {
   name: 'run-folder',
   reads: 'files of a run, and its report',
   sources: [
-    ...['read-run', 'run-facts', 'run-files-format', 'run-events', 'cluster-history', 'summary-file'].map(
+    ...['read-run', 'run-facts', 'run-files-format', 'cluster-history', 'summary-file'].map(
       (file) => `/apps/coordinator/dist/report/${file}.js`,
     ),
-    '/apps/coordinator/dist/report/json-file.js',
+    '/apps/coordinator/dist/run-folder/json-file.js',
+    '/apps/coordinator/dist/run-folder/run-events.js',
     '/apps/coordinator/dist/telemetry/history/history-format.js',
-    '/apps/coordinator/dist/dashboard/event-words.js',
+    '/apps/coordinator/dist/output/event-text.js',
   ],
   inputs: 5_000,
   limits: { ...SMALL, processBytes: 192 * 2 ** 20 },

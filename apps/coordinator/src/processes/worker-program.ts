@@ -4,9 +4,9 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { EXIT, POOL_THREADS, programPath, UsageError } from '@circlet/common';
+import type { Caller } from '../caller.ts';
 import { RunFailedError } from '../errors.ts';
 import { localModel } from '../storage/download-run.ts';
-import type { Caller } from './command.ts';
 import { ensureTensorflow } from './ensure-tensorflow.ts';
 
 type FlagValue = string | number | boolean | undefined;

@@ -18,7 +18,7 @@ import {
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { hubUrlOf, isHubUrl, isS3Url } from '@circlet/storage';
-import { wholeNumber } from './options.ts';
+import { wholeNumber } from './parse-values.ts';
 
 /** The flags that change a recipe, as text. */
 export interface RecipeFlags extends LabelFlags {

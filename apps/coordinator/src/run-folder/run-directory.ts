@@ -13,18 +13,16 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { replaceFileSync, UsageError } from '@circlet/common';
 import { LEDGER_FILE } from '@circlet/ledger';
-import { PICTURES_FILE } from '../dashboard/pictures-format.ts';
-import { KEYS_FILE } from '../failover/keys-file.ts';
-import { HISTORY_FILE } from '../telemetry/history/history-format.ts';
-import { EVENT_FILE_NAME } from '../telemetry/tensorboard/tensorboard-log.ts';
+import {
+  EVENT_FILE_NAME,
+  HISTORY_FILE,
+  KEYS_FILE,
+  LOCK_FILE,
+  PICTURES_FILE,
+  SECRET_FILE,
+  STATE_FILE_NAME,
+} from './file-names.ts';
 
-/** Each coordinator has its own state file in the run folder, so one that was presumed dead overwrites no other's. */
-export const STATE_FILE_NAME: RegExp = /^coordinator-(\d+)\.state$/;
-
-/** Under a launcher, the coordinator holds this file while it runs. */
-export const LOCK_FILE = '.coordinator-lock';
-/** The tasks of a job that share the run folder read their secret from this file. */
-export const SECRET_FILE = '.job-secret';
 /** These files are there before the run begins, and are no part of it. */
 const JOB_FILES = [LOCK_FILE, SECRET_FILE];
 

@@ -1,10 +1,10 @@
 import type { ControlBodies } from '@circlet/protocol';
-import type { RunObserver } from '../job/observe-run.ts';
-import type { RunLedger } from '../job/run-ledger.ts';
-import type { WorkerProcesses } from '../job/worker-processes.ts';
+import type { RunObserver } from './observe-run.ts';
+import type { RunLedger } from './run-ledger.ts';
+import type { WorkerProcesses } from '../processes/worker-processes.ts';
 import type { MembershipState } from '../membership/state.ts';
-import type { DurableJob } from './durable-state.ts';
-import type { StateFile } from './state-file.ts';
+import type { DurableJob } from '../failover/durable-state.ts';
+import type { StateFile } from '../failover/state-file.ts';
 
 /** What a coordinator does all the time so that another can take its place at any moment. */
 export interface Succession {

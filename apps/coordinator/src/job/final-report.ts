@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { duration } from '@circlet/common';
-import type { JobOptions } from '../job/job-options.ts';
+import type { JobOptions } from './job-options.ts';
 import type { Report } from '../output/report.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { lacksSummary } from './summary-file.ts';
-import { summariseRun } from './summary-process.ts';
+import { lacksSummary } from '../report/summary-file.ts';
+import { summariseRun } from '../report/summary-process.ts';
 
 /** Who trains fewer images tries something out: the report's pictures would take longer than that. */
 const LEAST_IMAGES = 1_000;
@@ -36,8 +36,8 @@ export async function finalPage(
   const hasUnseen = report.complete && report.scores !== null;
   if (hasUnseen && !isTry && !job.skipEmbeddings && lacksSummary(folder)) await summarise(report, job, options);
   try {
-    const { readRun } = await import('./read-run.ts');
-    const { writeReport } = await import('./write-report.ts');
+    const { readRun } = await import('../report/read-run.ts');
+    const { writeReport } = await import('../report/write-report.ts');
     return await writeReport([readRun(folder)], {
       folder: join(folder, 'report'),
       hourlyPrice: null,

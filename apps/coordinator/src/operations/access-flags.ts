@@ -1,7 +1,7 @@
 import { UsageError } from '@circlet/common';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
-import { wholeNumber } from '../cli/options.ts';
-import type { AccessOptions } from './access-options.ts';
+import { wholeNumber } from '../settings/parse-values.ts';
+import type { AccessOptions } from '../security/job-security.ts';
 
 /** Flags of `launch` and `serve` that say who may talk to the job, as text. */
 export interface AccessFlags extends PageFlags {

@@ -5,8 +5,10 @@ import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, missingWeights, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
-import { type Caller } from './command.ts';
-import { autoBf16BucketMegabytes, autoPrecision, numWorkersOf, threadsOf } from './derive.ts';
+import type { Caller } from '../caller.ts';
+import type { LocalWorkers } from '../processes/worker-processes.ts';
+import { resumePoint } from '../settings/resume-point.ts';
+import { autoBf16BucketMegabytes, autoPrecision, numWorkersOf, threadsOf } from '../settings/defaults.ts';
 import {
   changesOfOrder,
   effectiveRecipe,
@@ -15,24 +17,18 @@ import {
   type RecipeFlags,
   shardsFor,
   recipeText,
-} from './effective-recipe.ts';
-import { ensureTensorflow } from './ensure-tensorflow.ts';
-import { deviceChoice, listenAddress, resumePoint, wholeNumber } from './options.ts';
-import { withPlugins } from './recipe-plugins.ts';
+} from '../settings/effective-recipe.ts';
+import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
+import { deviceChoice, listenAddress, wholeNumber } from '../settings/parse-values.ts';
+import { withPlugins } from '../settings/recipe-plugins.ts';
 import { parseTimeouts, type TimeoutFlags } from './timeout-flags.ts';
-import {
-  formatJobRecipe,
-  type JobOptions,
-  type LocalWorkers,
-  type ScheduledJob,
-  type TaskGroup,
-} from '../job/job-options.ts';
+import { formatJobRecipe, type JobOptions, type ScheduledJob, type TaskGroup } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
 import { earlierAttempt, isAlreadyDone, originalResume } from '../launchers/restart.ts';
 import { lockRun } from '../launchers/run-lock.ts';
 import { LOOPBACK, type TaskFlags } from '../launchers/task.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { type AccessFlags, accessOptions, accessWarning } from '../security/access-flags.ts';
+import { type AccessFlags, accessOptions, accessWarning } from './access-flags.ts';
 import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
 import { withLocalRuns } from '../storage/download-run.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';

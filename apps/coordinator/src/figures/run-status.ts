@@ -4,9 +4,9 @@ import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
 import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { readState } from '../failover/state-file.ts';
-import { hostProcessTree } from '../job/process-tree.ts';
-import { STATE_FILE_NAME } from '../job/run-directory.ts';
+import { hostProcessTree } from '../processes/process-tree.ts';
 import { readStoredReport } from '../report/run-files-format.ts';
+import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 
 /** `kept`: it has been trained to its end. `begun`: it was not. `training`: it still is, by a command that was killed say. */
 export type Standing = 'absent' | 'begun' | 'training' | 'kept';

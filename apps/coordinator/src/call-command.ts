@@ -1,7 +1,8 @@
 import { UsageError } from '@circlet/common';
-import { type Caller, parserOf } from './command.ts';
+import type { Caller } from './caller.ts';
+import { parserOf } from './cli/command.ts';
 import { loadCommand } from './commands.ts';
-import { argumentsOf } from './worker-program.ts';
+import { argumentsOf } from './processes/worker-program.ts';
 
 /**
  * Runs a command for a program, through the same parser and function as on the command line.

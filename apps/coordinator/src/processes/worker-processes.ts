@@ -4,7 +4,23 @@ import { POOL_THREADS, programPath, WORKER_PIPES } from '@circlet/common';
 import { LESS_MEMORY } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { ProcessTree } from './process-tree.ts';
-import type { StartedProcess } from './started-process.ts';
+
+/** A worker's process on this host, recognised again by when it began: numbers are reused. */
+export interface StartedProcess {
+  readonly slot: number;
+  readonly pid: number;
+  readonly began: string;
+}
+
+export interface LocalWorkers {
+  /** Of each. */
+  readonly threads: number;
+  readonly gpus: readonly string[];
+  /** TensorFlow's own log is shown. */
+  readonly verbose: boolean;
+  /** How many of the workers run in this task, if the job has other tasks too. */
+  readonly numOwn?: number;
+}
 
 /** Local workers, one for each slot: started together, ended together. */
 export interface WorkerProcesses {

@@ -1,6 +1,6 @@
+import { existsSync } from 'node:fs';
 import type { ControlMessage } from '@circlet/protocol';
-import { nextNumber } from '../failover/predecessor.ts';
-import type { RunDirectory } from '../job/run-directory.ts';
+import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { isInGeneration, isTraining, type MembershipState, type MemberState } from '../membership/state.ts';
 import { DEFAULT_TIMEOUTS } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
@@ -108,4 +108,9 @@ export function watchForTrouble(dependencies: TroubleDependencies): Trouble {
     },
     failed: (cause) => flights.write(cause, trained ?? listed(state().members)),
   };
+}
+
+/** Of an adopted folder: so many files of this kind are there, and the next number is free. */
+function nextNumber(folder: string, nameOf: (number: number) => string): number {
+  for (let number = 1; ; number++) if (!existsSync(`${folder}/${nameOf(number)}`)) return number;
 }

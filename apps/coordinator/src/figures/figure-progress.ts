@@ -1,7 +1,7 @@
 import { duration } from '@circlet/common';
 import type { RunFacts } from '@circlet/report';
-import type { PlannedRun } from '../figures/plan.ts';
-import { liveRegion } from './live-region.ts';
+import type { PlannedRun } from './plan.ts';
+import { liveRegion } from '../output/live-region.ts';
 
 /** Says of each run what became of it, in a line; in a terminal that line moves while it trains. */
 export interface FigureProgress extends Disposable {

@@ -1,5 +1,5 @@
 import { exitCodeOf, installForDevice } from '@circlet/tensorflow/install';
-import type { Caller } from './command.ts';
+import type { Caller } from '../caller.ts';
 
 /**
  * Downloads TensorFlow's libraries on first use. A library caller gets a failure as an error. On the command line, a failure or Ctrl-C

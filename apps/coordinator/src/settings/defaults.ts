@@ -1,8 +1,13 @@
 import { BF16_BUCKET_MEGABYTES, type Recipe } from '@circlet/recipe';
 import { type CgroupLimits, cgroupLimits, type Gpu, hasNativeBf16, usableCores } from '@circlet/tensorflow/hardware';
-import type { Reasoned } from '../launchers/explain.ts';
+import type { ResumePoint } from './resume-point.ts';
 import { readRecipe } from './effective-recipe.ts';
-import { MOST_WORKERS, type ResumePoint, wholeNumber } from './options.ts';
+import { MOST_WORKERS, wholeNumber } from './parse-values.ts';
+
+export interface Reasoned<T> {
+  readonly value: T;
+  readonly because: string;
+}
 
 const DEFAULT_WORKERS = 2;
 /** A worker of the quick start needs this much memory; larger networks need more. */

@@ -3,7 +3,7 @@ import type { OnStranger } from '@circlet/security';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../errors.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
-import type { Trouble } from '../health/trouble.ts';
+import type { Trouble } from '../health/health-monitor.ts';
 import { isHeard, type WorkerMessage } from '../membership/state.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';

@@ -1,7 +1,9 @@
 import { commandLine } from '@circlet/common';
 import type { RunEvent } from '@circlet/dashboard';
-import { COLLAPSE_ADVICE } from '../health/collapse.ts';
 import { workers } from '../membership/describe.ts';
+
+export const COLLAPSE_ADVICE =
+  'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
 
 export type EventWords = Omit<RunEvent, 'id' | 'timeMs'>;
 type Fields = Readonly<Record<string, unknown>>;

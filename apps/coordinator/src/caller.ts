@@ -1,0 +1,9 @@
+/** A program that runs a command through the library. The command then prints nothing and throws its errors. */
+export interface Caller {
+  /** Stops the command. */
+  readonly signal: AbortSignal;
+  /** Whether Ctrl-C and SIGTERM stop a training too, as they do on the command line. */
+  readonly handlesSignals: boolean;
+  /** Receives what `--log-format=json` would print, and the result. */
+  emit(event: string, fields: object): void;
+}

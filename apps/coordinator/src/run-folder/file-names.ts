@@ -1,0 +1,22 @@
+/** Each coordinator has its own state file in the run folder, so one that was presumed dead overwrites no other's. */
+export const STATE_FILE_NAME: RegExp = /^coordinator-(\d+)\.state$/;
+
+/** Under a launcher, the coordinator holds this file while it runs. */
+export const LOCK_FILE = '.coordinator-lock';
+
+/** The tasks of a job that share the run folder read their secret from this file. */
+export const SECRET_FILE = '.job-secret';
+
+/** In a run's folder while the run lasts: whoever has it is the run's coordinator. */
+export const KEYS_FILE = 'coordinator.keys';
+
+/** In a run's folder. */
+export const HISTORY_FILE = 'history.json';
+
+/** In a run's folder. */
+export const PICTURES_FILE = 'live-page.json';
+
+/** The event files are in this folder of a run. TensorBoard reads them in the order of their names. */
+export const TENSORBOARD_FOLDER = 'tensorboard';
+
+export const EVENT_FILE_NAME: RegExp = /^events\.out\.tfevents\.(\d{6})\.circlet$/;
