@@ -1,3 +1,4 @@
+import { STOP_SIGNALS } from '@circlet/common';
 import { killSelf } from './kill-self.ts';
 
 /**
@@ -16,7 +17,7 @@ const SAME_PRESS_MS = 500;
 export function leaveOnSignals(starter: Starter): AbortSignal {
   const leave = new AbortController();
   let askedAtMs = Infinity;
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  for (const signal of STOP_SIGNALS) {
     process.on(signal, () => {
       if (starter === 'task' || (starter === 'coordinator' && signal !== 'SIGTERM')) return;
       if (signal === 'SIGINT' && performance.now() - askedAtMs > SAME_PRESS_MS) killSelf(signal);

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { POOL_THREADS } from '@circlet/common';
+import { POOL_THREADS, STOP_SIGNALS } from '@circlet/common';
 
 /**
  * Returns whether libuv's thread pool is large enough. Its size is read at startup, so only a new process can change
@@ -16,7 +16,7 @@ export function runWithLargePool({ argv, env, execPath, execArgv, on }: NodeJS.P
     detached: true,
     env: { ...env, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
   });
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  for (const signal of STOP_SIGNALS) {
     on.call(process, signal, () => child.kill(signal));
   }
   return new Promise((resolve) => {

@@ -1,3 +1,4 @@
+import { numElements } from '@circlet/common/values';
 import { mustFitInput } from './input-size.ts';
 import {
   type BufferSpec,
@@ -85,11 +86,6 @@ export function networkOf(
 /** `resnet50`, `iresnet18-width0.5`. */
 export function networkName(family: string, widthMultiplier: number): string {
   return widthMultiplier === 1 ? family : `${family}-width${widthMultiplier}`;
-}
-
-/** Elements of a shape; 1 for rank 0. */
-export function numElements(shape: readonly number[]): number {
-  return shape.reduce((product, size) => product * size, 1);
 }
 
 /** Values in all parameters of a network, the frozen ones included. */

@@ -1,4 +1,4 @@
-import { CircletError, readable } from '@circlet/common';
+import { CircletError, messageOf, readable } from '@circlet/common';
 
 /** Names of tensors, and what the file system says. */
 const MOST_CHARACTERS = 1_500;
@@ -38,7 +38,7 @@ export class CheckpointWriteError extends CheckpointError {
 
   /** @param target - `mirror` if the file is in the run folder, and only its copy to object storage has failed. */
   constructor(path: string, cause: unknown, target: 'disk' | 'mirror' = 'disk') {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     const space = isOutOfSpace(cause)
       ? 'the disk or its quota is full: free some space'
       : 'check the folder and its permissions';
@@ -55,7 +55,7 @@ export class CheckpointUnreadableError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_UNREADABLE';
 
   constructor(path: string, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     super(path, `${path} cannot be read (${reason}); check the disk and the permissions`, { cause });
   }
 }

@@ -1,4 +1,4 @@
-import { isRecord } from '@circlet/common';
+import { isRecord, numElements } from '@circlet/common';
 import { CheckpointContentError, CheckpointDamagedError } from './errors.ts';
 
 /** A named tensor in memory, row-major. */
@@ -121,11 +121,6 @@ export function decodeHeader(path: string, json: Uint8Array, dataBytes: number):
   if (expected !== dataBytes)
     throw damaged(`its tensors need ${expected} bytes behind the header, there are ${dataBytes}`);
   return { entries, metadata };
-}
-
-/** Elements of a shape; 1 for rank 0. */
-export function numElements(shape: readonly number[]): number {
-  return shape.reduce((product, size) => product * size, 1);
 }
 
 function entriesOf(

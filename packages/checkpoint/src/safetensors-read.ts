@@ -1,8 +1,9 @@
 import { createHash, type Hash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
+import { numElements } from '@circlet/common';
 import { CheckpointDamagedError, CheckpointMissingError } from './errors.ts';
 import { MAX_HEADER_BYTES } from './limits.ts';
-import { decodeHeader, type NamedTensor, numElements, type TensorEntry } from './safetensors-header.ts';
+import { decodeHeader, type NamedTensor, type TensorEntry } from './safetensors-header.ts';
 import type { FileDigest } from './safetensors-write.ts';
 import { decodeValues } from './tensor-values.ts';
 

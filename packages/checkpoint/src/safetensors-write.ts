@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
+import { numElements } from '@circlet/common';
 import { CheckpointContentError } from './errors.ts';
-import { encodeHeader, numElements, type TensorSource, type TensorSources } from './safetensors-header.ts';
+import { encodeHeader, type TensorSource, type TensorSources } from './safetensors-header.ts';
 
 /** What is needed to recognise a file again. */
 export interface FileDigest {

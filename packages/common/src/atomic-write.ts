@@ -3,11 +3,11 @@ import { rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 /**
- * Writes a file that is whole under its name or not there at all, whenever the process is killed or the power fails: in a file beside
- * it, flushed, renamed, and the folder flushed.
+ * Writes a file atomically, even if the process is killed or the power fails. It writes and flushes a partial file,
+ * renames it, and flushes the folder.
  *
- * @param mode of the file, from its first byte on
- * @throws the system's own error; what was there before is still there
+ * @param mode The file's permissions, which hold from its first byte.
+ * @throws The system's error. The previous file is then unchanged.
  */
 export function writeDurably(path: string, bytes: Buffer, mode = 0o644): void {
   const partial = writePartial(path, bytes, mode);
@@ -81,7 +81,7 @@ export function removePartials(folder: string): void {
     .forEach(({ name }) => rmSync(join(folder, name), { force: true }));
 }
 
-/** Makes the names in it survive a power failure; a file's own flush does not. */
+/** Flushes a folder, so that its entries survive a power failure. Flushing a file does not ensure that. */
 export function syncFolder(folder: string): void {
   const handle = openSync(folder, 'r');
   try {

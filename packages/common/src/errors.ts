@@ -8,7 +8,7 @@ export abstract class CircletError extends Error {
   }
 }
 
-/** The user's mistake: one clear sentence, exit code 2, nothing left behind. */
+/** The user made a mistake. The command prints one sentence, exits with code 2 and leaves no files behind. */
 export class UsageError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_USAGE';
 }
@@ -18,7 +18,7 @@ export class WorkerUsageError extends CircletError {
   readonly code = 'CIRCLET_WORKER_USAGE';
 }
 
-/** An address that was asked for cannot be listened on. */
+/** A server cannot listen on the requested address. */
 export class PortInUseError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_PORT_IN_USE';
 
@@ -51,4 +51,9 @@ export const EXIT: {
 export function isStorageOutage(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return (error as NodeJS.ErrnoException).code === 'CIRCLET_STORAGE_UNAVAILABLE' || isStorageOutage(error.cause);
+}
+
+/** Returns the message of a thrown value, which need not be an `Error`. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

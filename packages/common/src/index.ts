@@ -8,15 +8,22 @@ export {
   writePartial,
   writeWhole,
 } from './atomic-write.ts';
-export { formatBytes } from './bytes.ts';
 export { decodeText, decodeUtf8OrWindows } from './decode-text.ts';
-export { duration } from './duration.ts';
-export { CircletError, EXIT, isStorageOutage, PortInUseError, UsageError, WorkerUsageError } from './errors.ts';
+export {
+  CircletError,
+  EXIT,
+  isStorageOutage,
+  messageOf,
+  PortInUseError,
+  UsageError,
+  WorkerUsageError,
+} from './errors.ts';
+export { duration, escapeHtml, formatBytes, formatCount } from './format.ts';
 export { expandHome, expandHomeInArgument } from './home-path.ts';
-export { isAlive, POOL_THREADS, programPath, WORKER_PIPES } from './programs.ts';
+export { isAlive, POOL_THREADS, programPath, STOP_SIGNALS, WORKER_PIPES } from './programs.ts';
 export { readable } from './readable.ts';
 export { type Style, styleFor } from './terminal-style.ts';
-export { readTextFile } from './text-file.ts';
-export { isCount, isRecord } from './values.ts';
+export { isFile, readTextFile } from './text-file.ts';
+export { isCount, isRecord, numElements } from './values.ts';
 export { CIRCLET_VERSION } from './version.ts';
 export { commandLine } from './command-line.ts';

@@ -2,14 +2,14 @@
  * Makes untrusted text safe to quote in a message. Control characters and changes of direction become escapes, and the middle of a long
  * text is left out.
  */
-export function readable(text: string, mostCharacters: number): string {
-  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  // Before escapes, so that little has to be looked through, and behind them, since they are longer.
-  const plain = shortened(text, mostCharacters).replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, escaped);
-  return shortened(plain, mostCharacters);
+export function readable(text: string, maxLength: number): string {
+  const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  // The text is truncated before escaping, to limit the work, and again afterwards, because escapes are longer.
+  const plain = truncateMiddle(text, maxLength).replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, escape);
+  return truncateMiddle(plain, maxLength);
 }
 
-function shortened(text: string, mostCharacters: number): string {
-  const half = Math.floor(mostCharacters / 2) - 2;
-  return text.length <= mostCharacters ? text : `${text.slice(0, half)} … ${text.slice(-half)}`;
+function truncateMiddle(text: string, maxLength: number): string {
+  const half = Math.floor(maxLength / 2) - 2;
+  return text.length <= maxLength ? text : `${text.slice(0, half)} … ${text.slice(-half)}`;
 }

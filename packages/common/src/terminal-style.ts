@@ -1,4 +1,4 @@
-/** Emphasis for terminals; plain text elsewhere. */
+/** A style emphasizes text on a terminal, and leaves it plain elsewhere. */
 export interface Style {
   bold(text: string): string;
   dim(text: string): string;

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
 
-/** Of the circlet release this worker belongs to. */
+/** This is the version of the running Circlet release. */
 export const CIRCLET_VERSION: string = (createRequire(import.meta.url)('../package.json') as { version: string })
   .version;

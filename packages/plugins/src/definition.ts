@@ -1,3 +1,4 @@
+import { messageOf } from '@circlet/common';
 import { describeValue, isPluginError, PluginDefinitionError, PluginFailedError } from './errors.ts';
 
 export type DefinitionType = 'backbone' | 'loss' | 'dataset' | 'transform';
@@ -88,10 +89,6 @@ export function callPlugin<T>(definition: Definition, call: () => T): T {
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Returns the innermost `file:line` of an error's stack that lies in a plugin. */

@@ -2,11 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { type Definition, isDefinition, messageOf, placeInPlugin, PLUGIN_MARK } from './definition.ts';
+import { isFile, messageOf } from '@circlet/common';
+import { type Definition, isDefinition, placeInPlugin, PLUGIN_MARK } from './definition.ts';
 import { isPluginError, PluginDefinitionError, PluginLoadError } from './errors.ts';
 import { seedMathRandom } from './seeded-random.ts';
 import { shareModulesWith } from './shared-modules.ts';
-import { hashOf, isFile, sourceHash } from './source-hash.ts';
+import { hashOf, sourceHash } from './source-hash.ts';
 
 /** Some plugin files and what they define. */
 export interface Plugins {

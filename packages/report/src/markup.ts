@@ -1,3 +1,5 @@
+import { escapeHtml } from '@circlet/common/format';
+
 /** Text that is markup already. Everything else is escaped where it is put in. */
 export interface Markup {
   readonly markup: string;
@@ -21,17 +23,9 @@ function written(part: Part | undefined): string {
   return escaped(String(part));
 }
 
-const ENTITIES: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  "'": '&#39;',
-};
-
 /** XML has no place for these: half of a pair, and control characters but tab and the ends of lines. */
 const UNPRINTABLE = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ufffe\uffff]|\p{Surrogate}/gu;
 
 function escaped(text: string): string {
-  return text.replaceAll(UNPRINTABLE, '\ufffd').replaceAll(/[&<>"']/g, (character) => ENTITIES[character] ?? '');
+  return escapeHtml(text.replaceAll(UNPRINTABLE, '\ufffd'));
 }

@@ -1,4 +1,5 @@
 import type { FoldedSpec, ForwardContext } from '@circlet/backbone';
+import { numElements } from '@circlet/common';
 import type { Recipe } from '@circlet/recipe';
 import type { DeviceTensor, Engine, Program, TensorSpec, Variable } from '@circlet/tensorflow';
 import type * as tf from '@tensorflow/tfjs-core';
@@ -81,7 +82,7 @@ function stage(engine: Engine, spec: StageSpec): Stage {
   const embedBySize = new Map<number, Program>();
   let folded: Record<string, DeviceTensor> | undefined;
   const { dimension, input } = spec;
-  const rowLength = input.shape.reduce((product, size) => product * size, 1);
+  const rowLength = numElements(input.shape);
   /** The run in progress uses these, and disposes them if they were forgotten meanwhile. */
   let inUse: Record<string, DeviceTensor> | undefined;
   const forget = (): void => {

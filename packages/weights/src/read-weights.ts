@@ -1,6 +1,7 @@
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type NamedTensor, scanSafetensors, type TensorMap } from '@circlet/checkpoint';
+import { numElements } from '@circlet/common';
 import { WeightsFormatError, WeightsUnreadableError, WeightsUnsupportedError } from './errors.ts';
 import { MAX_WEIGHTS_BYTES } from './limits.ts';
 import { withoutWrappers } from './module-prefixes.ts';
@@ -64,7 +65,7 @@ async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors
   const metadata = await scanSafetensors(
     path,
     async ({ name, shape, pieces }) => {
-      const values = new Float32Array(shape.reduce((product, size) => product * size, 1));
+      const values = new Float32Array(numElements(shape));
       let at = 0;
       for await (const piece of pieces) {
         values.set(piece, at);

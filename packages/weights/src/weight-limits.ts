@@ -1,3 +1,4 @@
+import { numElements } from '@circlet/common';
 import { WeightsFormatError } from './errors.ts';
 import { MAX_WEIGHTS_TENSORS, MAX_WEIGHTS_VALUES } from './limits.ts';
 
@@ -11,7 +12,7 @@ export function weightCounter(path: string, format: string): (shape: readonly nu
   };
   return (shape) => {
     mustBeAtMost(MAX_WEIGHTS_TENSORS, 'tensors', (numTensors += 1));
-    numValues += shape.reduce((product, size) => product * size, 1);
+    numValues += numElements(shape);
     mustBeAtMost(MAX_WEIGHTS_VALUES, 'values', numValues);
   };
 }

@@ -1,5 +1,5 @@
+import { numElements } from '@circlet/common/values';
 import type { Network, ParameterSpec } from '../network.ts';
-import { numElements } from '../network-table.ts';
 import { type RandomStream, randomStream } from './random-stream.ts';
 
 /**

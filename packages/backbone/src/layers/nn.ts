@@ -1,9 +1,9 @@
+import { numElements } from '@circlet/common/values';
 import * as ops from '@circlet/ops';
 import { describeValue } from '@circlet/plugins';
 import * as tf from '@tensorflow/tfjs-core';
 import { BackboneOptionsError } from '../errors.ts';
 import type { Initializer } from '../network.ts';
-import { numElements } from '../network-table.ts';
 import * as layers from './layers.ts';
 import { childPath, type Module, type ModuleLike } from './module.ts';
 import { globalPool as pool, type Pooling, poolingProblems } from './pooling.ts';

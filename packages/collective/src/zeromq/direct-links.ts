@@ -1,3 +1,4 @@
+import { messageOf } from '@circlet/common';
 import type { FrameHeader } from '@circlet/protocol';
 import type { Edge } from '../edge.ts';
 import { ConnectError } from '../errors.ts';
@@ -66,7 +67,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
       push.connect(endpoints[peer]?.[at] ?? '');
       await push.send(hello, new Uint8Array(0));
     } catch (cause) {
-      throw new ConnectError(rank, peer, cause instanceof Error ? cause.message : String(cause));
+      throw new ConnectError(rank, peer, messageOf(cause));
     }
   }
 

@@ -1,3 +1,4 @@
+import { messageOf } from '@circlet/common';
 import { isIPv6Address } from '@circlet/protocol';
 import { heartbeat } from '@circlet/security';
 import { type Pull, Push } from 'zeromq';
@@ -77,7 +78,7 @@ export function watchLiveness(options: LivenessOptions): Liveness {
       push.connect(address);
       await report(peer);
     } catch (cause) {
-      throw new ConnectError(rank, peer, cause instanceof Error ? cause.message : String(cause));
+      throw new ConnectError(rank, peer, messageOf(cause));
     }
   }
 

@@ -1,3 +1,4 @@
+import { messageOf } from '@circlet/common';
 import { FRAME, type FrameHeader } from '@circlet/protocol';
 import type { Edge, Transport } from '../edge.ts';
 import { isPublicKey } from '@circlet/security';
@@ -199,7 +200,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
       push.connect(endpoints[successor]?.[at] ?? '');
       await push.send(newHeader(FRAME.HELLO, rank, job), NOTHING);
     } catch (cause) {
-      throw new ConnectError(rank, successor, cause instanceof Error ? cause.message : String(cause));
+      throw new ConnectError(rank, successor, messageOf(cause));
     }
   }
 

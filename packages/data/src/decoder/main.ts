@@ -1,4 +1,5 @@
 import { writeSync } from 'node:fs';
+import { messageOf } from '@circlet/common';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
 import { keptImages } from '../image/kept-images.ts';
@@ -100,7 +101,7 @@ function imageBytesOf({ shape }: DecoderSettings): number {
 }
 
 function firstLine(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   return text.split('\n', 1)[0]?.trim() ?? '';
 }
 

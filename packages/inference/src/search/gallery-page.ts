@@ -1,3 +1,4 @@
+import { escapeHtml } from '@circlet/common';
 import type { Neighbour, SearchResult } from './search-queries.ts';
 import { THUMBNAIL_PIXELS } from './thumbnails.ts';
 
@@ -55,19 +56,9 @@ function picture(url: string | undefined, text: string): string {
   return `<img src="${url}" alt="${escaped(text)}" width="${THUMBNAIL_PIXELS}" height="${THUMBNAIL_PIXELS}" loading="lazy">`;
 }
 
-const ENTITIES: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  "'": '&#39;',
-};
-
 /** Text between tags and between quotes. What would turn the direction of the text around it, or be obeyed, is shown as a mark. */
 export function escaped(text: string): string {
-  return text
-    .replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, '\ufffd')
-    .replaceAll(/[&<>"']/g, (character) => ENTITIES[character] as string);
+  return escapeHtml(text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, '\ufffd'));
 }
 
 const STYLE = `

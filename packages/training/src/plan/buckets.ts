@@ -1,3 +1,4 @@
+import { numElements } from '@circlet/common';
 import type { Recipe } from '@circlet/recipe';
 
 /** Something with a size, in the order in which the forward pass uses it. */
@@ -18,7 +19,7 @@ export function planBuckets(parameters: readonly Sized[], firstBytes: number, by
   let filled = 0;
   for (let index = parameters.length - 1; index >= 0; index--) {
     current.push(index);
-    filled += 4 * (parameters[index]?.shape ?? []).reduce((product, dimension) => product * dimension, 1);
+    filled += 4 * numElements(parameters[index]?.shape ?? []);
     if (filled >= (buckets.length === 0 ? firstBytes : bytes)) {
       buckets.push(current);
       current = [];
@@ -49,8 +50,7 @@ export function gradientBuckets(parameters: readonly Sized[], collective: Recipe
     }));
   };
   if (bf16Buckets === null) return bucketsOf(parameters, bucketMegabytes, false);
-  const isLarge = ({ shape }: Sized): boolean =>
-    shape.reduce((product, length) => product * length, 1) > MAX_FLOAT32_VALUES;
+  const isLarge = ({ shape }: Sized): boolean => numElements(shape) > MAX_FLOAT32_VALUES;
   const small = parameters.filter((each) => !isLarge(each)).map(({ name }) => name);
   return [
     ...bucketsOf(parameters.filter(isLarge), bf16Buckets.megabytes, true),

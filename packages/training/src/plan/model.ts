@@ -1,4 +1,5 @@
 import { drawParameters, initialBuffers, type Network, type ParameterSpec } from '@circlet/backbone';
+import { numElements } from '@circlet/common';
 import { initialClassWeights } from '@circlet/loss';
 import type { ParameterGroup, Recipe } from '@circlet/recipe';
 import type { HeadPlan } from './head-plan.ts';
@@ -25,7 +26,7 @@ export interface Model {
 
 /** Number of values in tensors of these shapes. */
 export function numValues(tensors: readonly { readonly shape: readonly number[] }[]): number {
-  return tensors.reduce((sum, { shape }) => sum + shape.reduce((product, size) => product * size, 1), 0);
+  return tensors.reduce((sum, { shape }) => sum + numElements(shape), 0);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { open, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { readable } from '@circlet/common';
+import { numElements, readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
 import { shapeOf } from './tensor-proto.ts';
 
@@ -31,7 +31,7 @@ export async function externalBytes(path: string, tensor: onnx.TensorProto.$Prop
     throw new Error(`${what}, beyond the end of its ${stats.size} bytes`);
   }
   const shape = shapeOf(tensor);
-  if (length > MOST_VALUE_BYTES * shape.reduce((product, side) => product * side, 1)) {
+  if (length > MOST_VALUE_BYTES * numElements(shape)) {
     throw new Error(`${what}, ${length} bytes for a shape of [${shape.join(', ')}]`);
   }
   const bytes = new Uint8Array(length);

@@ -1,5 +1,5 @@
 import { decodeValues, type NamedTensor } from '@circlet/checkpoint';
-import { readable } from '@circlet/common';
+import { numElements, readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
 import { MAX_TENSOR_RANK } from '../limits.ts';
 
@@ -31,7 +31,7 @@ export function decodeTensor(tensor: onnx.TensorProto.$Properties): NamedTensor 
   if (dtype === undefined || bytes === undefined) {
     throw new Error(`tensor ${name} has the unsupported data type ${tensor.dataType}`);
   }
-  const numValues = shape.reduce((product, side) => product * side, 1);
+  const numValues = numElements(shape);
   const values = valuesOf(tensor, dtype);
   if (values.length !== numValues) {
     throw new Error(`tensor ${name} of shape [${shape.join(', ')}] has ${values.length} values`);

@@ -1,4 +1,5 @@
 import { decodeValues, type NamedTensor, type TensorMap } from '@circlet/checkpoint';
+import { numElements } from '@circlet/common';
 import { WeightsFormatError } from '../errors.ts';
 import { mustBeWithinLimits } from '../weight-limits.ts';
 import { type CheckpointEntry, stateDictIn } from './state-dict.ts';
@@ -41,7 +42,7 @@ export async function readPytorch(
 
 /** Row-major. */
 function valuesOf({ offset, shape, strides }: TorchTensor, storage: Float32Array): Float32Array {
-  const numValues = shape.reduce((product, size) => product * size, 1);
+  const numValues = numElements(shape);
   let step = 1;
   let isContiguous = true;
   for (let axis = shape.length - 1; axis >= 0; axis -= 1) {

@@ -1,4 +1,4 @@
-import { isCount } from '@circlet/common';
+import { isCount, numElements } from '@circlet/common';
 import {
   isArray,
   OpaqueObject,
@@ -133,7 +133,7 @@ const rebuildTensor: PickleFunction = {
     const { storage } = reference;
     if (storage.dtype === null) return new UnreadableTensor('a tensor of complex or quantized values');
     const last = shape.reduce((sum, size, axis) => sum + (size - 1) * (strides[axis] as number), offset);
-    const numValues = shape.reduce((product, size) => product * size, 1);
+    const numValues = numElements(shape);
     // One value may stand for many (`expand`), which takes memory that the file does not have.
     if (numValues > storage.numValues || (numValues > 0 && last >= storage.numValues)) {
       return new UnreadableTensor(

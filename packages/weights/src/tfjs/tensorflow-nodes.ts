@@ -1,3 +1,4 @@
+import { numElements } from '@circlet/common';
 import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder } from '../graph/graph.ts';
 
 /** An op of a TensorFlow graph, as the JSON form of its protobuf messages has it. */
@@ -201,7 +202,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
       case 'sum':
         return add(name, 'Sum', [of(op.x), constant(inner('axes'), [1], Int32Array.of(1))], { keep_dims: { b: true } });
       case 'flatten': {
-        const numFeatures = op.x.shape.slice(1).reduce((product, side) => product * side, 1);
+        const numFeatures = numElements(op.x.shape.slice(1));
         return add(name, 'Reshape', [of(op.x), constant(inner('shape'), [2], Int32Array.of(-1, numFeatures))]);
       }
       case 'unflatten':

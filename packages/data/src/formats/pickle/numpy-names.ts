@@ -1,3 +1,4 @@
+import { numElements } from '@circlet/common';
 import {
   type BytesOf,
   isArray,
@@ -33,7 +34,7 @@ export class PickledArray implements PickleObject {
 
   /** Number of elements. */
   get size(): number {
-    return this.shape.reduce((product, side) => product * side, 1);
+    return numElements(this.shape);
   }
 }
 
