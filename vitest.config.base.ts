@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig, type Plugin, type ViteUserConfig } from 'vitest/config';
 
 /**
@@ -22,6 +23,7 @@ export function circletVitestConfig(name: string, overrides: ViteUserConfig['tes
     test: {
       name,
       pool: 'forks',
+      globalSetup: [fileURLToPath(new URL('tools/nx-plugin/generate-protobuf.mjs', import.meta.url))],
       include: ['test/**/*.test.ts'],
       exclude: [...configDefaults.exclude, ...(isLong ? [] : ['**/*.long.test.ts'])],
       // For the slowest machine: nothing is measured by it, it only ends what hangs.

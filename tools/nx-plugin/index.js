@@ -2,15 +2,16 @@
 /**
  * Infers the targets that every Circlet project has from the files it has, so that no project can differ by accident:
  *
- * - `tsconfig.lib.json` gives `build` (into dist/), with `tsconfig.commonjs.json` also into commonjs/dist/, and with
- *   `scripts/bundle.mjs` what a browser loads, or a program in few files;
+ * - a `proto` folder gives `generate`, which compiles it into generated/ before any other target reads the sources;
+ * - `tsconfig.lib.json` gives `build`, which writes dist/. It also writes commonjs/dist/ if there is a `tsconfig.commonjs.json`, and
+ *   runs `scripts/bundle.mjs` if there is one;
  * - `tsconfig.lib.json` also gives `typecheck`, which reads the sources and not the tests;
  * - `vitest.config.ts` gives `test`, and `test-long` if the project has files named `*.long.test.ts`;
  * - all of them give `lint`;
  * - each file in the coordinator's `src/commands` gives a target of its name.
  *
- * Targets that only one project has (install, bench) stand in that project's package.json.
- * Plain JavaScript because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
+ * Targets that only one project has (install, bench) are declared in that project's package.json.
+ * This file is plain JavaScript, because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
  */
 const { existsSync, readdirSync } = require('node:fs');
 const { dirname, join } = require('node:path');
@@ -36,6 +37,14 @@ function targetsOf(root, workspaceRoot) {
   /** @type {Record<string, import('nx/src/config/workspace-json-project-json').TargetConfiguration>} */
   const targets = {};
   const run = (/** @type {string} */ command) => ({ executor: 'nx:run-commands', options: { command, cwd: root } });
+  if (has('proto')) {
+    targets['generate'] = {
+      ...run('node ../../tools/nx-plugin/generate-protobuf.mjs .'),
+      cache: true,
+      inputs: ['{projectRoot}/proto/*', '{workspaceRoot}/tools/nx-plugin/*', '{workspaceRoot}/package-lock.json'],
+      outputs: ['{projectRoot}/generated'],
+    };
+  }
   if (has('tsconfig.lib.json')) {
     const configs = ['tsconfig.lib.json', 'tsconfig.commonjs.json'].filter(has);
     // With `isolatedDeclarations`, a file's JavaScript and declarations follow from that file alone. So the build needs neither to
@@ -44,7 +53,7 @@ function targetsOf(root, workspaceRoot) {
     targets['build'] = {
       ...run([...emit, ...(has('scripts/bundle.mjs') ? ['node scripts/bundle.mjs'] : [])].join(' && ')),
       cache: true,
-      dependsOn: ['^build'],
+      dependsOn: ['generate', '^build'],
       inputs: ['production', '^production', '{workspaceRoot}/tools/nx-plugin/*'],
       outputs: ['{projectRoot}/dist', '{projectRoot}/commonjs/dist'],
     };
@@ -52,7 +61,7 @@ function targetsOf(root, workspaceRoot) {
       ...run('tsc -p tsconfig.lib.json --noEmit --composite false --incremental false --tsBuildInfoFile null'),
       cache: true,
       // It reads the declarations of the projects that this one imports.
-      dependsOn: ['^build'],
+      dependsOn: ['generate', '^build'],
       inputs: ['production', '^production'],
     };
   }
@@ -77,7 +86,8 @@ function targetsOf(root, workspaceRoot) {
     targets['lint'] = {
       ...run('eslint . --max-warnings 0'),
       cache: true,
-      // What it says of types depends on the sources of others.
+      // The type-aware rules read the sources of imported projects.
+      dependsOn: ['generate', '^generate'],
       inputs: ['default', '^production', '{workspaceRoot}/eslint.*.js'],
     };
   }
@@ -105,8 +115,10 @@ function targetsOf(root, workspaceRoot) {
  * @type {import('nx/src/project-graph/plugins').PreTasksExecution}
  */
 function preTasksExecution(_options, { argv }) {
-  const own = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined);
-  process.env['CIRCLET_NX_FLAGS'] = (own.join(' ').match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g) ?? []).join(' ');
+  const nxArgs = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined);
+  process.env['CIRCLET_NX_FLAGS'] = (nxArgs.join(' ').match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g) ?? []).join(
+    ' ',
+  );
 }
 
 /** @param {string} folder */
