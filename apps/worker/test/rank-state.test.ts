@@ -38,7 +38,7 @@ async function joined(members: readonly boolean[], standings = members.map(initi
   const taking = trainers.map(async (trainer, rank) => {
     const group = groups[rank] as Group;
     const ended = new AbortController().signal;
-    const keepEvidence = (seen: ReplicaEvidence): string => `evidence ${evidence.push(seen)}`;
+    const keepEvidence = (seen: ReplicaEvidence) => Promise.resolve(`evidence ${evidence.push(seen)}`);
     const none = () => Promise.reject(new Error('somebody has the state'));
     const standing = standings[rank] ?? initialRankState();
     const care = {

@@ -13,7 +13,7 @@ const isLinux = process.platform === 'linux';
 it.runIf(isLinux)(
   'counts the memory of a grandchild',
   async () => {
-    const hold = 'const held = Buffer.alloc(4e8, 1); setTimeout(() => console.log(held.length), 3000)';
+    const hold = 'const held = Buffer.alloc(4e8, 1); setTimeout(() => console.log(String(held.length)), 3000)';
     const { peakBytes, stdout } = await measureProcess('sh', ['-c', '"$0" -e "$1"; true', process.execPath, hold]);
     expect(stdout).toBe('400000000\n');
     expect(peakBytes).toBeGreaterThan(4e8);
