@@ -1,7 +1,7 @@
 import { readable } from '@circlet/common/readable';
 
-/** What others say: tfjs, a server, the file system. */
-const MOST_CHARACTERS = 500;
+/** Text that is quoted from tfjs, a server or the file system is cut to this length. */
+const MAX_CHARACTERS = 500;
 
 /** The base class of this package's errors. Each has a stable `code`. */
 export abstract class EmbedderError extends Error {
@@ -12,9 +12,9 @@ export abstract class EmbedderError extends Error {
 export class EmbedderModelError extends EmbedderError {
   readonly code = 'CIRCLET_EMBEDDER_MODEL';
 
-  constructor(place: string, problem: string, remedy: string, options?: ErrorOptions) {
+  constructor(location: string, problem: string, remedy: string, options?: ErrorOptions) {
     super(
-      `expected what circlet export --format=tfjs writes at ${readable(place, MOST_CHARACTERS)}, got ${readable(problem, MOST_CHARACTERS)}; ${remedy}`,
+      `expected what circlet export --format=tfjs writes at ${readable(location, MAX_CHARACTERS)}, got ${readable(problem, MAX_CHARACTERS)}; ${remedy}`,
       options,
     );
     this.name = 'EmbedderModelError';
@@ -28,7 +28,7 @@ export class EmbedderImageError extends EmbedderError {
   readonly index: number;
 
   constructor(index: number, problem: string, options?: ErrorOptions) {
-    super(`image ${index}: ${readable(problem, MOST_CHARACTERS)}`, options);
+    super(`image ${index}: ${readable(problem, MAX_CHARACTERS)}`, options);
     this.name = 'EmbedderImageError';
     this.index = index;
   }
@@ -69,13 +69,13 @@ export class PageNotBuiltError extends EmbedderError {
   }
 }
 
-/** The page cannot be written; nothing of it is left. */
+/** The page could not be written. No partial file is left. */
 export class PageWriteError extends EmbedderError {
   readonly code = 'CIRCLET_EMBEDDER_PAGE_WRITE';
 
   constructor(path: string, reason: string, options?: ErrorOptions) {
     super(
-      `could not write ${path} (${readable(reason, MOST_CHARACTERS)}); choose another path, or free some space`,
+      `could not write ${path} (${readable(reason, MAX_CHARACTERS)}); choose another path, or free some space`,
       options,
     );
     this.name = 'PageWriteError';

@@ -47,7 +47,7 @@ async function readArtifacts(path: string): Promise<io.ModelArtifacts> {
   for (const name of names) {
     if (isAbsolute(name) || normalize(name).startsWith('..')) throw new Error(`weights outside of it, at ${name}`);
   }
-  // Each would be in memory as often as it is named.
+  // A file that is listed many times could exhaust the memory.
   if (new Set(names).size < names.length) throw new Error('a file of weights that is named twice');
   const parts = await Promise.all(names.map((name) => readFile(join(path, name))));
   const weights = new Uint8Array(parts.reduce((total, { length }) => total + length, 0));

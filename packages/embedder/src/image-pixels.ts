@@ -3,8 +3,9 @@ import { EmbedderImageError } from './errors.ts';
 import { applyOrientation, takeWebpOrientation } from './webp-orientation.ts';
 
 /**
- * An image, of any size: pixels row by row, of one (grey), three (RGB) or four channels (RGB and opacity), as `ImageData` and sharp's
- * `raw()` have them. In a browser also a file, or what is drawn: an element, a canvas, a video's present frame.
+ * An image of any size. It is either row-major pixels with one (gray), three (RGB) or four (RGBA) channels, as
+ * `ImageData` and sharp's `raw()` give them, or in a browser a file, an image element, a canvas or a video's current
+ * frame.
  */
 export type EmbedderImage =
   | { readonly width: number; readonly height: number; readonly data: Uint8Array | Uint8ClampedArray }
@@ -15,9 +16,12 @@ export type EmbedderImage =
   | OffscreenCanvas
   | ImageBitmap;
 
-/** Its pixels on white. As in training, the EXIF orientation is applied and color profiles are ignored. @throws EmbedderImageError */
+/**
+ * Decodes an image onto a white background. As in training, the EXIF orientation is applied and color profiles are
+ * ignored. @throws EmbedderImageError
+ */
 export async function imagePixels(image: EmbedderImage, index: number): Promise<Pixels> {
-  if (typeof image === 'object' && image !== null && 'data' in image) return given(image, index);
+  if (typeof image === 'object' && image !== null && 'data' in image) return fromRawPixels(image, index);
   if (typeof createImageBitmap === 'undefined') {
     throw new EmbedderImageError(
       index,
@@ -25,7 +29,7 @@ export async function imagePixels(image: EmbedderImage, index: number): Promise<
     );
   }
   try {
-    return await drawn(image);
+    return await decodeInBrowser(image);
   } catch (cause) {
     const what = image instanceof Blob ? 'a file' : 'something';
     throw new EmbedderImageError(
@@ -36,7 +40,7 @@ export async function imagePixels(image: EmbedderImage, index: number): Promise<
   }
 }
 
-function given(image: Extract<EmbedderImage, { data: unknown }>, index: number): Pixels {
+function fromRawPixels(image: Extract<EmbedderImage, { data: unknown }>, index: number): Pixels {
   const { width, height, data } = image;
   const channels = data.length / (width * height);
   if (!(width > 0 && height > 0) || (channels !== 1 && channels !== 3 && channels !== 4)) {
@@ -49,7 +53,7 @@ function given(image: Extract<EmbedderImage, { data: unknown }>, index: number):
   return { height, width, channels, values: new Uint8Array(data.buffer, data.byteOffset, data.length) };
 }
 
-async function drawn(image: Exclude<EmbedderImage, { data: unknown }>): Promise<Pixels> {
+async function decodeInBrowser(image: Exclude<EmbedderImage, { data: unknown }>): Promise<Pixels> {
   const { file, orientation } =
     image instanceof Blob ? await takeWebpOrientation(image) : { file: image, orientation: 1 };
   const bitmap = await createImageBitmap(file, {
@@ -67,7 +71,7 @@ async function drawn(image: Exclude<EmbedderImage, { data: unknown }>): Promise<
   }
 }
 
-/** To the bit where nothing is transparent; else within a grey level, since canvases keep colours multiplied by their opacity. */
+/** Reads pixels through a 2D canvas. Transparent ones may be off by one level, because a canvas premultiplies alpha. */
 function rgbaByCanvas(bitmap: ImageBitmap): Uint8ClampedArray {
   const { width, height } = bitmap;
   const context = new OffscreenCanvas(width, height).getContext('2d', { willReadFrequently: true });
@@ -78,7 +82,9 @@ function rgbaByCanvas(bitmap: ImageBitmap): Uint8ClampedArray {
   return context.getImageData(0, 0, width, height).data;
 }
 
-/** To the bit; null where there is no WebGL, or the image is larger than its textures. */
+/**
+ * Reads exact pixels through a WebGL texture. Returns null without WebGL, or if the image is too large for a texture.
+ */
 function rgbaByTexture(bitmap: ImageBitmap): Uint8Array | null {
   const { width, height } = bitmap;
   const gl = new OffscreenCanvas(1, 1).getContext('webgl2');

@@ -4,7 +4,14 @@ import { getBackend, type io, ready, type Tensor, tensor4d } from '@tensorflow/t
 import { EmbedderDisposedError, EmbedderModelError, EmbedderOutputError } from './errors.ts';
 import { type EmbedderImage, imagePixels } from './image-pixels.ts';
 import { findModel, type FoundModel, type ModelSource } from './model-source.ts';
-import { inputPixels, isSide, networkInput, type NetworkInput, normalizeInto, sidesOf } from './network-input.ts';
+import {
+  inputPixels,
+  isDimension,
+  networkInput,
+  type NetworkInput,
+  normalizeInto,
+  shapeInSignature,
+} from './network-input.ts';
 import { type ShownPixels, shownPixels } from './shown-pixels.ts';
 
 // Shapes: B = images of a batch, D = dimension.
@@ -31,8 +38,9 @@ export interface Embedder {
    */
   readonly threshold: Threshold | null;
   /**
-   * An embedding of length 1 for each image, in their order.
-   * @throws EmbedderImageError, EmbedderOutputError, EmbedderDisposedError; EmbedderModelError where the model cannot be computed
+   * Returns an L2-normalized embedding for each image, in order.
+   * @throws EmbedderImageError, EmbedderOutputError, EmbedderDisposedError, or EmbedderModelError if the model cannot
+   * run.
    */
   embed(images: readonly EmbedderImage[]): Promise<Float32Array[]>;
   /** Returns the resized input of the network as RGBA pixels, for display. @throws EmbedderImageError */
@@ -57,15 +65,15 @@ export async function loadEmbedder(source: ModelSource, { batchSize = 16 }: Embe
   if (!Number.isInteger(batchSize) || batchSize < 1) {
     throw new RangeError(`batchSize: expected an integer of at least 1, got ${batchSize}`);
   }
-  const { place, artifacts } = await findModel(source);
-  const input = inputOf({ place, artifacts });
-  const dimension = dimensionOf({ place, artifacts });
-  const threshold = thresholdOf({ place, artifacts });
-  mustBeWhole({ place, artifacts });
-  const model = await graphModel({ place, artifacts });
+  const { location, artifacts } = await findModel(source);
+  const input = inputOf({ location, artifacts });
+  const dimension = dimensionOf({ location, artifacts });
+  const threshold = thresholdOf({ location, artifacts });
+  assertWeightsComplete({ location, artifacts });
+  const model = await graphModel({ location, artifacts });
   const { height, width, channels } = input;
   let isDisposed = false;
-  const mustBeInUse = (): void => {
+  const assertNotDisposed = (): void => {
     if (isDisposed) throw new EmbedderDisposedError();
   };
 
@@ -75,15 +83,17 @@ export async function loadEmbedder(source: ModelSource, { batchSize = 16 }: Embe
     for (const [index, image] of images.entries()) {
       normalizeInto(batch, index * size, inputPixels(await imagePixels(image, first + index), input), input);
     }
-    mustBeInUse();
-    const rows_BD = await predicted(model, batch, [images.length, height, width, channels]).catch((cause: unknown) => {
-      throw new EmbedderModelError(place, (cause as Error).message, 'export it again', { cause });
+    assertNotDisposed();
+    const rows_BD = await predict(model, batch, [images.length, height, width, channels]).catch((cause: unknown) => {
+      throw new EmbedderModelError(location, (cause as Error).message, 'export it again', { cause });
     });
     if (rows_BD.length !== images.length * dimension) {
       const problem = `${rows_BD.length} values for ${images.length} embeddings of ${dimension}`;
-      throw new EmbedderModelError(place, problem, 'export it again');
+      throw new EmbedderModelError(location, problem, 'export it again');
     }
-    return images.map((_, index) => unit(rows_BD.slice(index * dimension, (index + 1) * dimension), first + index));
+    return images.map((_, index) =>
+      normalize(rows_BD.slice(index * dimension, (index + 1) * dimension), first + index),
+    );
   }
 
   return {
@@ -92,7 +102,7 @@ export async function loadEmbedder(source: ModelSource, { batchSize = 16 }: Embe
     recipe: recipeOf(artifacts),
     threshold,
     async embed(images) {
-      mustBeInUse();
+      assertNotDisposed();
       const rows: Float32Array[] = [];
       for (let first = 0; first < images.length; first += batchSize) {
         rows.push(...(await embedBatch(images.slice(first, first + batchSize), first)));
@@ -109,31 +119,31 @@ export async function loadEmbedder(source: ModelSource, { batchSize = 16 }: Embe
   };
 }
 
-function inputOf({ place, artifacts }: FoundModel): NetworkInput {
+function inputOf({ location, artifacts }: FoundModel): NetworkInput {
   try {
     return networkInput(artifacts.signature, artifacts.userDefinedMetadata);
   } catch (cause) {
-    throw new EmbedderModelError(place, (cause as Error).message, 'export it again, with this version', { cause });
+    throw new EmbedderModelError(location, (cause as Error).message, 'export it again, with this version', { cause });
   }
 }
 
-function thresholdOf({ place, artifacts }: FoundModel): Threshold | null {
+function thresholdOf({ location, artifacts }: FoundModel): Threshold | null {
   try {
     return thresholdFromMetadata(artifacts.userDefinedMetadata ?? {});
   } catch (cause) {
-    throw new EmbedderModelError(place, 'a damaged threshold', 'export it again', { cause });
+    throw new EmbedderModelError(location, 'a damaged threshold', 'export it again', { cause });
   }
 }
 
-function mustBeWhole({ place, artifacts: { weightSpecs = [], weightData } }: FoundModel): void {
-  if (!weightSpecs.every(isSpec)) {
-    throw new EmbedderModelError(place, 'weights without a name, a type and a shape', 'export it again');
+function assertWeightsComplete({ location, artifacts: { weightSpecs = [], weightData } }: FoundModel): void {
+  if (!weightSpecs.every(isWeightSpec)) {
+    throw new EmbedderModelError(location, 'weights without a name, a type and a shape', 'export it again');
   }
   const expected = weightSpecs.reduce((sum, { shape }) => sum + 4 * shape.reduce((a, b) => a * b, 1), 0);
   const parts = weightData === undefined ? [] : Array.isArray(weightData) ? weightData : [weightData];
   const found = parts.reduce((sum, { byteLength }) => sum + byteLength, 0);
   if (found === expected) return;
-  throw new EmbedderModelError(place, `${found} bytes of weights instead of ${expected}`, 'copy or export it again');
+  throw new EmbedderModelError(location, `${found} bytes of weights instead of ${expected}`, 'copy or export it again');
 }
 
 function recipeOf({ userDefinedMetadata }: io.ModelArtifacts): string {
@@ -141,25 +151,25 @@ function recipeOf({ userDefinedMetadata }: io.ModelArtifacts): string {
   return typeof recipe === 'string' ? recipe : '';
 }
 
-/** Whether it is what its type says: it was JSON a moment ago. */
-function isSpec(spec: Partial<io.WeightsManifestEntry> | null): boolean {
+/** Checks the shape of a weight's entry, which comes from untrusted JSON. */
+function isWeightSpec(spec: Partial<io.WeightsManifestEntry> | null): boolean {
   const { name, dtype, shape } = spec ?? {};
   const isShape = Array.isArray(shape) && shape.every((side) => Number.isInteger(side) && side >= 0);
   return typeof name === 'string' && typeof dtype === 'string' && isShape;
 }
 
-function dimensionOf({ place, artifacts }: FoundModel): number {
-  const dimension = sidesOf(artifacts.signature, 'outputs', 'embeddings').at(-1);
-  if (isSide(dimension)) return dimension;
-  throw new EmbedderModelError(place, 'a signature without embeddings of [N, dimension]', 'export it again');
+function dimensionOf({ location, artifacts }: FoundModel): number {
+  const dimension = shapeInSignature(artifacts.signature, 'outputs', 'embeddings').at(-1);
+  if (isDimension(dimension)) return dimension;
+  throw new EmbedderModelError(location, 'a signature without embeddings of [N, dimension]', 'export it again');
 }
 
-async function graphModel({ place, artifacts }: FoundModel): Promise<GraphModel> {
+async function graphModel({ location, artifacts }: FoundModel): Promise<GraphModel> {
   try {
     await ready();
   } catch (cause) {
     throw new EmbedderModelError(
-      place,
+      location,
       `no backend of tfjs to compute it (${(cause as Error).message})`,
       "import '@tensorflow/tfjs-backend-webgl', -wasm or -cpu first",
       { cause },
@@ -168,11 +178,11 @@ async function graphModel({ place, artifacts }: FoundModel): Promise<GraphModel>
   try {
     return await loadGraphModel({ load: () => Promise.resolve(artifacts) });
   } catch (cause) {
-    throw new EmbedderModelError(place, (cause as Error).message, 'export it again', { cause });
+    throw new EmbedderModelError(location, (cause as Error).message, 'export it again', { cause });
   }
 }
 
-async function predicted(
+async function predict(
   model: GraphModel,
   batch: Float32Array,
   shape: [number, number, number, number],
@@ -188,8 +198,8 @@ async function predicted(
   }
 }
 
-/** In place. */
-function unit(row: Float32Array, index: number): Float32Array {
+/** L2-normalizes a row in place. */
+function normalize(row: Float32Array, index: number): Float32Array {
   const length = Math.sqrt(row.reduce((sum, value) => sum + value * value, 0));
   if (!(length > 0 && length < Infinity)) {
     throw new EmbedderOutputError(index, length === 0 ? 'zeros' : 'NaN or ±Infinity', getBackend());

@@ -2,44 +2,44 @@ import { io } from '@tensorflow/tfjs-core';
 import { EmbedderModelError } from './errors.ts';
 
 /**
- * Where an exported model is: the URL of its folder or of model.json; the files of the folder, as a file input or a drop gives them; or
- * an IO handler of tfjs. A folder of the disk: `folder` of `@circlet/embedder/folder`.
+ * The location of an exported model: the URL of its folder or of model.json, the folder's files from a file input or a
+ * drop, or a tfjs IO handler. In Node, `folder` from `@circlet/embedder/folder` reads a folder on disk.
  */
 export type ModelSource = string | readonly File[] | io.IOHandler;
 
-/** What there is to load, and what to call it in messages. */
+/** A model's topology and weights, with its location for error messages. */
 export interface FoundModel {
-  readonly place: string;
+  readonly location: string;
   readonly artifacts: io.ModelArtifacts;
 }
 
-/** @throws EmbedderModelError */
+/** Reads the model's files. @throws EmbedderModelError */
 export async function findModel(source: ModelSource): Promise<FoundModel> {
-  const place = placeOf(source);
+  const location = describeSource(source);
   try {
-    const artifacts = await handlerOf(source, place).load?.();
+    const artifacts = await handlerOf(source, location).load?.();
     if (artifacts === undefined) throw new Error('a handler that loads nothing');
-    return { place, artifacts };
+    return { location, artifacts };
   } catch (cause) {
     if (cause instanceof EmbedderModelError) throw cause;
-    throw new EmbedderModelError(place, (cause as Error).message, 'export it again, or name its folder', { cause });
+    throw new EmbedderModelError(location, (cause as Error).message, 'export it again, or name its folder', { cause });
   }
 }
 
-function placeOf(source: ModelSource): string {
+function describeSource(source: ModelSource): string {
   if (typeof source === 'string') return source;
   if (isFiles(source)) return `${source.length} files`;
   return 'an IO handler of tfjs';
 }
 
-function handlerOf(source: ModelSource, place: string): io.IOHandler {
+function handlerOf(source: ModelSource, location: string): io.IOHandler {
   if (typeof source === 'string') return io.http(urlOf(source));
   if (!isFiles(source)) return source;
   const model = source.find(({ name }) => name === 'model.json');
   const weights = source.filter(({ name }) => name.endsWith('.bin'));
   if (model === undefined || weights.length === 0) {
     const problem = model === undefined ? 'none named model.json' : 'no weights (*.bin)';
-    throw new EmbedderModelError(place, problem, 'give all files of the folder that it wrote');
+    throw new EmbedderModelError(location, problem, 'give all files of the folder that it wrote');
   }
   return io.browserFiles([model, ...weights]);
 }
@@ -49,8 +49,8 @@ function isFiles(source: ModelSource): source is readonly File[] {
 }
 
 function urlOf(text: string): string {
-  const isOfBrowser = typeof document !== 'undefined';
-  if (!isOfBrowser && !/^https?:/.test(text)) {
+  const isBrowser = typeof document !== 'undefined';
+  if (!isBrowser && !/^https?:/.test(text)) {
     throw new EmbedderModelError(text, 'no URL', 'load a folder with folder(PATH) of @circlet/embedder/folder');
   }
   return /\.json(?:[?#]|$)/.test(text) ? text : `${text.replace(/\/$/, '')}/model.json`;

@@ -1,48 +1,51 @@
 import { fitPixels, type FitOptions, type Pixels, type ResizeKernel } from '@circlet/pixels';
 import { MAX_INPUT_PIXELS } from './limits.ts';
 
-/** What a network takes, as the recipe that trained it says. */
+/** The input size and preprocessing of a network, from the recipe that trained it. */
 export interface NetworkInput extends FitOptions {
   readonly height: number;
   readonly width: number;
   readonly channels: 1 | 3;
-  /** For each channel: subtracted from the pixels. */
+  /** Each channel's mean, which is subtracted from the pixels. */
   readonly mean: readonly number[];
-  /** For each channel: divided by. */
+  /** Each channel's standard deviation, by which the pixels are then divided. */
   readonly deviation: readonly number[];
 }
 
 const KERNELS: readonly ResizeKernel[] = ['linear', 'cubic', 'lanczos3', 'pil-bilinear', 'pil-bicubic', 'pil-lanczos'];
 
-/** What an export says of it in its signature and metadata. @throws Error with what is wrong, for a message */
+/**
+ * Reads the preprocessing from an export's signature and metadata. It throws an Error whose message names the malformed
+ * part.
+ */
 export function networkInput(signature: unknown, metadata: unknown): NetworkInput {
-  const [, height, width, channels] = sidesOf(signature, 'inputs', 'images');
-  if (!isSide(height) || !isSide(width) || (channels !== 1 && channels !== 3)) {
+  const [, height, width, channels] = shapeInSignature(signature, 'inputs', 'images');
+  if (!isDimension(height) || !isDimension(width) || (channels !== 1 && channels !== 3)) {
     throw new Error('a signature without images of [N, height, width, channels]');
   }
   if (height * width > MAX_INPUT_PIXELS) throw new Error(`images of ${height} × ${width}`);
-  const said = textsOf(metadata);
-  const [kernel, fit] = [KERNELS.find((name) => name === said('kernel')), said('fit')];
+  const field = metadataReader(metadata);
+  const [kernel, fit] = [KERNELS.find((name) => name === field('kernel')), field('fit')];
   if (kernel === undefined || (fit !== 'fill' && fit !== 'cover')) {
-    throw new Error(`a resize by '${said('kernel')}' and '${said('fit')}'`);
+    throw new Error(`a resize by '${field('kernel')}' and '${field('fit')}'`);
   }
-  const [mean, deviation] = [numbersOf(said('mean'), channels), numbersOf(said('deviation'), channels)];
+  const [mean, deviation] = [parsePerChannel(field('mean'), channels), parsePerChannel(field('deviation'), channels)];
   if (mean === null || deviation === null || deviation.some((value) => value <= 0)) {
-    throw new Error(`a normalization by '${said('mean')}' and '${said('deviation')}'`);
+    throw new Error(`a normalization by '${field('mean')}' and '${field('deviation')}'`);
   }
   const input: NetworkInput = { height, width, channels, kernel, fit, mean, deviation };
-  if (said('cropFraction') === '') return input;
-  const cropFraction = Number(said('cropFraction'));
-  if (!(cropFraction >= 0.5 && cropFraction <= 1)) throw new Error(`a crop fraction of '${said('cropFraction')}'`);
+  if (field('cropFraction') === '') return input;
+  const cropFraction = Number(field('cropFraction'));
+  if (!(cropFraction >= 0.5 && cropFraction <= 1)) throw new Error(`a crop fraction of '${field('cropFraction')}'`);
   return { ...input, cropFraction };
 }
 
-/** An image as the network gets it, [height, width, channels], before it is normalised. */
+/** Resizes and crops an image to the network's [height, width, channels], without normalizing it. */
 export function inputPixels(image: Pixels, input: NetworkInput): Pixels {
   return fitPixels(image, input, input);
 }
 
-/** Appends it, normalised, to a batch. */
+/** Writes an image's normalized pixels into a batch, from `offset` on. */
 export function normalizeInto(batch: Float32Array, offset: number, { values }: Pixels, input: NetworkInput): void {
   const { channels, mean, deviation } = input;
   for (let at = 0; at < values.length; at++) {
@@ -51,26 +54,26 @@ export function normalizeInto(batch: Float32Array, offset: number, { values }: P
   }
 }
 
-/** Of a tensor in the signature; the first is that of the batch. */
-export function sidesOf(signature: unknown, side: 'inputs' | 'outputs', name: string): readonly unknown[] {
+/** Returns the shape of a tensor in the signature, starting with the batch dimension. */
+export function shapeInSignature(signature: unknown, side: 'inputs' | 'outputs', name: string): readonly unknown[] {
   const { dim } = fieldsOf(fieldsOf(fieldsOf(fieldsOf(signature)[side])[name])['tensorShape']);
   return Array.isArray(dim) ? dim.map((side) => Number(fieldsOf(side)['size'])) : [];
 }
 
-export function isSide(value: unknown): value is number {
+export function isDimension(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) > 0;
 }
 
-/** `said('mean')`: what the metadata has as `circlet.mean`. */
-function textsOf(metadata: unknown): (key: string) => string {
+/** Returns a lookup that maps `mean` to the metadata's string `circlet.mean`, or to an empty string. */
+function metadataReader(metadata: unknown): (key: string) => string {
   return (key) => {
     const text = fieldsOf(metadata)[`circlet.${key}`];
     return typeof text === 'string' ? text : '';
   };
 }
 
-/** One for all channels, or one for each. */
-function numbersOf(text: string, channels: number): readonly number[] | null {
+/** Parses one number for all channels or one for each. Returns null for anything else. */
+function parsePerChannel(text: string, channels: number): readonly number[] | null {
   const numbers = text.split(',').map(Number);
   if (text === '' || numbers.some((value) => !Number.isFinite(value))) return null;
   if (numbers.length === channels) return numbers;

@@ -7,7 +7,7 @@ export interface ShownPixels {
   readonly data: Uint8ClampedArray<ArrayBuffer>;
 }
 
-/** Opaque; grey in all three colours. */
+/** Converts gray or RGB pixels to opaque RGBA. */
 export function shownPixels({ width, height, channels, values }: Pixels): ShownPixels {
   const data = new Uint8ClampedArray(width * height * 4).fill(255);
   for (let pixel = 0; pixel < height * width; pixel++) {

@@ -5,27 +5,32 @@ import { join } from 'node:path';
 import type { io } from '@tensorflow/tfjs-core';
 import { PageNotBuiltError, PageWriteError } from './errors.ts';
 
-/** A multiple of 3, so that base64 has no end in between; no text of a page is longer than browsers take. */
+/**
+ * The weights are inlined in parts, because browsers limit a string's length. A multiple of 3 needs no base64 padding.
+ */
 const PART_BYTES = 3 * 2 ** 20;
 
 export interface PageOptions {
   /** The folder that `circlet export --format=tfjs` has written. */
   readonly folder: string;
-  /** What the page calls the model. */
+  /** The model's name on the page. */
   readonly name: string;
-  /** A style sheet with the colours. */
+  /** A style sheet that defines the page's colors. */
   readonly colours: string;
-  /** Where what `nx run embedder:build` makes is. Default: where that puts it. */
+  /** The folder with the page's built script, style and HTML. The default is the output of `nx run embedder:build`. */
   readonly parts?: URL;
 }
 
-/** Fails where `writePage` would, before anything is written. @throws PageNotBuiltError */
+/**
+ * Checks that the page has been built, so that an export can fail before it writes anything. @throws PageNotBuiltError
+ */
 export function mustHavePage(parts: URL = PARTS): void {
   if (!existsSync(new URL('page.js', parts))) throw new PageNotBuiltError(parts);
 }
 
 /**
- * Writes a page that compares two images with a model: program, style and weights are in it, and its policy lets it load and send nothing.
+ * Writes a single HTML file that compares two images with a model. It contains the script, style and weights, and its
+ * content security policy forbids all network requests.
  * @throws PageNotBuiltError, PageWriteError
  */
 export async function writePage(path: string, { parts = PARTS, ...options }: PageOptions): Promise<void> {
@@ -98,7 +103,7 @@ function head(name: string, style: string, program: string): string {
 `;
 }
 
-/** What is no program: nothing in it ends the element. */
+/** Returns a script element that holds data. Escaping `<` keeps the text from closing the element. */
 function data(attributes: string, text: string): string {
   return `<script ${attributes}>${text.replaceAll('<', '\\u003c')}</script>\n`;
 }

@@ -1,4 +1,6 @@
-/** Both average precisions of a query from the ranks of its correct entries. */
+/**
+ * Computes a query's average precision from the 1-based ranks of its matches, by the plain and by the trapezoidal rule.
+ */
 export function averagePrecision(ranks: Int32Array): { plain: number; trapezoid: number } {
   let [plain, trapezoid] = [0, 0];
   ranks.forEach((rank, index) => {

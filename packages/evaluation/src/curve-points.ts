@@ -23,12 +23,12 @@ export interface CurvePoint {
 export function curvePoints(curve: RocCurve, perDecade = 50): CurvePoint[] {
   if (!(perDecade >= 1)) throw new EvaluationInputError(`perDecade must be at least 1, got ${perDecade}`);
   const { thresholds, impostorAccepted, numImpostor } = curve;
-  const placeOf = (k: number): number =>
+  const logBin = (k: number): number =>
     Math.floor(Math.log10((impostorAccepted[k] as number) / numImpostor) * perDecade);
   const points: CurvePoint[] = [];
   for (let k = 0; k < thresholds.length; k += 1) {
     const isLast = k === thresholds.length - 1;
-    if (k === 0 || isLast || placeOf(k) !== placeOf(k + 1)) points.push(pointAt(curve, k));
+    if (k === 0 || isLast || logBin(k) !== logBin(k + 1)) points.push(pointAt(curve, k));
   }
   return points;
 }
@@ -54,8 +54,8 @@ export function equalErrorRate(curve: RocCurve): EqualErrorRate {
       continue;
     }
     const [gapBefore, gapAt] = [before.falseReject - before.falseAccept, at.falseAccept - at.falseReject];
-    const share = gapBefore / (gapBefore + gapAt);
-    const between = (a: number, b: number): number => a + share * (b - a);
+    const fraction = gapBefore / (gapBefore + gapAt);
+    const between = (a: number, b: number): number => a + fraction * (b - a);
     return {
       rate: between(before.falseAccept, at.falseAccept),
       threshold: k === 0 ? at.threshold : between(before.threshold, at.threshold),

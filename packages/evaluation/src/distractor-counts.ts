@@ -1,6 +1,6 @@
 import {
   type LabelledEmbeddings,
-  mustHaveLabels,
+  assertOnePerEmbedding,
   positionsByLabel,
   rowProduct,
   type UnitEmbeddings,
@@ -10,7 +10,8 @@ import { EvaluationInputError } from './errors.ts';
 import { scoreCounter } from './score-histogram.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 
-// Shapes: P = probes, D = dimensions, M = pairs (probe, mate) in both orders, S = sizes of the gallery.
+// This file counts for the MegaFace protocol, in which a probe must find its mate, another image of its class, among up
+// to a million distractors. Shapes: P = probes, D = dimensions, M = ordered (probe, mate) pairs, S = gallery sizes.
 
 /** A contiguous range of positions among all distractors. */
 export interface DistractorRange {
@@ -33,7 +34,7 @@ export interface DistractorCounts {
   readonly numZero: number;
 }
 
-/** Distractors that are compared at a time. */
+/** One block of distractors, which are compared together. */
 export interface DistractorBlock {
   /** [rows, D], row-major. */
   readonly embeddings: Float32Array;
@@ -76,7 +77,8 @@ export async function countDistractors(options: CountDistractorsOptions): Promis
     numZero += unit.numZero;
     const begin = position;
     const positionOf = (row: number): number => positions?.[row] ?? begin + row;
-    // Distractors are the queries here: an engine keeps the probes on its device, and blocks go by.
+    // The distractors act as the queries, so that a GPU can keep the probes in its memory while the blocks stream
+    // through.
     await forEachQuery(unit, probes.unit, blocks, (row, similarities) => {
       const smallest = sizes.findIndex((size) => positionOf(row) < size);
       if (smallest < 0) {
@@ -89,7 +91,7 @@ export async function countDistractors(options: CountDistractorsOptions): Promis
     });
     if (unit.count > 0) position = positionOf(unit.count - 1) + 1;
   }
-  addUp(ahead_MS, probes, sizes.length);
+  accumulateCounts(ahead_MS, probes, sizes.length);
   return { sizes, ahead_MS, impostors: impostors.histogram(), ranges: [{ first, count: position - first }], numZero };
 }
 
@@ -132,34 +134,38 @@ export function mergeDistractorCounts(parts: readonly DistractorCounts[]): Distr
   return merged;
 }
 
-function add(sums: Uint32Array | Float64Array, further: Uint32Array | Float64Array): void {
-  for (let k = 0; k < sums.length; k += 1) sums[k] = (sums[k] as number) + (further[k] as number);
+function add(sums: Uint32Array | Float64Array, terms: Uint32Array | Float64Array): void {
+  for (let k = 0; k < sums.length; k += 1) sums[k] = (sums[k] as number) + (terms[k] as number);
 }
 
 export interface ProbePairs {
   readonly unit: UnitEmbeddings;
   /** Shape [P + 1]: the pairs of probe p are starts[p] … starts[p + 1] − 1. */
   readonly starts: Int32Array;
-  /** Shape [M]: similarities of the pairs, highest first within a probe. */
+  /** Shape [M]: the similarity of each pair, in descending order for each probe. */
   readonly similarities: Float32Array;
-  /** Shape [P]: that of the last pair; infinite for a probe without a mate. */
+  /** Shape [P]: the similarity of each probe's least similar mate, or infinity if it has none. */
   readonly lowest: Float32Array;
   /** Shape [M]: the mate's position among the probes. */
   readonly mates: Int32Array;
   readonly numPairs: number;
 }
 
-/** Pairs of probes of one class, in both orders: the same on every worker. @throws EvaluationInputError where there are none */
+/**
+ * Lists the ordered pairs of probes that share a class. The order is the same on every worker. @throws
+ * EvaluationInputError if there are none.
+ */
 export function probesOf(probes: LabelledEmbeddings): ProbePairs {
   const unit = unitEmbeddings(probes.embeddings, probes.dimension, 'probe');
-  mustHaveLabels(probes.labels, unit.count, 'labels of probes');
+  assertOnePerEmbedding(probes.labels, unit.count, 'labels of probes');
   const byLabel = positionsByLabel(probes.labels);
   const starts = new Int32Array(unit.count + 1);
   const lowest = new Float32Array(unit.count).fill(Infinity);
   const all: { readonly mate: number; readonly similarity: number }[] = [];
   for (let probe = 0; probe < unit.count; probe += 1) {
     const mates = (byLabel.get(probes.labels[probe] ?? NaN) ?? []).filter((index) => index !== probe);
-    // As a similarity block rounds it: in double precision, then to float32.
+    // The product is computed in double precision and rounded to float32, as `plainSimilarityBlock` does, so that ties
+    // are exact.
     const found = mates.map((mate) => ({ mate, similarity: Math.fround(rowProduct(unit, probe, mate)) }));
     all.push(...found.sort((a, b) => b.similarity - a.similarity || a.mate - b.mate));
     starts[probe + 1] = all.length;
@@ -182,35 +188,41 @@ export function probesOf(probes: LabelledEmbeddings): ProbePairs {
 
 interface Counting {
   readonly ahead_MS: Uint32Array;
-  /** The smallest gallery that holds this distractor. */
+  /** The index of the smallest gallery size that includes this distractor. */
   readonly smallest: number;
   readonly numSizes: number;
 }
 
-/** One distractor against all probes. It is marked at the first of a probe's mates that it stands before; the rest follow. */
+/**
+ * Counts one distractor against all probes. For each probe, only the best mate that it outranks is incremented;
+ * `accumulateCounts` adds the rest.
+ */
 function countAhead({ starts, similarities, lowest }: ProbePairs, row_P: Float32Array, counting: Counting): void {
   const { ahead_MS, smallest, numSizes } = counting;
   for (let probe = 0; probe < row_P.length; probe += 1) {
     const score = row_P[probe] as number;
-    // Nearly always: a mate that many distractors stand before is rare.
+    // This is the common case, because few distractors outrank any mate.
     if (score < (lowest[probe] as number)) continue;
     const first = starts[probe] as number;
     let pair = (starts[probe + 1] as number) - 1;
     while (pair > first && score >= (similarities[pair - 1] as number)) pair -= 1;
-    const place = pair * numSizes + smallest;
-    ahead_MS[place] = (ahead_MS[place] as number) + 1;
+    const offset = pair * numSizes + smallest;
+    ahead_MS[offset] = (ahead_MS[offset] as number) + 1;
   }
 }
 
-/** From where distractors were marked to all they stand before: the probe's later mates, in every gallery that holds them. */
-function addUp(ahead_MS: Uint32Array, { starts }: ProbePairs, numSizes: number): void {
+/**
+ * Turns the counts into cumulative sums: a distractor also outranks the probe's less similar mates, and is in every
+ * larger gallery.
+ */
+function accumulateCounts(ahead_MS: Uint32Array, { starts }: ProbePairs, numSizes: number): void {
   const isFirst = new Set(starts);
-  for (let place = numSizes; place < ahead_MS.length; place += 1) {
-    if (isFirst.has(Math.floor(place / numSizes))) continue;
-    ahead_MS[place] = (ahead_MS[place] as number) + (ahead_MS[place - numSizes] as number);
+  for (let offset = numSizes; offset < ahead_MS.length; offset += 1) {
+    if (isFirst.has(Math.floor(offset / numSizes))) continue;
+    ahead_MS[offset] = (ahead_MS[offset] as number) + (ahead_MS[offset - numSizes] as number);
   }
-  for (let place = 0; place < ahead_MS.length; place += 1) {
-    if (place % numSizes > 0) ahead_MS[place] = (ahead_MS[place] as number) + (ahead_MS[place - 1] as number);
+  for (let offset = 0; offset < ahead_MS.length; offset += 1) {
+    if (offset % numSizes > 0) ahead_MS[offset] = (ahead_MS[offset] as number) + (ahead_MS[offset - 1] as number);
   }
 }
 

@@ -26,12 +26,12 @@ export interface DistractorScores {
   readonly tarAtFar: readonly TarAtFar[];
   readonly numProbes: number;
   readonly numDistractors: number;
-  /** Ordered pairs of a probe and a mate. */
+  /** The number of ordered (probe, mate) pairs. */
   readonly numSearches: number;
   readonly numImpostor: number;
   readonly numZeroEmbeddings: number;
   readonly conventions: Readonly<Record<string, string>>;
-  /** For drawing; `curvePoints` thins it. */
+  /** The full ROC curve. `curvePoints` thins it for plotting. */
   readonly curve: RocCurve;
 }
 
@@ -49,7 +49,7 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
   const { counts, fars = [1e-6], rule = 'at-most', ks = [1, 10] } = options;
   const probes = probesOf(options.probes);
   const { sizes, ahead_MS, ranges } = counts;
-  mustBeOf(probes, counts);
+  assertCountsMatchProbes(probes, counts);
   mustCountAll(ranges, sizes.at(-1) as number);
   const rateOf = (sizeIndex: number, k: number): number => {
     let found = 0;
@@ -74,7 +74,8 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
     rates,
     tarAtFar: fars.map((far) => tarAtFar(curve, far, rule)),
     numProbes: probes.unit.count,
-    numDistractors: curve.numImpostor / probes.unit.count, // Broken ones are in a range, and were not compared.
+    // Corrupt distractors are part of a range, but were not compared.
+    numDistractors: curve.numImpostor / probes.unit.count,
     numSearches: probes.numPairs,
     numImpostor: curve.numImpostor,
     numZeroEmbeddings: probes.unit.numZero + counts.numZero,
@@ -90,7 +91,7 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
   };
 }
 
-function mustBeOf(probes: ProbePairs, { sizes, ahead_MS }: DistractorCounts): void {
+function assertCountsMatchProbes(probes: ProbePairs, { sizes, ahead_MS }: DistractorCounts): void {
   if (ahead_MS.length === probes.numPairs * sizes.length) return;
   throw new EvaluationInputError(
     `the counts are of other probes: expected ${probes.numPairs} pairs of ${sizes.length} sizes, got ${ahead_MS.length} numbers`,

@@ -61,7 +61,7 @@ export function unitEmbeddings(
   return { values, count, dimension, numZero };
 }
 
-/** The product of two of the rows, in double precision. */
+/** Returns the dot product of two rows, in double precision. */
 export function rowProduct(
   { values, dimension }: Pick<UnitEmbeddings, 'values' | 'dimension'>,
   a: number,
@@ -75,7 +75,7 @@ export function rowProduct(
 }
 
 /** Throws unless there is one label per embedding. */
-export function mustHaveLabels(labels: ArrayLike<number>, count: number, what: string): void {
+export function assertOnePerEmbedding(labels: ArrayLike<number>, count: number, what: string): void {
   if (labels.length !== count) {
     throw new EvaluationInputError(
       `${what} must have one entry per embedding: expected ${count}, got ${labels.length}`,
@@ -83,7 +83,7 @@ export function mustHaveLabels(labels: ArrayLike<number>, count: number, what: s
   }
 }
 
-/** Where each label stands: label → positions, ascending. */
+/** Maps each label to the ascending indices at which it occurs. */
 export function positionsByLabel(labels: ArrayLike<number>): Map<number, number[]> {
   const positions = new Map<number, number[]>();
   for (let index = 0; index < labels.length; index += 1) {

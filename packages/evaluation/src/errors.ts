@@ -1,8 +1,8 @@
 import { CircletError } from '@circlet/common/errors';
 import { readable } from '@circlet/common/readable';
 
-/** Lines of the list may be as long as it is. */
-const MOST_CHARACTERS = 600;
+/** A message is cut to this length, because it may quote a very long line of the list. */
+const MAX_CHARACTERS = 600;
 
 /** The base class of this package's errors. Each has a stable `code`. */
 export abstract class EvaluationError extends CircletError {
@@ -14,7 +14,7 @@ export class EvaluationInputError extends EvaluationError {
   readonly code = 'CIRCLET_EVALUATION_INPUT';
 }
 
-/** An embedding holds NaN or ±Infinity: every ranking it takes part in would be arbitrary. */
+/** An embedding contains NaN or ±Infinity, which would make its rankings arbitrary. */
 export class EmbeddingNotFiniteError extends EvaluationError {
   readonly code = 'CIRCLET_EVALUATION_NOT_FINITE';
   /** The index of the embedding. */
@@ -45,7 +45,7 @@ export class PairListError extends EvaluationError {
   readonly line: number;
 
   constructor(line: number, problem: string) {
-    super(readable(`list of pairs, line ${line}: ${problem}`, MOST_CHARACTERS));
+    super(readable(`list of pairs, line ${line}: ${problem}`, MAX_CHARACTERS));
     this.line = line;
   }
 }

@@ -30,7 +30,10 @@ export interface FoldVerificationScores {
   readonly conventions: Readonly<Record<string, string>>;
 }
 
-/** LFW's thresholds as facenet and InsightFace scan them: 0 … 3.99 for accuracy, 0 … 3.999 for the validation rate. */
+/**
+ * These are the thresholds that facenet and InsightFace scan on LFW: 0 to 3.99 for accuracy, and 0 to 3.999 for the
+ * validation rate.
+ */
 const ACCURACY_GRID = { step: 0.01, numThresholds: 400 };
 const VALIDATION_GRID = { step: 0.001, numThresholds: 4000 };
 
@@ -44,7 +47,7 @@ const VALIDATION_GRID = { step: 0.001, numThresholds: 4000 };
  */
 export function evaluateFoldVerification(options: FoldVerificationOptions): FoldVerificationScores {
   const { distances, same, numFolds = 10, far = 1e-3 } = options;
-  mustBeFoldable(options, numFolds, far);
+  assertValidFolds(options, numFolds, far);
   const counts = countByFold(distances, same, { numFolds, ...ACCURACY_GRID });
   const folds = Array.from({ length: numFolds }, (_, fold) => fold);
   folds.forEach((fold) => {
@@ -59,9 +62,9 @@ export function evaluateFoldVerification(options: FoldVerificationOptions): Fold
   const best = folds.map((fold) => bestThreshold(counts, fold));
   const foldAccuracies = folds.map((fold) => {
     const k = best[fold] as number;
-    const right =
+    const numCorrect =
       accepted(counts.same, fold, k) + (counts.numDifferent[fold] as number) - accepted(counts.different, fold, k);
-    return right / ((counts.numSame[fold] as number) + (counts.numDifferent[fold] as number));
+    return numCorrect / ((counts.numSame[fold] as number) + (counts.numDifferent[fold] as number));
   });
   const fine = countByFold(distances, same, { numFolds, ...VALIDATION_GRID });
   const validation = folds.map((fold) =>
@@ -110,12 +113,15 @@ export function pairDistances(embeddings: Float32Array, dimension: number, pairs
 
 const accepted = (rows: readonly Int32Array[], fold: number, k: number): number => rows[fold]?.[k] as number;
 
-/** The threshold with the most right answers on the other folds; accepted same pairs minus accepted different ones decides. */
+/**
+ * Returns the index of the most accurate threshold on the other folds, which maximizes true accepts minus false
+ * accepts.
+ */
 function bestThreshold(counts: FoldCounts, fold: number): number {
-  let [best, most] = [0, -Infinity];
+  let [best, bestScore] = [0, -Infinity];
   for (let k = 0; k < ACCURACY_GRID.numThresholds; k += 1) {
-    const right = sumOfOthers(counts.same, fold, k) - sumOfOthers(counts.different, fold, k);
-    if (right > most) [best, most] = [k, right];
+    const numCorrect = sumOfOthers(counts.same, fold, k) - sumOfOthers(counts.different, fold, k);
+    if (numCorrect > bestScore) [best, bestScore] = [k, numCorrect];
   }
   return best;
 }
@@ -142,7 +148,7 @@ function validate({ distances, same }: FoldVerificationOptions, folds: Int32Arra
   return { validationRate: acceptedSame / numSame, falseAcceptRate: acceptedDifferent / numDifferent };
 }
 
-function mustBeFoldable({ distances, same }: FoldVerificationOptions, numFolds: number, far: number): void {
+function assertValidFolds({ distances, same }: FoldVerificationOptions, numFolds: number, far: number): void {
   if (distances.length !== same.length) {
     throw new EvaluationInputError(
       `every distance needs its answer: ${distances.length} distances, ${same.length} answers`,

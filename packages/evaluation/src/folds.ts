@@ -1,4 +1,7 @@
-/** Contiguous, unshuffled folds (scikit-learn's KFold): the first `count mod numFolds` ones have one element more. */
+/**
+ * Assigns each of `count` pairs to a contiguous fold, like scikit-learn's unshuffled `KFold`. The first `count %
+ * numFolds` folds get one more.
+ */
 export function foldOf(count: number, numFolds: number): Int32Array {
   const folds = new Int32Array(count);
   let start = 0;
@@ -10,12 +13,15 @@ export function foldOf(count: number, numFolds: number): Int32Array {
   return folds;
 }
 
-/** Accepted pairs by fold and threshold, for thresholds k · step with k = 0 … numThresholds − 1; accepted is distance < threshold. */
+/**
+ * The number of accepted pairs for each fold and each threshold k · step. A pair is accepted if its distance is below
+ * the threshold.
+ */
 export interface FoldCounts {
-  /** [numFolds][numThresholds]: pairs of one class accepted. */
+  /** Shape [numFolds][numThresholds]: the accepted same-class pairs. `different` counts the others. */
   readonly same: readonly Int32Array[];
   readonly different: readonly Int32Array[];
-  /** [numFolds]. */
+  /** Shape [numFolds]: the total number of same-class pairs. `numDifferent` counts the others. */
   readonly numSame: Int32Array;
   readonly numDifferent: Int32Array;
 }
@@ -50,7 +56,7 @@ export function countByFold(
   return counts;
 }
 
-/** Sum over all folds but one of a table's column, or of a list when `k` is left out. */
+/** Sums column `k` of a table over all folds except `fold`. */
 export function sumOfOthers(rows: readonly Int32Array[], fold: number, k: number): number {
   return rows.reduce((sum, row, index) => (index === fold ? sum : sum + (row[k] as number)), 0);
 }

@@ -1,4 +1,4 @@
-import { type LabelledEmbeddings, mustHaveLabels, unitEmbeddings } from './embeddings.ts';
+import { type LabelledEmbeddings, assertOnePerEmbedding, unitEmbeddings } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 import { positiveRanks } from './positive-ranks.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
@@ -14,7 +14,7 @@ export interface IdentificationOptions extends BlockOptions {
   readonly fpirs?: readonly number[];
 }
 
-/** True positive identification rate at a false one. */
+/** The true positive identification rate (TPIR) at one false positive identification rate (FPIR). */
 export interface TpirAtFpir {
   readonly fpir: number;
   /** The fraction of probes whose mate scores above the threshold. */
@@ -47,33 +47,33 @@ export async function evaluateIdentification(options: IdentificationOptions): Pr
   const { ks = [1, 5, 10], fpirs = [0.01, 0.1] } = options;
   const probes = unitEmbeddings(options.probes.embeddings, options.probes.dimension, 'probe');
   const gallery = unitEmbeddings(options.gallery.embeddings, options.gallery.dimension, 'gallery template');
-  mustHaveLabels(options.probes.labels, probes.count, 'probe subjects');
-  mustHaveLabels(options.gallery.labels, gallery.count, 'gallery subjects');
+  assertOnePerEmbedding(options.probes.labels, probes.count, 'probe subjects');
+  assertOnePerEmbedding(options.gallery.labels, gallery.count, 'gallery subjects');
   const wrong = fpirs.find((fpir) => !(fpir > 0 && fpir <= 1));
   if (wrong !== undefined) throw new EvaluationInputError(`fpirs must be above 0 and at most 1, got ${wrong}`);
   const mates = matesOf(options.probes.labels, options.gallery.labels);
   const numHighest = fpirs.map((fpir) => Math.ceil(fpir * probes.count));
-  const others = highest(Math.max(1, ...numHighest));
-  const ofMates = new Float64Array(probes.count);
+  const others = topK(Math.max(1, ...numHighest));
+  const mateSimilarities = new Float64Array(probes.count);
   const ranks = new Float64Array(probes.count);
   const scratch = new Uint8Array(gallery.count);
   await forEachQuery(probes, gallery, options, (probe, row) => {
     const mate = mates[probe] as number;
-    ofMates[probe] = row[mate] as number;
+    mateSimilarities[probe] = row[mate] as number;
     ranks[probe] = positiveRanks(row, [mate], [], scratch)[0] as number;
     row.forEach((similarity, index) => {
       if (index !== mate) others.add(similarity);
     });
   });
   const sorted = others.values();
-  const share = (values: Float64Array, isCounted: (value: number) => boolean): number =>
+  const fraction = (values: Float64Array, isCounted: (value: number) => boolean): number =>
     values.reduce((count, value) => count + Number(isCounted(value)), 0) / probes.count;
   return {
     protocol: 'identification',
-    rank: Object.fromEntries(ks.map((k) => [k, share(ranks, (rank) => rank <= k)])),
+    rank: Object.fromEntries(ks.map((k) => [k, fraction(ranks, (rank) => rank <= k)])),
     tpirAtFpir: fpirs.map((fpir, index) => {
       const threshold = sorted[(numHighest[index] as number) - 1] as number;
-      return { fpir, tpir: share(ofMates, (similarity) => similarity > threshold), threshold };
+      return { fpir, tpir: fraction(mateSimilarities, (similarity) => similarity > threshold), threshold };
     }),
     numProbes: probes.count,
     numSubjects: gallery.count,
@@ -86,30 +86,30 @@ export async function evaluateIdentification(options: IdentificationOptions): Pr
   };
 }
 
-/** Where in the gallery each probe's subject stands. */
+/** Returns the gallery index of each probe's subject. */
 function matesOf(probes: ArrayLike<number>, gallery: ArrayLike<number>): Int32Array {
-  const placeOf = new Map<number, number>();
-  for (let place = 0; place < gallery.length; place += 1) {
-    const subject = gallery[place] as number;
-    if (placeOf.has(subject)) {
+  const indexOfSubject = new Map<number, number>();
+  for (let index = 0; index < gallery.length; index += 1) {
+    const subject = gallery[index] as number;
+    if (indexOfSubject.has(subject)) {
       throw new EvaluationInputError(`subject ${subject} has several templates in the gallery, expected one`);
     }
-    placeOf.set(subject, place);
+    indexOfSubject.set(subject, index);
   }
-  if (probes.length === 0 || placeOf.size < 2) {
+  if (probes.length === 0 || indexOfSubject.size < 2) {
     throw new EvaluationInputError(
-      `identification needs probes and at least 2 subjects, got ${probes.length} and ${placeOf.size}`,
+      `identification needs probes and at least 2 subjects, got ${probes.length} and ${indexOfSubject.size}`,
     );
   }
   return Int32Array.from(probes, (subject, probe) => {
-    const place = placeOf.get(subject);
-    if (place !== undefined) return place;
+    const index = indexOfSubject.get(subject);
+    if (index !== undefined) return index;
     throw new EvaluationInputError(`probe ${probe} shows subject ${subject}, who is not in the gallery`);
   });
 }
 
-/** The `count` highest of any number of values, in the memory of twice as many. */
-function highest(count: number): { add(value: number): void; values(): Float32Array } {
+/** Keeps the `count` highest values of a stream, in a buffer of twice that size. */
+function topK(count: number): { add(value: number): void; values(): Float32Array } {
   const kept = new Float32Array(2 * count);
   let [length, lowest] = [0, -Infinity];
   const sort = (): void => {

@@ -15,18 +15,19 @@ export interface ReRanking {
   readonly lambda?: number;
 }
 
-/** An encoding with few entries that are not 0: [position, weight, position, weight, …], by position. */
+/** A sparse vector, as the ascending positions of its nonzero entries and their weights. */
 interface SparseVector {
   readonly positions: Int32Array;
   readonly weights: Float64Array;
 }
 
 /**
- * Calls `visit` once per query with the negated final distances to the gallery, (1 − λ) Jaccard distance of k-reciprocal encodings
- * plus λ · squared Euclidean distance as a share of the query's largest.
+ * Calls `visit` for each query with its negated re-ranked distances to the gallery. A distance is (1 − λ) times the
+ * Jaccard distance of the k-reciprocal encodings, plus λ times the squared Euclidean distance divided by the query's
+ * largest.
  *
- * Other programs keep three matrices of N × N; here it is one block, k1 + 1 neighbours of each and the encodings, which have some
- * k1 to 100 entries.
+ * The reference implementation keeps three N × N matrices. This one keeps one block of similarities, k1 + 1 neighbors
+ * of each image, and sparse encodings of about k1 to 100 entries.
  *
  * @throws EvaluationInputError
  */
@@ -37,19 +38,19 @@ export async function forEachReRankedQuery(
   visit: (query: number, row: Float32Array) => void,
 ): Promise<void> {
   const { k1, k2, lambda } = checkedReRanking(options.reRanking);
-  const all = joined(queries, gallery);
+  const all = concatenate(queries, gallery);
   const neighbours = await nearestNeighbours(all, k1 + 1, options);
   const encodings = encode(all, neighbours, k1);
   const averaged =
     k2 === 1 ? encodings : encodings.map((_, index) => meanOf(nearestOf(neighbours, index, k2), encodings));
-  const holders = holdersOf(averaged);
+  const imagesByPosition = invertedIndex(averaged);
   await forEachQuery(queries, all, options, (query, similarities_N) => {
-    const shared = sharedWeights(averaged[query] as SparseVector, averaged, holders);
+    const shared = sharedWeights(averaged[query] as SparseVector, averaged, imagesByPosition);
     const largest = 2 - 2 * (neighbours.smallest_N[query] as number);
     const row = similarities_N.subarray(queries.count).map((similarity, index) => {
       const common = shared[queries.count + index] as number;
       const jaccard = 1 - common / (2 - common);
-      // All at the query's own place: no distance to share.
+      // If all embeddings equal the query's, the largest distance is 0.
       const original = largest > 0 ? Math.max(0, 2 - 2 * similarity) / largest : 0;
       return -((1 - lambda) * jaccard + lambda * original);
     });
@@ -57,7 +58,7 @@ export async function forEachReRankedQuery(
   });
 }
 
-/** With the defaults where nothing is said. @throws EvaluationInputError */
+/** Fills in the defaults and validates the options. @throws EvaluationInputError */
 export function checkedReRanking({ k1 = 20, k2 = 6, lambda = 0.3 }: ReRanking): Required<ReRanking> {
   for (const [name, value] of Object.entries({ k1, k2 })) {
     if (!Number.isInteger(value) || value < 1) {
@@ -70,7 +71,7 @@ export function checkedReRanking({ k1 = 20, k2 = 6, lambda = 0.3 }: ReRanking): 
   return { k1, k2, lambda };
 }
 
-function joined(queries: UnitEmbeddings, gallery: UnitEmbeddings): UnitEmbeddings {
+function concatenate(queries: UnitEmbeddings, gallery: UnitEmbeddings): UnitEmbeddings {
   if (queries.dimension !== gallery.dimension) {
     throw new EvaluationInputError(
       `queries have ${queries.dimension} dimensions, the gallery ${gallery.dimension}; embed both with one model`,
@@ -87,24 +88,27 @@ function joined(queries: UnitEmbeddings, gallery: UnitEmbeddings): UnitEmbedding
   };
 }
 
-/** Eq. 3 to 7: weights of an image's k-reciprocal neighbours, and of theirs where most are shared; they add up to 1. */
+/**
+ * Computes each image's k-reciprocal encoding (Eq. 3 to 7). It weights the image's reciprocal neighbors, and those of a
+ * neighbor that shares two thirds of them. The weights sum to 1.
+ */
 function encode(all: UnitEmbeddings, neighbours: Neighbours, k1: number): SparseVector[] {
   const numHalf = roundHalfToEven(k1 / 2);
   const reciprocal = Array.from({ length: all.count }, (_, index) => reciprocalOf(neighbours, index, k1));
-  const ofHalf = Array.from({ length: all.count }, (_, index) => reciprocalOf(neighbours, index, numHalf));
-  return reciprocal.map((own, index) => {
-    const ownSet = new Set(own);
-    const expanded = new Set(own);
-    for (const candidate of own) {
-      const further = ofHalf[candidate] as number[];
-      const numShared = further.filter((position) => ownSet.has(position)).length;
+  const halfReciprocal = Array.from({ length: all.count }, (_, index) => reciprocalOf(neighbours, index, numHalf));
+  return reciprocal.map((members, index) => {
+    const memberSet = new Set(members);
+    const expanded = new Set(members);
+    for (const candidate of members) {
+      const further = halfReciprocal[candidate] as number[];
+      const numShared = further.filter((position) => memberSet.has(position)).length;
       if (numShared > (2 / 3) * further.length) further.forEach((position) => expanded.add(position));
     }
     const positions = Int32Array.from(expanded).sort();
     const largest = 2 - 2 * (neighbours.smallest_N[index] as number);
     const weights = Float64Array.from(positions, (position) => {
-      const apart = Math.max(0, 2 - 2 * rowProduct(all, index, position));
-      return Math.exp(largest > 0 ? -apart / largest : 0);
+      const distance = Math.max(0, 2 - 2 * rowProduct(all, index, position));
+      return Math.exp(largest > 0 ? -distance / largest : 0);
     });
     const total = weights.reduce((sum, weight) => sum + weight, 0);
     return { positions, weights: weights.map((weight) => weight / total) };
@@ -115,14 +119,19 @@ function nearestOf({ indices_NK, numNeighbours }: Neighbours, index: number, cou
   return indices_NK.subarray(index * numNeighbours, index * numNeighbours + Math.min(count, numNeighbours));
 }
 
-/** Eq. 2: those among the nearest k + 1, itself included, that have it among theirs. */
+/**
+ * Returns an image's k-reciprocal neighbors (Eq. 2): those of its k + 1 nearest, itself included, that have it among
+ * theirs.
+ */
 function reciprocalOf(neighbours: Neighbours, index: number, k: number): number[] {
   return [...nearestOf(neighbours, index, k + 1)].filter((other) =>
     nearestOf(neighbours, other, k + 1).includes(index),
   );
 }
 
-/** Eq. 11: the mean encoding of the nearest, itself among them. */
+/**
+ * Averages the encodings of an image's nearest neighbors, itself included. This is the local query expansion of Eq. 11.
+ */
 function meanOf(nearest: Int32Array, encodings: readonly SparseVector[]): SparseVector {
   const sums = new Map<number, number>();
   for (const index of nearest) {
@@ -136,29 +145,32 @@ function meanOf(nearest: Int32Array, encodings: readonly SparseVector[]): Sparse
   };
 }
 
-/** Position → the images whose encodings have it. */
-function holdersOf(encodings: readonly SparseVector[]): Map<number, number[]> {
-  const holders = new Map<number, number[]>();
+/** Builds an inverted index from each position to the images whose encodings are nonzero there. */
+function invertedIndex(encodings: readonly SparseVector[]): Map<number, number[]> {
+  const imagesByPosition = new Map<number, number[]>();
   encodings.forEach(({ positions }, image) => {
     for (const position of positions) {
-      const list = holders.get(position);
-      if (list === undefined) holders.set(position, [image]);
+      const list = imagesByPosition.get(position);
+      if (list === undefined) imagesByPosition.set(position, [image]);
       else list.push(image);
     }
   });
-  return holders;
+  return imagesByPosition;
 }
 
-/** Shape [N]: Σ min of the query's encoding and of each image's, the numerator of Eq. 10. */
+/**
+ * Returns the sum of the elementwise minimum of the query's encoding and each image's, [N]. This is the numerator of
+ * Eq. 10.
+ */
 function sharedWeights(
   query: SparseVector,
   encodings: readonly SparseVector[],
-  holders: ReadonlyMap<number, readonly number[]>,
+  imagesByPosition: ReadonlyMap<number, readonly number[]>,
 ): Float64Array {
   const shared = new Float64Array(encodings.length);
   query.positions.forEach((position, k) => {
     const weight = query.weights[k] as number;
-    for (const image of holders.get(position) ?? []) {
+    for (const image of imagesByPosition.get(position) ?? []) {
       shared[image] =
         (shared[image] as number) + Math.min(weight, weightAt(encodings[image] as SparseVector, position));
     }
@@ -176,7 +188,7 @@ function weightAt({ positions, weights }: SparseVector, position: number): numbe
   return weights[low] as number;
 }
 
-/** As numpy.around, which the authors' program calls: 2.5 → 2, 3.5 → 4. */
+/** Rounds like `numpy.around`, which the authors' code calls: 2.5 gives 2, and 3.5 gives 4. */
 function roundHalfToEven(value: number): number {
   const rounded = Math.round(value);
   return Math.abs(value % 1) === 0.5 && rounded % 2 !== 0 ? rounded - 1 : rounded;

@@ -8,7 +8,7 @@ export interface ListedPairsOptions {
   /** [N, D], row-major. */
   readonly embeddings: Float32Array;
   readonly dimension: number;
-  /** Laid out as [first, second, first, second, …]: positions of embeddings. */
+  /** The row indices of the pairs, as [first, second, first, second, …]. */
   readonly pairs: ArrayLike<number>;
   /** Truthy for each genuine pair. */
   readonly same: ArrayLike<number | boolean>;
@@ -26,7 +26,7 @@ export interface ListedPairsScores extends Omit<FoldVerificationScores, 'protoco
   readonly numFolds: number;
   readonly numSame: number;
   readonly numDifferent: number;
-  /** For drawing; `curvePoints` thins it. */
+  /** The full ROC curve. `curvePoints` thins it for plotting. */
   readonly curve: RocCurve;
 }
 

@@ -4,14 +4,18 @@ import { type BlockOptions, forEachQuery } from './similarity.ts';
 // Shapes: N = embeddings, K = neighbours.
 
 export interface Neighbours {
-  /** Shape [N, K]: positions of the nearest, itself first, then by similarity, equal ones by position. */
+  /**
+   * Shape [N, K]: each embedding's own index, then its neighbors by descending similarity. Ties are ordered by index.
+   */
   readonly indices_NK: Int32Array;
   readonly numNeighbours: number;
-  /** Shape [N]: the smallest similarity of each to any. */
+  /** Shape [N]: each embedding's smallest similarity to any other. */
   readonly smallest_N: Float32Array;
 }
 
-/** The K nearest of all to each, itself included as the first. Memory is one block and the result. */
+/**
+ * Finds the K nearest neighbors of every embedding, itself first. It keeps only one block of similarities in memory.
+ */
 export async function nearestNeighbours(
   all: UnitEmbeddings,
   wanted: number,
@@ -21,13 +25,13 @@ export async function nearestNeighbours(
   const indices_NK = new Int32Array(all.count * numNeighbours);
   const smallest_N = new Float32Array(all.count);
   await forEachQuery(all, all, options, (query, row) => {
-    smallest_N[query] = row.reduce((least, value) => Math.min(least, value), Infinity);
+    smallest_N[query] = row.reduce((minimum, value) => Math.min(minimum, value), Infinity);
     indices_NK.set(nearest(row, query, numNeighbours), query * numNeighbours);
   });
   return { indices_NK, numNeighbours, smallest_N };
 }
 
-/** A heap of the best K would do; keeping them sorted is quicker for the 20 or so that are asked for. */
+/** Selects the top K by insertion sort, which is faster than a heap for a K of about 20. */
 function nearest(row: Float32Array, query: number, numNeighbours: number): Int32Array {
   const kept = new Int32Array(numNeighbours);
   kept[0] = query;
@@ -37,12 +41,12 @@ function nearest(row: Float32Array, query: number, numNeighbours: number): Int32
     const similarity = row[index] as number;
     const isFull = numKept === numNeighbours;
     if (isFull && (numKept === 1 || similarity <= (row[kept[numKept - 1] as number] as number))) continue;
-    let place = isFull ? numKept - 1 : numKept++;
-    while (place > 1 && (row[kept[place - 1] as number] as number) < similarity) {
-      kept[place] = kept[place - 1] as number;
-      place -= 1;
+    let slot = isFull ? numKept - 1 : numKept++;
+    while (slot > 1 && (row[kept[slot - 1] as number] as number) < similarity) {
+      kept[slot] = kept[slot - 1] as number;
+      slot -= 1;
     }
-    kept[place] = index;
+    kept[slot] = index;
   }
   return kept;
 }

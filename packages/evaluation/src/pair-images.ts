@@ -1,13 +1,13 @@
 import { PairListError } from './errors.ts';
 import type { ListedImage, PairList } from './pair-list.ts';
 
-/** A list's pairs as positions, in the list's order. */
+/** The pairs of a list as indices, in the list's order. */
 export interface LocatedPairs {
   /** Positions in `paths` of the images that the list names, each once, ascending. */
   readonly images: Int32Array;
-  /** Laid out as [first, second, first, second, …]: places in `images`. */
+  /** The pairs as indices into `images`, laid out as [first, second, first, second, …]. */
   readonly pairs: Int32Array;
-  /** 1 where the pair is of one class. */
+  /** This is 1 for a same-class pair and 0 otherwise. */
   readonly same: Uint8Array;
 }
 
@@ -44,15 +44,15 @@ export function locatePairs(list: PairList, paths: readonly string[], where: str
     positionOf(second, line),
   ]);
   const images = Int32Array.from(new Set(positions)).sort();
-  const placeOf = new Map([...images].map((position, place) => [position, place]));
+  const indexOf = new Map([...images].map((position, index) => [position, index]));
   return {
     images,
-    pairs: Int32Array.from(positions, (position) => placeOf.get(position) as number),
+    pairs: Int32Array.from(positions, (position) => indexOf.get(position) as number),
     same: Uint8Array.from(list.pairs, ({ same }) => Number(same)),
   };
 }
 
-/** Name → number → positions of the images so named. */
+/** Groups the indices of the paths by class name and image number. */
 function findImages(paths: readonly string[]): ReadonlyMap<string, ReadonlyMap<number, readonly number[]>> {
   const byName = new Map<string, Map<number, number[]>>();
   paths.forEach((path, position) => {
@@ -69,7 +69,7 @@ function findImages(paths: readonly string[]): ReadonlyMap<string, ReadonlyMap<n
   return byName;
 }
 
-/** As LFW names it. */
+/** Returns an image's path in LFW's layout, without the extension. */
 function pathOf({ name, number }: ListedImage): string {
   return `${name}/${name}_${String(number).padStart(4, '0')}`;
 }

@@ -16,10 +16,10 @@ export interface ListedPair {
 }
 
 export interface PairList {
-  /** What is compared: an image with another, or all frames of a video with those of another. */
+  /** Whether a pair compares two images, or all frames of two videos. */
   readonly of: 'images' | 'videos';
   readonly numFolds: number;
-  /** In the order of the text, fold after fold. */
+  /** The pairs in the order of the file, one fold after another. */
   readonly pairs: readonly ListedPair[];
 }
 
@@ -62,7 +62,7 @@ export function parsePairList(text: string): PairList {
       `expected '${HEADER}' with at least 2 folds, as the first line of LFW's pairs.txt, got '${header.content}'`,
     );
   }
-  const pairs = rest.map(({ line, content }) => pairOf(line, content));
+  const pairs = rest.map(({ line, content }) => parsePair(line, content));
   const expected = 2 * numFolds * numSame;
   if (pairs.length !== expected) {
     throw new PairListError(
@@ -76,8 +76,8 @@ export function parsePairList(text: string): PairList {
 
 const HEADER = 'FOLDS PAIRS';
 
-function pairOf(line: number, content: string): ListedPair {
-  // No expression with blanks on both sides of a tab: on a line of nothing else it would try them all in turn.
+function parsePair(line: number, content: string): ListedPair {
+  // A regular expression that trims around tabs would take quadratic time on a line of only whitespace.
   const columns = content.includes('\t')
     ? content
         .split('\t')
@@ -105,7 +105,7 @@ function pairOf(line: number, content: string): ListedPair {
   return { line, first, second, same: isSame };
 }
 
-/** A line that says something, without blanks around it. */
+/** A line that is not blank, trimmed. */
 export interface ListLine {
   /** The line number, counted from 1. */
   readonly line: number;
@@ -113,19 +113,19 @@ export interface ListLine {
 }
 
 /**
- * Pairs of videos in the layout of YTF's splits.txt, 10 splits of 500:
+ * Parses pairs of videos in the format of YTF's splits.txt, which has 10 splits of 500:
  *
  *     split number, pair number, first name, second name, is same
  *     1, 1, Abel_Pacheco/1, Abel_Pacheco/4, 1
  *     1, 2, Abel_Pacheco/1, Dean_Barker/0, 0
  *
- * splits_corrected.txt has the corrected answer in a column more: the last column counts, as in InsightFace's ytf.py. Splits are the
- * folds, so that they must follow one another and be of one length.
+ * splits_corrected.txt adds a column with the corrected label, so the last column is used, as in InsightFace's ytf.py.
+ * The splits serve as the folds, so they must be consecutive and equally long.
  *
  * @throws PairListError with the number of the line
  */
 function readVideoPairs(header: ListLine, rest: readonly ListLine[]): PairList {
-  const rows = rest.map(rowOf);
+  const rows = rest.map(parseVideoRow);
   const numFolds = rows.at(-1)?.split ?? 0;
   const inFold = rows.length / numFolds;
   if (numFolds < 2 || !Number.isInteger(inFold)) {
@@ -145,18 +145,18 @@ function readVideoPairs(header: ListLine, rest: readonly ListLine[]): PairList {
   return { of: 'videos', numFolds, pairs: rows.map(({ pair }) => pair) };
 }
 
-function rowOf({ line, content }: ListLine): { readonly split: number; readonly pair: ListedPair } {
+function parseVideoRow({ line, content }: ListLine): { readonly split: number; readonly pair: ListedPair } {
   const columns = content.split(',').map((column) => column.trim());
   const [split = '', , firstName = '', secondName = ''] = columns;
-  const [first, second, answer] = [videoOf(firstName), videoOf(secondName), columns.at(-1) ?? ''];
-  const isRight = /^\d{1,9}$/.test(split) && /^[01]$/.test(answer) && (columns.length === 5 || columns.length === 6);
-  if (!isRight || first === null || second === null) {
+  const [first, second, answer] = [parseVideoName(firstName), parseVideoName(secondName), columns.at(-1) ?? ''];
+  const isValid = /^\d{1,9}$/.test(split) && /^[01]$/.test(answer) && (columns.length === 5 || columns.length === 6);
+  if (!isValid || first === null || second === null) {
     throw new PairListError(line, `expected 'SPLIT, PAIR, NAME1/N1, NAME2/N2, 0 or 1', got '${content}'`);
   }
   return { split: Number(split), pair: { line, first, second, same: answer === '1' } };
 }
 
-function videoOf(text: string): ListedImage | null {
+function parseVideoName(text: string): ListedImage | null {
   const [, name, number] = /^([^/]+)\/(\d{1,15})$/.exec(text) ?? [];
   return name === undefined ? null : { name, number: Number(number) };
 }

@@ -1,15 +1,15 @@
 import { PairListError } from './errors.ts';
 import type { ListedImage, PairList } from './pair-list.ts';
 
-/** A list's pairs of videos as positions, in the list's order. */
+/** The video pairs of a list as indices, in the list's order. */
 export interface LocatedVideoPairs {
   /** Positions in `paths` of all frames of the videos that the list names, ascending. */
   readonly images: Int32Array;
   /** The index of each image's video, from 0. */
   readonly videos: Int32Array;
-  /** Laid out as [first, second, first, second, …]: videos. */
+  /** The pairs as video indices, laid out as [first, second, first, second, …]. */
   readonly pairs: Int32Array;
-  /** 1 where the pair is of one class. */
+  /** This is 1 for a same-class pair and 0 otherwise. */
   readonly same: Uint8Array;
 }
 
@@ -62,7 +62,7 @@ interface VideoFolder {
   readonly images: number[];
 }
 
-/** `NAME/NUMBER` → the folders that end so. */
+/** Groups the folders of frames by the last two parts of their paths, `NAME/NUMBER`. */
 function findVideos(paths: readonly string[]): ReadonlyMap<string, readonly VideoFolder[]> {
   const byPath = new Map<string, VideoFolder>();
   const byKey = new Map<string, VideoFolder[]>();

@@ -1,14 +1,14 @@
 /**
- * The 1-based ranks of a query's correct gallery entries, ascending, when the gallery is ordered by similarity, highest first,
- * and equal similarities by gallery index. Ignored entries are taken out before ranks are counted.
+ * Returns the ascending 1-based ranks of a query's positives, when the gallery is ordered by descending similarity and
+ * ties by index. Ignored entries take no rank.
  *
- * Counting instead of sorting: the P positives are sorted, every other entry finds by bisection how many of them stand before
- * it. O(G log P) rather than O(G log G), which matters at 100,000 queries.
+ * Only the P positives are sorted, and a binary search finds how many of them precede each other entry. That costs O(G
+ * log P) instead of O(G log G), which matters for 100,000 queries.
  *
- * @param row similarities to the G gallery entries
- * @param positives gallery indices, ascending
- * @param ignored gallery indices that do not count (the query itself, junk, the same camera); none of the positives
- * @param scratch G zeros; zeros again on return
+ * @param row - The query's similarities to the G gallery entries.
+ * @param positives - The gallery indices of the matches, in ascending order.
+ * @param ignored - Gallery indices that do not count, such as the query itself or junk. None may be a positive.
+ * @param scratch - An array of G zeros, which is zero again on return.
  */
 export function positiveRanks(
   row: Float32Array,

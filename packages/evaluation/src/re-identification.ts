@@ -1,14 +1,14 @@
 import { averagePrecision } from './average-precision.ts';
-import { type LabelledEmbeddings, mustHaveLabels, positionsByLabel, unitEmbeddings } from './embeddings.ts';
+import { type LabelledEmbeddings, assertOnePerEmbedding, positionsByLabel, unitEmbeddings } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 import { checkedReRanking, forEachReRankedQuery, type ReRanking } from './k-reciprocal.ts';
 import { positiveRanks } from './positive-ranks.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 import { rankChances } from './single-shot.ts';
 
-/** Embeddings of persons with the camera that saw each. */
+/** Embeddings of people, with the camera that took each image. */
 export interface CameraEmbeddings extends LabelledEmbeddings {
-  /** Shape [N]: camera numbers; only their equality counts. */
+  /** Shape [N]: each image's camera ID. */
   readonly cameras: ArrayLike<number>;
 }
 
@@ -36,7 +36,7 @@ export interface ReIdentificationScores {
   readonly map: number;
   /** The mean average precision by the trapezoidal rule, as Market-1501's MATLAB code computes it. It is lower than `map`. */
   readonly mapTrapezoid: number;
-  /** Mean inverse negative penalty: hits / rank of the last one. */
+  /** The mean inverse negative penalty: a query's number of matches divided by the rank of its last match. */
   readonly minp: number;
   readonly numValidQueries: number;
   /** The number of queries that are excluded because they have no match from another camera. */
@@ -121,7 +121,7 @@ function reRankingText(reRanking: ReRanking): string {
 
 function unitOf(set: CameraEmbeddings, what: string) {
   const unit = unitEmbeddings(set.embeddings, set.dimension, `${what} embedding`);
-  mustHaveLabels(set.labels, unit.count, `${what} labels`);
-  mustHaveLabels(set.cameras, unit.count, `${what} cameras`);
+  assertOnePerEmbedding(set.labels, unit.count, `${what} labels`);
+  assertOnePerEmbedding(set.cameras, unit.count, `${what} cameras`);
   return unit;
 }

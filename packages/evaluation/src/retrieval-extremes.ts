@@ -1,4 +1,4 @@
-import { type LabelledEmbeddings, mustHaveLabels, positionsByLabel, unitEmbeddings } from './embeddings.ts';
+import { type LabelledEmbeddings, assertOnePerEmbedding, positionsByLabel, unitEmbeddings } from './embeddings.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 
 export interface RetrievalExtremesOptions extends LabelledEmbeddings, BlockOptions {
@@ -7,7 +7,7 @@ export interface RetrievalExtremesOptions extends LabelledEmbeddings, BlockOptio
   readonly numNeighbours: number;
 }
 
-/** A query and what was found for it, the nearest first. */
+/** A query with its neighbors, nearest first. */
 export interface FoundNeighbours {
   readonly query: number;
   /** The cosine of the nearest match minus that of the nearest non-match. It is negative for a wrong result. */
@@ -32,7 +32,7 @@ export interface RetrievalExtremes {
 export async function retrievalExtremes(options: RetrievalExtremesOptions): Promise<RetrievalExtremes> {
   const { labels, numQueries, numNeighbours } = options;
   const unit = unitEmbeddings(options.embeddings, options.dimension);
-  mustHaveLabels(labels, unit.count, 'labels');
+  assertOnePerEmbedding(labels, unit.count, 'labels');
   const positions = positionsByLabel(labels);
   const best = new Map<number, FoundNeighbours>();
   const worst = new Map<number, FoundNeighbours>();
@@ -52,7 +52,7 @@ export async function retrievalExtremes(options: RetrievalExtremesOptions): Prom
   return { best: sorted(best, 1), worst: sorted(worst, -1) };
 }
 
-/** 0 where there is no other class. */
+/** Returns the cosine of the nearest match minus that of the nearest non-match, or 0 if there is only one class. */
 function marginOf(query: number, row: Float32Array, labels: ArrayLike<number>): number {
   let [right, wrong] = [-Infinity, -Infinity];
   const label = labels[query];
@@ -68,33 +68,33 @@ function marginOf(query: number, row: Float32Array, labels: ArrayLike<number>): 
 function isCandidate(
   kept: ReadonlyMap<number, FoundNeighbours>,
   label: number,
-  most: number,
+  limit: number,
   isBeyond: (margin: number) => boolean,
 ): boolean {
-  const own = kept.get(label);
-  if (own !== undefined) return isBeyond(own.margin);
-  return kept.size < most || [...kept.values()].some(({ margin }) => isBeyond(margin));
+  const ofClass = kept.get(label);
+  if (ofClass !== undefined) return isBeyond(ofClass.margin);
+  return kept.size < limit || [...kept.values()].some(({ margin }) => isBeyond(margin));
 }
 
 function keep(
   kept: Map<number, FoundNeighbours>,
   label: number,
   found: FoundNeighbours,
-  most: number,
+  limit: number,
   sign: 1 | -1,
 ): void {
   kept.set(label, found);
-  if (kept.size <= most) return;
-  const [least] = [...kept].sort(([, a], [, b]) => sign * (a.margin - b.margin));
-  if (least !== undefined) kept.delete(least[0]);
+  if (kept.size <= limit) return;
+  const [weakest] = [...kept].sort(([, a], [, b]) => sign * (a.margin - b.margin));
+  if (weakest !== undefined) kept.delete(weakest[0]);
 }
 
-function nearest(query: number, row: Float32Array, most: number): FoundNeighbours['neighbours'] {
+function nearest(query: number, row: Float32Array, limit: number): FoundNeighbours['neighbours'] {
   let kept: { readonly index: number; readonly cosine: number }[] = [];
   for (let index = 0; index < row.length; index += 1) {
     const cosine = row[index] as number;
-    if (index === query || (kept.length === most && cosine <= (kept.at(-1)?.cosine ?? -Infinity))) continue;
-    kept = [...kept, { index, cosine }].sort((a, b) => b.cosine - a.cosine || a.index - b.index).slice(0, most);
+    if (index === query || (kept.length === limit && cosine <= (kept.at(-1)?.cosine ?? -Infinity))) continue;
+    kept = [...kept, { index, cosine }].sort((a, b) => b.cosine - a.cosine || a.index - b.index).slice(0, limit);
   }
   return kept;
 }

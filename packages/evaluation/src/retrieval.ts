@@ -1,7 +1,7 @@
 import { averagePrecision } from './average-precision.ts';
 import {
   type LabelledEmbeddings,
-  mustHaveLabels,
+  assertOnePerEmbedding,
   positionsByLabel,
   type UnitEmbeddings,
   unitEmbeddings,
@@ -11,7 +11,7 @@ import { positiveRanks } from './positive-ranks.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 
 /** Labelled embeddings, optionally with the camera of each image. */
-interface Seen extends LabelledEmbeddings {
+interface EmbeddingsWithCameras extends LabelledEmbeddings {
   /**
    * The camera of each image, for both queries and gallery or for neither. A query then ignores the gallery entries that share its class
    * and its camera, as in re-identification.
@@ -19,9 +19,9 @@ interface Seen extends LabelledEmbeddings {
   readonly cameras?: ArrayLike<number>;
 }
 
-export interface RetrievalOptions extends Seen, BlockOptions {
+export interface RetrievalOptions extends EmbeddingsWithCameras, BlockOptions {
   /** The gallery to search, as in In-Shop. By default each query searches the other queries, as in CUB, Cars and SOP. */
-  readonly gallery?: Seen;
+  readonly gallery?: EmbeddingsWithCameras;
   /** Further values of K for `recallAt`, which always has 1, 2, 4 and 8. */
   readonly ks?: readonly number[];
 }
@@ -63,7 +63,7 @@ export interface RetrievalScores {
  */
 export async function evaluateRetrieval(options: RetrievalOptions): Promise<RetrievalScores> {
   const queries = unitEmbeddings(options.embeddings, options.dimension);
-  mustHaveLabels(options.labels, queries.count, 'labels');
+  assertOnePerEmbedding(options.labels, queries.count, 'labels');
   const gallery = galleryOf(options, queries);
   const galleryLabels = options.gallery?.labels ?? options.labels;
   const searchesItself = options.gallery === undefined;
@@ -71,7 +71,7 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
   const ks = kList(options.ks);
   const { cameras } = options;
   const galleryCameras = searchesItself ? cameras : options.gallery?.cameras;
-  mustHaveCameras(cameras, queries.count, galleryCameras, gallery.count);
+  assertCamerasMatch(cameras, queries.count, galleryCameras, gallery.count);
 
   const hits = new Map(ks.map((k) => [k, 0]));
   const scratch = new Uint8Array(gallery.count);
@@ -89,7 +89,7 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     const inside = ranks.filter((rank) => rank <= r);
     sumRPrecision += inside.length / r;
     sumMap += averagePrecision(ranks).plain;
-    // The i-th hit stands at ranks[i − 1], where precision is i / rank.
+    // The i-th match has rank ranks[i − 1], at which the precision is i / rank.
     inside.forEach((rank, index) => (sumMapAtR += (index + 1) / rank / r));
   });
   if (numQueries === 0) {
@@ -132,19 +132,19 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
 function galleryOf({ gallery }: RetrievalOptions, queries: UnitEmbeddings): UnitEmbeddings {
   if (gallery === undefined) return queries;
   const unit = unitEmbeddings(gallery.embeddings, gallery.dimension, 'gallery embedding');
-  mustHaveLabels(gallery.labels, unit.count, 'gallery labels');
+  assertOnePerEmbedding(gallery.labels, unit.count, 'gallery labels');
   return unit;
 }
 
-function mustHaveCameras(
-  ofQueries: ArrayLike<number> | undefined,
+function assertCamerasMatch(
+  queryCameras: ArrayLike<number> | undefined,
   numQueries: number,
-  ofGallery: ArrayLike<number> | undefined,
+  galleryCameras: ArrayLike<number> | undefined,
   numGallery: number,
 ): void {
-  if (ofQueries === undefined && ofGallery === undefined) return;
-  mustHaveLabels(ofQueries ?? [], numQueries, 'cameras of queries');
-  mustHaveLabels(ofGallery ?? [], numGallery, 'cameras of the gallery');
+  if (queryCameras === undefined && galleryCameras === undefined) return;
+  assertOnePerEmbedding(queryCameras ?? [], numQueries, 'cameras of queries');
+  assertOnePerEmbedding(galleryCameras ?? [], numGallery, 'cameras of the gallery');
 }
 
 function kList(further: readonly number[] = []): number[] {

@@ -1,15 +1,15 @@
 import { EvaluationInputError } from './errors.ts';
 
 /**
- * What each threshold accepts, from the strictest: a pair is accepted when its score is at least the threshold.
- * Entry k counts all pairs of the k + 1 highest distinct scores.
+ * A ROC curve as cumulative counts, from the strictest threshold on. A pair is accepted if its score is at least the
+ * threshold.
  */
 export interface RocCurve {
-  /** Distinct scores, descending. */
+  /** The distinct scores, in descending order. */
   readonly thresholds: Float64Array;
-  /** Same-class pairs accepted; ends at numGenuine. */
+  /** The number of same-class pairs that each threshold accepts. The last entry is `numGenuine`. */
   readonly genuineAccepted: Float64Array;
-  /** Different-class pairs accepted; ends at numImpostor. */
+  /** The number of different-class pairs that each threshold accepts. The last entry is `numImpostor`. */
   readonly impostorAccepted: Float64Array;
   readonly numGenuine: number;
   readonly numImpostor: number;
@@ -34,7 +34,7 @@ export function rocOfScores(scores: ArrayLike<number>, same: ArrayLike<number | 
     if (same[index]) sorted.genuine[numGenuine++] = score;
     else sorted.impostor[numImpostor++] = score;
   }
-  // Sorted as numbers, without a comparison of ours: 2 s instead of 20 for the 15.7 million pairs of IJB-C.
+  // A typed array's sort without a comparator is about ten times as fast, which matters for IJB-C's 15.7 million pairs.
   const genuineScores = sorted.genuine.subarray(0, numGenuine).sort().reverse();
   const impostorScores = sorted.impostor.subarray(0, numImpostor).sort().reverse();
   const counts = {
@@ -60,15 +60,15 @@ export function rocOfScores(scores: ArrayLike<number>, same: ArrayLike<number | 
   });
 }
 
-/** Pairs by score: entry k of the counts is how many have exactly the score `thresholds[k]`. */
+/** A histogram of pair scores: entry k counts the pairs whose score is exactly `thresholds[k]`. */
 export interface ScoreCounts {
-  /** Distinct, descending. */
+  /** The distinct scores, in descending order. */
   readonly thresholds: Float64Array;
   readonly genuine: Float64Array;
   readonly impostor: Float64Array;
 }
 
-/** The curve of counted pairs. The counts become the curve: at millions of scores a copy of them would be most of the memory. */
+/** Turns a histogram into a ROC curve in place, because a copy of millions of scores would double the memory. */
 export function rocOfCounts({ thresholds, genuine, impostor }: ScoreCounts): RocCurve {
   const [numGenuine, numImpostor] = [accumulate(genuine), accumulate(impostor)];
   if (numGenuine === 0 || numImpostor === 0) {
@@ -79,7 +79,7 @@ export function rocOfCounts({ thresholds, genuine, impostor }: ScoreCounts): Roc
   return { thresholds, genuineAccepted: genuine, impostorAccepted: impostor, numGenuine, numImpostor };
 }
 
-/** Makes entry k the sum of the entries 0 to k. @returns the sum of all */
+/** Replaces the counts with their cumulative sums, and returns the total. */
 function accumulate(counts: Float64Array): number {
   let sum = 0;
   for (let k = 0; k < counts.length; k += 1) counts[k] = sum += counts[k] as number;

@@ -6,12 +6,12 @@ import { type BlockOptions, forEachQuery } from './similarity.ts';
 
 /** The nearest neighbors of each query, nearest first. Ties are ordered by row. */
 export interface GalleryNeighbours {
-  /** Shape [Q, K]: rows of the gallery; −1 where it has fewer. */
+  /** Shape [Q, K]: the gallery rows of the neighbors, padded with −1 if the gallery has fewer than K. */
   readonly rows_QK: Int32Array;
-  /** Shape [Q, K]: cosines; 0 where there is no row. */
+  /** Shape [Q, K]: the cosine similarities, padded with 0. */
   readonly similarities_QK: Float32Array;
   readonly numNeighbours: number;
-  /** Rows of the whole gallery. */
+  /** The number of rows in the whole gallery. */
   readonly numRows: number;
 }
 
@@ -60,19 +60,19 @@ export async function searchGallery(options: SearchOptions): Promise<GalleryNeig
   return { rows_QK, similarities_QK, numNeighbours, numRows: firstRow };
 }
 
-/** Rows come in ascending order: of equal ones the earlier stays before the later. */
+/** Merges a block into a query's top K. Rows arrive in ascending order, so the earlier row wins a tie. */
 function keepNearest(rows_K: Int32Array, kept_K: Float32Array, similarities: Float32Array, firstRow: number): void {
   const last = rows_K.length - 1;
   for (let index = 0; index < similarities.length; index += 1) {
     const similarity = similarities[index] as number;
     if (rows_K[last] !== -1 && similarity <= (kept_K[last] as number)) continue;
-    let place = last;
-    while (place > 0 && (rows_K[place - 1] === -1 || (kept_K[place - 1] as number) < similarity)) {
-      rows_K[place] = rows_K[place - 1] as number;
-      kept_K[place] = kept_K[place - 1] as number;
-      place -= 1;
+    let slot = last;
+    while (slot > 0 && (rows_K[slot - 1] === -1 || (kept_K[slot - 1] as number) < similarity)) {
+      rows_K[slot] = rows_K[slot - 1] as number;
+      kept_K[slot] = kept_K[slot - 1] as number;
+      slot -= 1;
     }
-    rows_K[place] = firstRow + index;
-    kept_K[place] = similarity;
+    rows_K[slot] = firstRow + index;
+    kept_K[slot] = similarity;
   }
 }

@@ -4,8 +4,8 @@ import { EvaluationInputError, SimilarityBlockError } from './errors.ts';
 // Shapes: Q = queries of a block, G = gallery, D = dimensions.
 
 /**
- * Products of some queries with the whole gallery: [Q, D] · [G, D]ᵀ → [Q, G], row-major. An engine plugs in here. Every call of one
- * evaluation passes the same gallery array, so that an engine can keep it on its device, keyed by that array.
+ * Multiplies a block of queries with the whole gallery: [Q, D] · [G, D]ᵀ gives [Q, G], row-major. Pass your own to
+ * compute on a GPU. Every call of one evaluation gets the same gallery array, so it can be cached on the device.
  */
 export type SimilarityBlock = (
   queries_QD: Float32Array,
@@ -45,9 +45,8 @@ export const plainSimilarityBlock: SimilarityBlock = (queries_QD, gallery_GD, di
 };
 
 /**
- * Calls `visit` once per query, in order, with its similarities to the whole gallery. Memory is one block, whatever the number
- * of queries: 100,000 embeddings of 512 dimensions need their own 205 MB, a normalised copy and 64 MiB.
- * `row` is a view that the next call may overwrite.
+ * Calls `visit` for each query in order, with its similarities to the whole gallery. Only one block of similarities is
+ * in memory at a time, and `row` is a view that the next call may overwrite.
  */
 export async function forEachQuery(
   queries: UnitEmbeddings,
@@ -67,14 +66,14 @@ export async function forEachQuery(
     const numRows = Math.min(rowsPerBlock, queries.count - first);
     const block_QD = queries.values.subarray(first * queries.dimension, (first + numRows) * queries.dimension);
     const similarities = await similarityBlock(block_QD, gallery.values, gallery.dimension);
-    mustBeBlock(similarities, numRows, gallery.count);
+    assertValidBlock(similarities, numRows, gallery.count);
     for (let row = 0; row < numRows; row += 1) {
       visit(first + row, similarities.subarray(row * gallery.count, (row + 1) * gallery.count));
     }
   }
 }
 
-function mustBeBlock(similarities: Float32Array, numRows: number, numGallery: number): void {
+function assertValidBlock(similarities: Float32Array, numRows: number, numGallery: number): void {
   if (similarities.length !== numRows * numGallery) {
     throw new SimilarityBlockError(
       `gave ${similarities.length} values for ${numRows} queries and ${numGallery} gallery entries`,

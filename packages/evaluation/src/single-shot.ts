@@ -1,14 +1,14 @@
 /**
- * How likely it is that so many persons stand before the right one, if the gallery has one image of each person, drawn at random:
- * [r] is the chance of rank r + 1. This is what the means of CUHK03's classic protocol approach, whose programs draw ten times.
+ * Returns the distribution of the correct person's rank when the gallery has one random image of each person. Entry r
+ * is the probability of rank r + 1. CUHK03's classic protocol estimates the same from ten random galleries.
  *
- * Given the right person's image, every other person stands before it with the share of their images that do, independently; the
- * chance of each number of them follows person by person.
+ * For a given image of the correct person, each other person outranks it independently, with the fraction of their
+ * images that do. The distribution of their number is built up one person at a time.
  *
- * @param row similarities to the gallery; of equal ones the lower index comes first
- * @param positives the right person's images, one at least
- * @param others the images of each other person
- * @param length of the result: chances of higher ranks are left out
+ * @param row - The query's similarities to the gallery. The lower index wins a tie.
+ * @param positives - The images of the correct person, at least one.
+ * @param others - The images of each other person.
+ * @param length - The number of ranks to return.
  */
 export function rankChances(
   row: Float32Array,
@@ -24,16 +24,17 @@ export function rankChances(
       const other = row[index] as number;
       return other > similarity || (other === similarity && index < positive);
     };
-    const ofImage = new Float64Array(length);
-    ofImage[0] = 1;
+    const distribution = new Float64Array(length);
+    distribution[0] = 1;
     for (const images of persons) {
-      const share = images.reduce((count, index) => count + Number(isBefore(index)), 0) / images.length;
-      if (share === 0) continue;
+      const probability = images.reduce((count, index) => count + Number(isBefore(index)), 0) / images.length;
+      if (probability === 0) continue;
       for (let rank = length - 1; rank >= 0; rank -= 1) {
-        ofImage[rank] = (ofImage[rank] as number) * (1 - share) + (ofImage[rank - 1] ?? 0) * share;
+        distribution[rank] =
+          (distribution[rank] as number) * (1 - probability) + (distribution[rank - 1] ?? 0) * probability;
       }
     }
-    ofImage.forEach((chance, rank) => (chances[rank] = (chances[rank] as number) + chance / positives.length));
+    distribution.forEach((chance, rank) => (chances[rank] = (chances[rank] as number) + chance / positives.length));
   }
   return chances;
 }

@@ -2,13 +2,12 @@ import { EvaluationInputError } from './errors.ts';
 import { type RocCurve } from './roc.ts';
 
 /**
- * How the accept rate at a false-accept rate that no threshold hits exactly is read off the curve:
+ * How to read the true accept rate at a false accept rate (FAR) that no threshold hits exactly:
  *
- * - `at-most`: of the thresholds whose FAR does not exceed the target, the most accepting one. Never flatters.
- * - `linear`: between that point and the next one, by FAR.
- * - `nearest`: the point whose FAR is nearest, the more accepting of equals.
- * - `nearest-corner`: the same among the curve's corners alone, as the IJB scripts do it: scikit-learn's `roc_curve` leaves out the
- *   points on a straight line between two others.
+ * - `at-most` takes the lowest threshold whose FAR does not exceed the target, so it is never optimistic.
+ * - `linear` interpolates between that point and the next.
+ * - `nearest` takes the point with the nearest FAR, and the lower threshold in a tie.
+ * - `nearest-corner` does the same among the curve's corners, as the IJB scripts do with scikit-learn's `roc_curve`.
  */
 export type FarRule = 'at-most' | 'linear' | 'nearest' | 'nearest-corner';
 
@@ -17,7 +16,7 @@ export interface TarAtFar {
   readonly far: number;
   /** The fraction of genuine pairs that are accepted. */
   readonly tar: number;
-  /** FAR of the point it was read from; the target itself under `linear`. */
+  /** The FAR of the point that was used. With `linear` it equals the target. */
   readonly achievedFar: number;
   /** Pairs with at least this score are accepted. It is null if none is. */
   readonly threshold: number | null;
@@ -45,14 +44,14 @@ export function tarAtFar(curve: RocCurve, far: number, rule: FarRule = 'at-most'
   const next = rule === 'nearest-corner' ? corner(curve, below + 1, 1) : last + 1;
   const resolvable = far * numImpostor >= 1;
   if (rule === 'linear' && next < thresholds.length && farAt(last) < far) {
-    const share = (far - farAt(last)) / (farAt(next) - farAt(last));
-    const between = (a: number, b: number): number => a + share * (b - a);
+    const fraction = (far - farAt(last)) / (farAt(next) - farAt(last));
+    const between = (a: number, b: number): number => a + fraction * (b - a);
     const threshold =
       last < 0 ? (thresholds[next] as number) : between(thresholds[last] as number, thresholds[next] as number);
     return { far, tar: between(tarAt(last), tarAt(next)), achievedFar: far, threshold, resolvable };
   }
   const takesNext = rule.startsWith('nearest') && next < thresholds.length && farAt(next) - far <= far - farAt(last);
-  // The more accepting of equals: further points may have the same FAR as the next one.
+  // Later points may have the same FAR as the next one, and the last of them accepts the most.
   const point = takesNext ? lastAtMost(impostorAccepted, numImpostor, farAt(next)) : last;
   return {
     far,
@@ -63,7 +62,10 @@ export function tarAtFar(curve: RocCurve, far: number, rule: FarRule = 'at-most'
   };
 }
 
-/** The first corner from a point on, upwards or downwards: an end of the curve, or where the next step is not the last one again. */
+/**
+ * Returns the first corner from a point on, in the given direction. A corner is an end of the curve or a change of its
+ * step.
+ */
 function corner({ genuineAccepted, impostorAccepted }: RocCurve, from: number, direction: 1 | -1): number {
   const end = genuineAccepted.length - 1;
   const turns = (counts: Float64Array, k: number): boolean =>

@@ -6,7 +6,7 @@ import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
 import { type TemplateEmbeddings, templateEmbeddings, type TemplateOptions } from './templates.ts';
 
 export interface TemplateVerificationOptions extends TemplateOptions {
-  /** Laid out as [first, second, first, second, …]: template numbers. */
+  /** The template IDs of the pairs, as [first, second, first, second, …]. */
   readonly pairs: ArrayLike<number>;
   /** Truthy where both templates are of one subject. */
   readonly same: ArrayLike<number | boolean>;
@@ -26,7 +26,7 @@ export interface TemplateVerificationScores {
   readonly numImpostor: number;
   readonly numZeroTemplates: number;
   readonly conventions: Readonly<Record<string, string>>;
-  /** For drawing; `curvePoints` thins it. */
+  /** The full ROC curve. `curvePoints` thins it for plotting. */
   readonly curve: RocCurve;
 }
 
@@ -68,15 +68,15 @@ export function evaluateTemplatePairs(options: TemplateVerificationOptions): Tem
   };
 }
 
-/** In double precision. */
+/** Returns the cosine similarity of each pair of templates, in double precision. */
 function pairCosines(templates: TemplateEmbeddings, dimension: number, pairs: ArrayLike<number>): Float64Array {
   const rows = { values: templates.embeddings, dimension };
   const rowOf = new Map([...templates.templates].map((id, row) => [id, row]));
-  const row = (place: number): number => {
-    const found = rowOf.get(pairs[place] ?? NaN);
+  const row = (offset: number): number => {
+    const found = rowOf.get(pairs[offset] ?? NaN);
     if (found !== undefined) return found;
     throw new EvaluationInputError(
-      `pair ${Math.floor(place / 2)} names template ${pairs[place]}, which no image belongs to; list its images or leave the pair out`,
+      `pair ${Math.floor(offset / 2)} names template ${pairs[offset]}, which no image belongs to; list its images or leave the pair out`,
     );
   };
   return Float64Array.from({ length: pairs.length / 2 }, (_, pair) =>

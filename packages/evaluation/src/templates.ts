@@ -1,4 +1,4 @@
-import { mustHaveLabels, unitEmbeddings } from './embeddings.ts';
+import { assertOnePerEmbedding, unitEmbeddings } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 
 // Shapes: N = images, D = dimensions, T = templates.
@@ -40,9 +40,9 @@ export interface TemplateEmbeddings {
 export function templateEmbeddings(options: TemplateOptions): TemplateEmbeddings {
   const { dimension, templates, media, detectorScores, keepNorms = true } = options;
   const unit = unitEmbeddings(options.embeddings, dimension);
-  mustHaveLabels(templates, unit.count, 'templates');
-  mustHaveLabels(media, unit.count, 'media');
-  if (detectorScores !== undefined) mustHaveLabels(detectorScores, unit.count, 'detectorScores');
+  assertOnePerEmbedding(templates, unit.count, 'templates');
+  assertOnePerEmbedding(media, unit.count, 'media');
+  if (detectorScores !== undefined) assertOnePerEmbedding(detectorScores, unit.count, 'detectorScores');
   const rows_ND = keepNorms ? options.embeddings : unit.values;
   const membersOf = imagesByMedium(templates, media);
   const ids = Int32Array.from(membersOf.keys()).sort();
@@ -57,8 +57,8 @@ export function templateEmbeddings(options: TemplateOptions): TemplateEmbeddings
           );
         }
         for (let d = 0; d < dimension; d += 1) {
-          const place = row * dimension + d;
-          sums_TD[place] = (sums_TD[place] as number) + weight * (rows_ND[image * dimension + d] as number);
+          const offset = row * dimension + d;
+          sums_TD[offset] = (sums_TD[offset] as number) + weight * (rows_ND[image * dimension + d] as number);
         }
       }
     }
@@ -67,7 +67,7 @@ export function templateEmbeddings(options: TemplateOptions): TemplateEmbeddings
   return { embeddings: values, templates: ids, numZero };
 }
 
-/** Template → medium → positions of its images. */
+/** Groups the image indices by template and then by medium. */
 function imagesByMedium(templates: ArrayLike<number>, media: ArrayLike<number>): Map<number, Map<number, number[]>> {
   const all = new Map<number, Map<number, number[]>>();
   for (let image = 0; image < templates.length; image += 1) {
@@ -75,10 +75,10 @@ function imagesByMedium(templates: ArrayLike<number>, media: ArrayLike<number>):
     if (!Number.isInteger(template)) {
       throw new EvaluationInputError(`the template of image ${image} must be an integer, got ${template}`);
     }
-    let ofTemplate: Map<number, number[]> | undefined = all.get(template);
-    if (ofTemplate === undefined) all.set(template, (ofTemplate = new Map<number, number[]>()));
-    const images = ofTemplate.get(medium);
-    if (images === undefined) ofTemplate.set(medium, [image]);
+    let byMedium: Map<number, number[]> | undefined = all.get(template);
+    if (byMedium === undefined) all.set(template, (byMedium = new Map<number, number[]>()));
+    const images = byMedium.get(medium);
+    if (images === undefined) byMedium.set(medium, [image]);
     else images.push(image);
   }
   return all;

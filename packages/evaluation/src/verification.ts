@@ -1,5 +1,5 @@
 import { equalErrorRate } from './curve-points.ts';
-import { type LabelledEmbeddings, mustHaveLabels, unitEmbeddings } from './embeddings.ts';
+import { type LabelledEmbeddings, assertOnePerEmbedding, unitEmbeddings } from './embeddings.ts';
 import { rocAuc, type RocCurve } from './roc.ts';
 import { countScore, emptyHistogram, HISTOGRAM_TIES, rocOfHistograms } from './score-histogram.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
@@ -21,7 +21,7 @@ export interface VerificationScores {
   readonly numImpostor: number;
   readonly numZeroEmbeddings: number;
   readonly conventions: Readonly<Record<string, string>>;
-  /** For drawing; `curvePoints` thins it. */
+  /** The full ROC curve. `curvePoints` thins it for plotting. */
   readonly curve: RocCurve;
 }
 
@@ -37,7 +37,7 @@ export interface VerificationScores {
 export async function evaluateVerification(options: VerificationOptions): Promise<VerificationScores> {
   const { fars = [1e-1, 1e-2, 1e-3, 1e-4, 1e-5, 1e-6], rule = 'at-most' } = options;
   const unit = unitEmbeddings(options.embeddings, options.dimension);
-  mustHaveLabels(options.labels, unit.count, 'labels');
+  assertOnePerEmbedding(options.labels, unit.count, 'labels');
   const labels = Float64Array.from(options.labels);
   const genuine = emptyHistogram();
   const impostor = emptyHistogram();

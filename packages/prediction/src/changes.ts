@@ -2,17 +2,17 @@ import { ALGORITHMS, hostsOf, isPowerOfTwo, type Strategy } from './cluster.ts';
 import { canCompress, SUGGESTED_POWER_SGD_RANK } from './power-sgd.ts';
 import { aloneSeconds, GOOD_EFFICIENCY, type Scenario, slownessOf } from './scenario.ts';
 
-/** Another way to sum, that needs no other machines. */
+/** A change to the all-reduce strategy that needs no other hardware. */
 export interface Change {
   readonly strategy: Partial<Strategy>;
 }
 
 const MANY_LANES = 4;
 
-/** At most so many runs are accumulated: the global batch grows with them. */
-const MOST_ACCUMULATION = 16;
+/** Gradient accumulation is suggested up to this factor, because it enlarges the global batch. */
+const MAX_ACCUMULATION = 16;
 
-/** One change each, of those that are possible. */
+/** Lists the changes that are possible in a scenario, each of one setting. */
 export function changesOf(scenario: Scenario, stepSeconds: number): readonly Change[] {
   const { profile, cluster, strategy } = scenario;
   const { numHosts, perHost } = hostsOf(cluster);
@@ -36,8 +36,8 @@ export function changesOf(scenario: Scenario, stepSeconds: number): readonly Cha
 }
 
 /**
- * The fewest runs, by doubling, with which a step is efficient. Sums are made in the last run only, so each further one adds just its
- * computing (and what the pass itself waits for, which is left out of this guess).
+ * Doubles the gradient accumulation until the step is efficient. Only the last micro-batch is all-reduced, so each
+ * extra one adds just its compute time. The estimate ignores collective ops within the forward pass.
  */
 function accumulationFor(scenario: Scenario, stepSeconds: number): number {
   const { profile, strategy } = scenario;
@@ -45,7 +45,7 @@ function accumulationFor(scenario: Scenario, stepSeconds: number): number {
   const isEfficient = (accumulation: number): boolean =>
     aloneSeconds({ profile, strategy: { ...strategy, accumulation } }) >=
     GOOD_EFFICIENCY * (stepSeconds + (accumulation - strategy.accumulation) * addedSeconds);
-  let runs = 2 * strategy.accumulation;
-  while (runs < MOST_ACCUMULATION * strategy.accumulation && !isEfficient(runs)) runs *= 2;
-  return runs;
+  let microBatches = 2 * strategy.accumulation;
+  while (microBatches < MAX_ACCUMULATION * strategy.accumulation && !isEfficient(microBatches)) microBatches *= 2;
+  return microBatches;
 }

@@ -1,36 +1,36 @@
-/** A full-duplex connection: as much at the same time in both directions. */
+/** A full-duplex network link. */
 export interface Link {
-  /** Of payload. Infinity: takes no time. */
+  /** The payload bandwidth in each direction. It may be infinite. */
   readonly bytesPerSecond: number;
-  /** One way, from the sender's program to the receiver's. */
+  /** The one-way latency from the sending process to the receiving one. */
   readonly latencySeconds: number;
 }
 
-/** The machines of a prediction; all hosts alike. */
+/** The hardware of a simulated cluster, whose hosts are all alike. */
 export interface Cluster {
   readonly workers: number;
-  /** Workers whose ranks follow each other on a host. A cluster smaller than that is one host. */
+  /** Each host has this many consecutive ranks. A cluster with fewer workers is one host. */
   readonly workersPerHost: number;
-  /** A host's to the others; its workers share it. */
+  /** The link between hosts, which the workers of a host share. */
   readonly link: Link;
-  /** A worker's to the others of its host. */
+  /** The link between the workers of one host. */
   readonly localLink: Link;
-  /** What one lane's connection carries at most, however fast the link: a thread copies for it. */
+  /** The maximum throughput of one stream (lane), which a single copying thread limits. */
   readonly laneBytesPerSecond: number;
-  /** At which a worker adds what arrives. */
+  /** The rate at which a worker adds received gradients. */
   readonly addBytesPerSecond: number;
 }
 
-/** How the ranks of a cluster sum. */
+/** The settings of the gradient all-reduce. */
 export interface Strategy {
   readonly algorithm: Algorithm;
-  /** Type of gradients between workers. */
+  /** The type in which gradients travel between workers. */
   readonly wire: 'fp32' | 'bf16';
-  /** For buckets: as many are under way at once, each lane one after the other. */
+  /** The number of parallel streams (lanes), each of which carries one gradient bucket at a time. */
   readonly lanes: number;
-  /** Runs of a worker whose gradients are added up before they are summed over ranks. 1: none. */
+  /** The number of micro-batches whose gradients a worker accumulates before the all-reduce. */
   readonly accumulation: number;
-  /** Largest payload of a frame. Infinity: a segment travels whole, and nothing is added meanwhile. */
+  /** The largest payload of a message. With infinity a segment is sent whole, so adding cannot overlap the transfer. */
   readonly chunkBytes: number;
   /** Compresses the gradients of a step that was measured without PowerSGD. Absent: the step stays as it was measured. */
   readonly powerSGDRank?: number;
@@ -40,7 +40,7 @@ export const ALGORITHMS = ['ring', 'halving-doubling', 'two-level'] as const;
 
 export type Algorithm = (typeof ALGORITHMS)[number];
 
-/** Workers of each host, and how many hosts there are. */
+/** Returns the number of hosts and of workers on each. */
 export function hostsOf({ workers, workersPerHost }: Pick<Cluster, 'workers' | 'workersPerHost'>): {
   readonly numHosts: number;
   readonly perHost: number;
@@ -49,7 +49,7 @@ export function hostsOf({ workers, workersPerHost }: Pick<Cluster, 'workers' | '
   return { numHosts: workers / perHost, perHost };
 }
 
-/** Why the cluster or the strategy makes no sense; empty: it does. */
+/** Validates a cluster and a strategy, and returns a message for each problem. */
 export function problemsOf(cluster: Cluster, strategy: Strategy): readonly string[] {
   const { workers, workersPerHost } = cluster;
   const { numHosts, perHost } = hostsOf(cluster);

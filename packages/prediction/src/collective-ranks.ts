@@ -3,45 +3,45 @@ import type { Collective } from './collectives.ts';
 import type { EventQueue } from './event-queue.ts';
 import { type Message, network } from './network.ts';
 
-/** What the ranks send, receive and add. */
+/** Simulates how the ranks run a step's collective ops: sending chunks, receiving them and adding them. */
 export interface CollectiveRanks {
-  /** The rank has what it puts into the collective. */
+  /** Signals that a rank's input to a collective op is ready. */
   ready(rank: number, collective: number): void;
 }
 
 export interface CollectiveRanksOptions {
   readonly collectives: readonly Collective[];
   readonly cluster: Cluster;
-  /** All ranks, or those of one host that stands for every host. */
+  /** The number of simulated ranks: all of them, or those of one host that represents every host. */
   readonly numRanks: number;
   readonly perHost: number;
   readonly numLanes: number;
   readonly events: EventQueue;
-  readonly begins: (rank: number, collective: Collective) => void;
-  readonly ends: (rank: number, collective: Collective) => void;
+  readonly onBegin: (rank: number, collective: Collective) => void;
+  readonly onEnd: (rank: number, collective: Collective) => void;
 }
 
-/** One lane of one rank: collectives one after the other, in the order that all ranks agree on. */
+/** The state of one rank's stream (lane), which runs collective ops one at a time, in the same order on all ranks. */
 interface LaneState {
   readonly line: readonly Collective[];
   position: number;
-  isUnderWay: boolean;
-  /** The frame that is expected: a rank takes frames in the order of its moves. */
+  isRunning: boolean;
+  /** The algorithm step and chunk that the rank expects next. It handles messages in that order. */
   move: number;
   chunk: number;
-  /** Chunks of the collective that are here and added. */
+  /** The number of chunks of the current op that have been received and added. */
   numDone: number;
-  /** Came before their turn. */
+  /** These messages arrived before their turn. */
   early: Message[];
 }
 
 export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRanks {
-  const { collectives, cluster, numRanks, perHost, numLanes, events, begins, ends } = options;
+  const { collectives, cluster, numRanks, perHost, numLanes, events, onBegin, onEnd } = options;
   const lines = Array.from({ length: numLanes }, (_, lane) => collectives.filter((each) => each.lane === lane));
   const lanes = Array.from({ length: numRanks * numLanes }, (_, index): LaneState => ({
     line: lines[index % numLanes] as Collective[],
     position: 0,
-    isUnderWay: false,
+    isRunning: false,
     move: 0,
     chunk: 0,
     numDone: 0,
@@ -50,19 +50,19 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   const isReady = new Uint8Array(numRanks * collectives.length);
   const adderFreeAt = new Float64Array(numRanks);
   const totals = collectives.map(({ chunks }) => chunks.reduce((sum, count) => sum + count, 0));
-  const { send } = network({ cluster, numRanks, numLanes, perHost, events, arrives });
+  const { send } = network({ cluster, numRanks, numLanes, perHost, events, onArrival });
 
   function begin(rank: number, lane: number): void {
     const state = lanes[rank * numLanes + lane] as LaneState;
     const collective = state.line[state.position];
-    if (collective === undefined || state.isUnderWay) return;
+    if (collective === undefined || state.isRunning) return;
     if (isReady[rank * collectives.length + collective.index] === 0) return;
     Object.assign(state, { isUnderWay: true, move: 0, chunk: 0, numDone: 0 });
-    begins(rank, collective);
+    onBegin(rank, collective);
     if (collective.moves.length === 0) finish(rank, state, collective);
     else {
       sendMove(rank, collective, 0);
-      takeEarly(rank, state);
+      receiveBuffered(rank, state);
     }
   }
 
@@ -74,37 +74,47 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     const { to, bytes } = moves[move] as Collective['moves'][number];
     const peer = to(rank);
     const isLocal = Math.floor(peer / perHost) === Math.floor(rank / perHost);
-    const ofChunk = bytes / (chunks[move] as number);
-    // Where one host stands for all, what goes to another comes back as if from one.
-    send({ from: rank, to: peer % numRanks, isLocal, lane, isUrgent, bytes: ofChunk, collective: index, move, chunk });
+    const chunkBytes = bytes / (chunks[move] as number);
+    // If one host represents all, a message to another host arrives at the corresponding rank of this one.
+    send({
+      from: rank,
+      to: peer % numRanks,
+      isLocal,
+      lane,
+      isUrgent,
+      bytes: chunkBytes,
+      collective: index,
+      move,
+      chunk,
+    });
   }
 
-  function arrives(message: Message): void {
+  function onArrival(message: Message): void {
     const state = lanes[message.to * numLanes + message.lane] as LaneState;
     if (!isExpected(state, message)) {
       state.early.push(message);
       return;
     }
-    take(message.to, state, message);
-    takeEarly(message.to, state);
+    receive(message.to, state, message);
+    receiveBuffered(message.to, state);
   }
 
-  function isExpected({ isUnderWay, line, position, move, chunk }: LaneState, message: Message): boolean {
+  function isExpected({ isRunning, line, position, move, chunk }: LaneState, message: Message): boolean {
     return (
-      isUnderWay && line[position]?.index === message.collective && message.move === move && message.chunk === chunk
+      isRunning && line[position]?.index === message.collective && message.move === move && message.chunk === chunk
     );
   }
 
-  function takeEarly(rank: number, state: LaneState): void {
+  function receiveBuffered(rank: number, state: LaneState): void {
     for (let at = state.early.findIndex((message) => isExpected(state, message)); at >= 0;) {
       const [message] = state.early.splice(at, 1);
-      take(rank, state, message as Message);
+      receive(rank, state, message as Message);
       at = state.early.findIndex((each) => isExpected(state, each));
     }
   }
 
-  /** A frame in its turn: it is added, or only kept, and then goes on. */
-  function take(rank: number, state: LaneState, { move, chunk, bytes }: Message): void {
+  /** Handles the expected message: adds it if the step reduces, and then forwards it. */
+  function receive(rank: number, state: LaneState, { move, chunk, bytes }: Message): void {
     const collective = state.line[state.position] as Collective;
     if (++state.chunk === collective.chunks[move]) {
       state.chunk = 0;
@@ -123,8 +133,8 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   function done(rank: number, state: LaneState, collective: Collective, move: number, chunk: number): void {
     state.numDone++;
     const next = collective.moves[move + 1];
-    if (next?.passesOn === true) sendChunk(rank, collective, move + 1, chunk);
-    // Additions end in order: with the last chunk of a move all of it is here.
+    if (next?.isPipelined === true) sendChunk(rank, collective, move + 1, chunk);
+    // Additions end in order, so a step is complete with its last chunk.
     else if (next !== undefined && chunk === (collective.chunks[move] as number) - 1) {
       sendMove(rank, collective, move + 1);
     }
@@ -132,9 +142,9 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   }
 
   function finish(rank: number, state: LaneState, collective: Collective): void {
-    state.isUnderWay = false;
+    state.isRunning = false;
     state.position++;
-    ends(rank, collective);
+    onEnd(rank, collective);
     begin(rank, collective.lane);
   }
 

@@ -3,44 +3,46 @@ import { allGatherMoves, allReduceMoves, type Move } from './collective-plan.ts'
 import { canCompress, compressedExchanges, isFactor } from './power-sgd.ts';
 import type { Exchange, StepProfile } from './profile.ts';
 
-/** One collective of a step. */
+/** One simulated collective op of a training step. */
 export interface Collective {
   readonly index: number;
-  /** Computing of a rank until it is ready. */
+  /** The compute time after which a rank's input is ready. */
   readonly readySeconds: number;
   readonly isUrgent: boolean;
   readonly lane: number;
   readonly moves: readonly Move[];
-  /** Frames of each move. */
+  /** The number of chunks in each step of the algorithm. */
   readonly chunks: readonly number[];
 }
 
-/** Sums of the gradient of all embeddings, of sharded anchors or a sharded head: they have a row for each image of every worker. */
-const OF_GLOBAL_BATCH = /^(anchors|head)\/embeddings/;
+/**
+ * These ops all-reduce the gradient of the global batch's embeddings, so their size grows with the number of workers.
+ */
+const GLOBAL_BATCH_OPS = /^(anchors|head)\/embeddings/;
 
 /**
- * All collectives of a step in the order in which they begin on their lane. Of the runs that are accumulated only
- * the last sums gradients; what the pass itself waits for is exchanged in each.
+ * Lists a step's collective ops in the order in which they start on their streams. With gradient accumulation, only the
+ * last micro-batch all-reduces gradients, while ops that block the forward or backward pass occur in each.
  */
 export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: Strategy): readonly Collective[] {
   if (cluster.workers === 1) return [];
   const { accumulation, lanes, powerSGDRank } = strategy;
-  const ofStep =
+  const stepExchanges =
     powerSGDRank !== undefined && canCompress(profile) ? compressedExchanges(profile, powerSGDRank) : profile.exchanges;
-  const lastRun = accumulation - 1;
+  const lastMicroBatch = accumulation - 1;
   const { computeSeconds } = profile;
-  // A sum may be rounded to behind the next run's begin; the pass would then wait for what comes later.
-  const inRun = (run: number, seconds: number): number =>
-    Math.min(run * computeSeconds + seconds, (run + 1) * computeSeconds);
-  const exchanges = Array.from({ length: accumulation }, (_, run) =>
-    ofStep
-      .filter((exchange) => run === lastRun || (exchange.lane === 'urgent' && !isFactor(exchange)))
-      .map((exchange) => ({ ...exchange, readySeconds: inRun(run, exchange.readySeconds) })),
+  // Rounding could move an op past the start of the next micro-batch, which would change their order.
+  const timeInStep = (microBatch: number, seconds: number): number =>
+    Math.min(microBatch * computeSeconds + seconds, (microBatch + 1) * computeSeconds);
+  const exchanges = Array.from({ length: accumulation }, (_, microBatch) =>
+    stepExchanges
+      .filter((exchange) => microBatch === lastMicroBatch || (exchange.lane === 'urgent' && !isFactor(exchange)))
+      .map((exchange) => ({ ...exchange, readySeconds: timeInStep(microBatch, exchange.readySeconds) })),
   ).flat();
   let numBulk = 0;
   return exchanges.map((exchange, index) => {
     const isUrgent = exchange.lane === 'urgent';
-    const growth = OF_GLOBAL_BATCH.test(exchange.name) ? cluster.workers / profile.measured.workers : 1;
+    const growth = GLOBAL_BATCH_OPS.test(exchange.name) ? cluster.workers / profile.measured.workers : 1;
     const moves = movesOf({ ...exchange, bytes: growth * exchange.bytes }, cluster, strategy);
     return {
       index,
@@ -60,7 +62,7 @@ function movesOf(
 ): readonly Move[] {
   if (kind === 'allGather') return allGatherMoves(bytes, cluster);
   if (lane === 'urgent') {
-    // As packages/collective chooses for what is small: between hosts the fewest hops.
+    // Like @circlet/collective, small buffers use the algorithm with the fewest hops between hosts.
     return allReduceMoves(bytes, cluster, hostsOf(cluster).numHosts > 1 ? 'halving-doubling' : 'ring');
   }
   // Only gradients travel in bf16.

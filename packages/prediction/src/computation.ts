@@ -1,31 +1,31 @@
 import type { EventQueue } from './event-queue.ts';
 
-/** A place in a rank's forward and backward pass where a collective becomes ready. */
+/** The point in a rank's forward and backward pass at which a collective op's input is ready. */
 export interface Mark {
   readonly atSeconds: number;
   readonly collective: number;
-  /** The pass goes on only when the collective has ended. */
-  readonly waits: boolean;
+  /** Whether the pass blocks until the op has ended. */
+  readonly isBlocking: boolean;
 }
 
-/** What the ranks' processors compute. */
+/** Simulates the forward and backward pass of every rank. */
 export interface Computation {
   begin(): void;
-  /** The collective that the rank's pass waited for has ended. */
-  goesOn(rank: number): void;
+  /** Resumes a rank's pass after the op that blocked it has ended. */
+  resume(rank: number): void;
 }
 
 export interface ComputationOptions {
   readonly numRanks: number;
-  /** In order of time. */
+  /** The marks are sorted by time. */
   readonly marks: readonly Mark[];
-  /** Of the whole pass. */
+  /** The duration of the whole pass. */
   readonly computeSeconds: number;
   readonly beginSeconds: number;
   readonly slowness: (rank: number) => number;
   readonly events: EventQueue;
-  readonly reaches: (rank: number, collective: number) => void;
-  readonly ends: (rank: number) => void;
+  readonly onReady: (rank: number, collective: number) => void;
+  readonly onEnd: (rank: number) => void;
 }
 
 interface RankState {
@@ -35,7 +35,7 @@ interface RankState {
 }
 
 export function computation(options: ComputationOptions): Computation {
-  const { numRanks, marks, computeSeconds, beginSeconds, slowness, events, reaches, ends } = options;
+  const { numRanks, marks, computeSeconds, beginSeconds, slowness, events, onReady, onEnd } = options;
   const states = Array.from({ length: numRanks }, (_, rank): RankState => ({
     nextMark: 0,
     computedSeconds: 0,
@@ -47,12 +47,12 @@ export function computation(options: ComputationOptions): Computation {
     const state = stateOf(rank);
     const mark = marks[state.nextMark++];
     if (mark === undefined) {
-      ends(rank);
+      onEnd(rank);
       return;
     }
     state.computedSeconds = mark.atSeconds;
-    reaches(rank, mark.collective);
-    if (!mark.waits) compute(rank);
+    onReady(rank, mark.collective);
+    if (!mark.isBlocking) compute(rank);
   };
   const compute = (rank: number): void => {
     const state = stateOf(rank);
@@ -62,6 +62,6 @@ export function computation(options: ComputationOptions): Computation {
 
   return {
     begin: () => states.forEach((_, rank) => events.at(beginSeconds, () => compute(rank))),
-    goesOn: compute,
+    resume: compute,
   };
 }

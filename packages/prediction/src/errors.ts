@@ -1,27 +1,27 @@
 import { CircletError } from '@circlet/common/errors';
 import { readable } from '@circlet/common/readable';
 
-/** A profile may have as many problems as it has values. */
-const MOST_CHARACTERS = 1_500;
+/** A message is cut to this length, because a profile can have a problem in every value. */
+const MAX_CHARACTERS = 1_500;
 
-/** What every failure of this package has; docs/reference/errors.md has what to do for each code. */
+/** The base class of this package's errors. Each has a stable `code`. */
 export abstract class PredictionError extends CircletError {
   abstract override readonly code: `CIRCLET_PREDICTION_${string}`;
 }
 
-/** What was read is no step profile. All its problems are in one message. */
+/** A file is not a valid step profile. The message lists all its problems. */
 export class ProfileInvalidError extends PredictionError {
   readonly code = 'CIRCLET_PREDICTION_PROFILE';
 
   constructor(source: string, problems: readonly string[], options?: ErrorOptions) {
     super(
-      readable(`${source}: expected a step profile as a run writes it, got ${problems.join('; ')}`, MOST_CHARACTERS),
+      readable(`${source}: expected a step profile as a run writes it, got ${problems.join('; ')}`, MAX_CHARACTERS),
       options,
     );
   }
 }
 
-/** Workers, hosts and algorithm that do not fit together. */
+/** The numbers of workers and hosts and the algorithm do not fit together. */
 export class ScenarioError extends PredictionError {
   readonly code = 'CIRCLET_PREDICTION_SCENARIO';
 

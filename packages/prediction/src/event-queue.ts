@@ -1,11 +1,11 @@
 import { timedQueue } from './timed-queue.ts';
 
-/** What happens, in order of time. */
+/** The clock and the pending events of a discrete-event simulation. */
 export interface EventQueue {
   readonly nowSeconds: number;
-  /** Of the event that is handled, or now. */
-  at(atSeconds: number, happens: () => void): void;
-  /** Until nothing is left to happen. */
+  /** Schedules a callback at a simulated time. */
+  at(atSeconds: number, callback: () => void): void;
+  /** Runs the events in order of time until none is left. */
   run(): void;
 }
 

@@ -1,17 +1,17 @@
 import type { Cluster } from './cluster.ts';
 import type { EventQueue } from './event-queue.ts';
 
-/** A frame on its way. */
+/** One chunk of a collective op, in transit between two ranks. */
 export interface Message {
   readonly from: number;
   readonly to: number;
-  /** Both ends are on one host. */
+  /** Whether both ranks are on the same host. */
   readonly isLocal: boolean;
-  /** Which of the sender's connections it takes. */
+  /** The index of the sender's stream that carries it. */
   readonly lane: number;
   readonly isUrgent: boolean;
   readonly bytes: number;
-  /** Where in its collective it belongs. */
+  /** The op, the algorithm step and the chunk that the message belongs to. */
   readonly collective: number;
   readonly move: number;
   readonly chunk: number;
@@ -21,7 +21,7 @@ export interface Network {
   send(message: Message): void;
 }
 
-/** One connection of a rank: frames leave in order, one at a time. */
+/** One of a rank's connections. It sends its messages in order, one at a time. */
 interface Stream {
   readonly waiting: Message[];
   freeAt: number;
@@ -34,16 +34,16 @@ export interface NetworkOptions {
   readonly numLanes: number;
   readonly perHost: number;
   readonly events: EventQueue;
-  readonly arrives: (message: Message) => void;
+  readonly onArrival: (message: Message) => void;
 }
 
 /**
- * Lanes, the hosts' links and the memory between workers of a host. A frame occupies its lane, its host's link and, a latency
- * later, the receiving host's link, each as long as its bytes take there; it moves through them at the pace of the slowest
- * (cut-through). Lanes and workers of a host take turns on its link, frame by frame. A small urgent frame does not wait for the
- * bulk frame that is on the link, as packets of both share it; its bytes are counted.
+ * Simulates the network: each rank's streams, each host's link, and shared memory within a host. A message occupies its
+ * stream, the sender's link and the receiver's link for as long as its bytes take on each, and moves at the speed of
+ * the slowest (cut-through). Streams share a link message by message. A small urgent message does not queue behind a
+ * gradient bucket, because their packets interleave, but its bytes still count.
  */
-export function network({ cluster, numRanks, numLanes, perHost, events, arrives }: NetworkOptions): Network {
+export function network({ cluster, numRanks, numLanes, perHost, events, onArrival }: NetworkOptions): Network {
   const { link, localLink, laneBytesPerSecond } = cluster;
   const streams: Stream[] = Array.from({ length: numRanks * numLanes }, () => ({
     waiting: [],
@@ -55,7 +55,7 @@ export function network({ cluster, numRanks, numLanes, perHost, events, arrives 
   const inFreeAt = new Float64Array(numHosts);
   const localFreeAt = new Float64Array(numRanks);
 
-  /** When the last byte has left over the link of the sender, and come in over that of the receiver; latency aside. */
+  /** Reserves both hosts' links for a message, and returns when its last byte has passed them, without the latency. */
   const throughLink = ({ from, to, bytes, isUrgent }: Message): number => {
     const seconds = bytes / link.bytesPerSecond;
     const out = Math.floor(from / perHost);
@@ -86,7 +86,7 @@ export function network({ cluster, numRanks, numLanes, perHost, events, arrives 
       : Math.max(throughLink(message), events.nowSeconds + bytes / laneBytesPerSecond);
     stream.freeAt = end;
     const { latencySeconds } = isLocal ? localLink : link;
-    events.at(end + latencySeconds, () => arrives(message));
+    events.at(end + latencySeconds, () => onArrival(message));
   };
 
   const wakeWhenFree = (stream: Stream): void => {

@@ -5,27 +5,30 @@ import type { SimulatedStep } from './simulate.ts';
 
 export interface Prediction extends Pick<SimulatedStep, 'stepSeconds' | 'reduceSeconds'> {
   readonly workers: number;
-  /** Of all workers. */
+  /** The throughput of all workers together. */
   readonly imagesPerSecond: number;
-  /** Speed of a worker, as a share of what it has alone: without sums and without others to wait for. */
+  /** A worker's speed as a fraction of its speed when it trains alone. */
   readonly efficiency: number;
-  /** Of the time in which gradients were being summed, the share before the last one was made; 1 where nothing is summed. */
+  /** The fraction of the all-reduce time that overlaps the backward pass. It is 1 if there is no all-reduce. */
   readonly hiddenShare: number;
   readonly bottleneck: Bottleneck;
-  /** What would be faster, by how much, the best first. */
+  /** The changes that would speed up the step, best first. */
   readonly helps: readonly Help[];
 }
 
 export interface Help extends Change {
-  /** Images per second over those predicted without the change. */
+  /** The throughput with this change, divided by the throughput without it. */
   readonly speedUp: number;
   readonly efficiency: number;
 }
 
 /** Smaller gains are within the model's error. */
-const WORTH_WHILE = 1.01;
+const MIN_SPEEDUP = 1.01;
 
-/** @throws ScenarioError */
+/**
+ * Predicts a training step's time, efficiency and bottleneck on a cluster, from a profile of a smaller run. @throws
+ * ScenarioError
+ */
 export function predict(scenario: Scenario): Prediction {
   const { profile, cluster, strategy } = scenario;
   const step = stepOf(scenario);
@@ -41,7 +44,7 @@ export function predict(scenario: Scenario): Prediction {
         efficiency: aloneSeconds(changed) / stepSeconds,
       };
     })
-    .filter(({ speedUp }) => speedUp >= WORTH_WHILE)
+    .filter(({ speedUp }) => speedUp >= MIN_SPEEDUP)
     .sort((a, b) => b.speedUp - a.speedUp);
   return {
     workers: cluster.workers,

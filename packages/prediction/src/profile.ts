@@ -2,37 +2,42 @@ import * as z from 'zod';
 import { ProfileInvalidError } from './errors.ts';
 import { MAX_EXCHANGED_BYTES, MAX_EXCHANGES, MAX_PROFILE_BYTES } from './limits.ts';
 
-/** What one worker does in a step, measured. The 780 bytes of the vote, which ride with the last bucket, are left out. */
+/**
+ * The measured timing of one worker's training step, as profile.json stores it. It omits the 780 bytes of commit flags
+ * in the last bucket.
+ */
 export interface StepProfile {
   readonly version: 1;
-  /** What was trained, for people. */
+  /** A description of the model and the batch. */
   readonly name: string;
-  /** Provenance. */
+  /** Where and how the profile was measured. */
   readonly measured: {
     readonly when: string;
     readonly command: string;
     readonly engine: string;
     readonly machine: string;
     readonly workers: number;
-    /** Of each; null: TensorFlow's own choice. */
+    /** The threads of each worker, or null for TensorFlow's default. */
     readonly threads: number | null;
-    /** Over which the medians are. */
+    /** The times are medians over this many steps. */
     readonly steps: number;
   };
-  /** Of one worker in one step. */
+  /** The number of images of one worker in one step. */
   readonly images: number;
-  /** Type of gradients between workers. */
+  /** The type in which gradients travel between workers. */
   readonly wire: 'fp32' | 'bf16';
-  /** Waiting for data. */
+  /** The time spent waiting for data. */
   readonly dataSeconds: number;
-  /** Forward and backward until the last gradient, without waiting for other workers. */
+  /** The time of the forward and backward pass, without waits for other workers. */
   readonly computeSeconds: number;
-  /** What no sum goes on beside, but for apply: the replica's hash before the forward pass, norms after the last sum. */
+  /**
+   * The work that overlaps no all-reduce, apart from the update: hashing the weights and computing the gradient's norm.
+   */
   readonly settleSeconds: number;
   readonly applySeconds: number;
-  /** Standard deviation of `computeSeconds` over steps, as a share of it. */
+  /** The standard deviation of `computeSeconds` over the steps, as a fraction of it. */
   readonly computeSpread: number;
-  /** In the order in which they begin. */
+  /** The step's collective ops, in the order in which they start. */
   readonly exchanges: readonly Exchange[];
   /** The all-reduced gradients that PowerSGD could compress. Older profiles lack them. */
   readonly matrices?: readonly GradientMatrices[] | undefined;
@@ -45,16 +50,16 @@ export interface GradientMatrices {
   readonly count: number;
 }
 
-/** Something that the ranks sum or gather in a step. */
+/** One all-reduce or all-gather of a step. */
 export interface Exchange {
-  /** Of the port in the program. */
+  /** The op's name in the compiled graph. */
   readonly name: string;
   readonly kind: 'allReduce' | 'allGather';
-  /** bulk: the backward pass goes on meanwhile; urgent: it waits. */
+  /** A `bulk` op overlaps the backward pass, and an `urgent` one blocks it. */
   readonly lane: 'bulk' | 'urgent';
-  /** Of one rank, in fp32: the whole buffer, or its part of what is gathered. */
+  /** The size in fp32 of one rank's input. */
   readonly bytes: number;
-  /** Computing until then, from the beginning of the step. */
+  /** The compute time from the start of the step until the input is ready. */
   readonly readySeconds: number;
 }
 
@@ -95,8 +100,10 @@ const schema: z.ZodType<StepProfile> = z.strictObject({
 });
 
 /**
- * @param source names it in errors
- * @throws ProfileInvalidError with all problems
+ * Parses and validates the text of profile.json.
+ *
+ * @param source - The file's name for error messages.
+ * @throws ProfileInvalidError, which lists all problems.
  */
 export function parseProfile(text: string, source: string): StepProfile {
   const bytes = Buffer.byteLength(text);

@@ -1,35 +1,35 @@
 import { isFactor } from './power-sgd.ts';
 import type { Exchange, StepProfile } from './profile.ts';
 
-/** One step of one rank, as it was timed. */
+/** The measured times of one step on one rank. */
 export interface MeasuredStep {
   readonly dataSeconds: number;
-  /** From the beginning of the gradients to their end. */
+  /** The duration of the forward and backward pass, including the all-reduce. */
   readonly gradientSeconds: number;
   readonly applySeconds: number;
-  /** In the order in which they began; times from the beginning of the gradients. */
+  /** The collective ops in the order in which they started. Their times count from the start of the forward pass. */
   readonly exchanges: readonly MeasuredExchange[];
 }
 
 export interface MeasuredExchange extends Exchange {
-  /** The result was back. */
+  /** The time at which the result was available. */
   readonly endSeconds: number;
 }
 
-/** Steps at the start that are no example: programs are planned, caches fill. */
+/** The first steps are ignored, because they include graph optimization and cold caches. */
 const WARM_UP_STEPS = 3;
 
-/** The last so many are looked at. */
-const MOST_STEPS = 200;
+/** The profile covers at most this many recent steps. */
+const MAX_STEPS = 200;
 
-/** Scales the median distance from the median to a standard deviation, for normal values; outliers do not move it. */
+/** This factor turns the median absolute deviation into a standard deviation that outliers do not affect. */
 const DEVIATIONS_PER_MEDIAN_DISTANCE = 1.4826;
 
 /** Collects the steps of one rank for a profile. */
 export interface StepRecorder {
   add(step: MeasuredStep): void;
-  /** Null while there are too few steps, or where nothing was exchanged. */
-  profile(facts: ProfileFacts): StepProfile | null;
+  /** Returns the profile, or null if there are too few steps or no collective ops. */
+  profile(info: ProfileFacts): StepProfile | null;
 }
 
 export interface ProfileFacts extends Pick<StepProfile, 'name' | 'images' | 'wire' | 'matrices'> {
@@ -37,8 +37,9 @@ export interface ProfileFacts extends Pick<StepProfile, 'name' | 'images' | 'wir
 }
 
 /**
- * Medians over the last steps. Waiting for others is taken out: what the pass itself waited for is subtracted from all that came
- * later. That sums took processor time from computing stays in, as they will with any number of workers.
+ * Creates a recorder whose profile has the medians of the recent steps. Time in which the pass was blocked by other
+ * ranks is subtracted. CPU time that the all-reduce took from the pass stays in, because that occurs with any number of
+ * workers.
  */
 export function stepRecorder(): StepRecorder {
   const steps: ComputedStep[] = [];
@@ -51,32 +52,32 @@ export function stepRecorder(): StepRecorder {
       if (++numSeen <= WARM_UP_STEPS) return;
       if (numSeen === WARM_UP_STEPS + 1) steps.length = 0;
       steps.push(withoutWaiting(step));
-      if (steps.length > MOST_STEPS) steps.shift();
+      if (steps.length > MAX_STEPS) steps.shift();
     },
-    profile({ measured, ...facts }) {
+    profile({ measured, ...info }) {
       const [first] = steps;
       if (first === undefined || first.exchanges.length === 0) return null;
-      const of = (value: (step: ComputedStep) => number): number => rounded(median(steps.map(value)));
-      const computeSeconds = of((step) => step.computeSeconds);
+      const medianOf = (value: (step: ComputedStep) => number): number => rounded(median(steps.map(value)));
+      const computeSeconds = medianOf((step) => step.computeSeconds);
       const distance = median(steps.map((step) => Math.abs(step.computeSeconds - computeSeconds)));
       return {
         version: 1,
-        ...facts,
+        ...info,
         measured: { ...measured, steps: steps.length },
-        dataSeconds: of((step) => step.dataSeconds),
+        dataSeconds: medianOf((step) => step.dataSeconds),
         computeSeconds,
-        settleSeconds: of((step) => step.settleSeconds),
-        applySeconds: of((step) => step.applySeconds),
+        settleSeconds: medianOf((step) => step.settleSeconds),
+        applySeconds: medianOf((step) => step.applySeconds),
         computeSpread: rounded((DEVIATIONS_PER_MEDIAN_DISTANCE * distance) / computeSeconds),
         exchanges: first.exchanges.map(({ name, kind, lane, bytes }, index) => ({
           name,
           kind,
           lane,
           bytes,
-          // The median of a part can be later than that of the whole.
+          // The median of an op's ready time can exceed the median of the whole pass.
           readySeconds: Math.min(
             computeSeconds,
-            of((step) => step.exchanges[index]?.readySeconds ?? computeSeconds),
+            medianOf((step) => step.exchanges[index]?.readySeconds ?? computeSeconds),
           ),
         })),
       };
@@ -93,15 +94,16 @@ interface ComputedStep {
 }
 
 /**
- * How long the pass itself has waited for other ranks: for the exchanges of the urgent lane.
- * @param exchanges in the order in which they began
- * @param until seconds from the beginning of the gradients. Default: their end.
+ * Returns how long the pass was blocked by other ranks, which is the time covered by its `urgent` collective ops.
+ *
+ * @param exchanges - The ops in the order in which they started.
+ * @param until - Only waits up to this many seconds into the pass count.
  */
 export function secondsWaited(exchanges: readonly MeasuredExchange[], until: number = Infinity): number {
   let waited = 0;
   let waitedUntil = 0;
   for (const { readySeconds, endSeconds } of exchanges.filter(({ lane }) => lane === 'urgent')) {
-    // One may become ready while another is waited for.
+    // Overlapping ops are counted once.
     const begin = Math.min(until, Math.max(readySeconds, waitedUntil));
     waitedUntil = Math.max(begin, Math.min(until, endSeconds));
     waited += waitedUntil - begin;
@@ -133,7 +135,7 @@ function median(values: readonly number[]): number {
     : ((sorted[middle - 1] as number) + (sorted[middle] as number)) / 2;
 }
 
-/** To a microsecond: more is noise in a file that people read. */
+/** Rounds to a microsecond, to keep the file readable. */
 function rounded(value: number): number {
   return Number(value.toFixed(6));
 }

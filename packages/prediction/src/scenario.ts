@@ -3,19 +3,22 @@ import type { StepProfile } from './profile.ts';
 import { simulate, type SimulatedStep } from './simulate.ts';
 import { expectedMaximum } from './stragglers.ts';
 
-/** What is asked: a measured step, on these machines, with sums made so. */
+/** The input of a prediction: a measured step, a cluster and an all-reduce strategy. */
 export interface Scenario {
   readonly profile: StepProfile;
   readonly cluster: Cluster;
   readonly strategy: Strategy;
-  /** Standard deviation of a rank's computing time over steps, as a share of it. */
+  /** The standard deviation of a rank's compute time over the steps, as a fraction of it. */
   readonly spread: number;
 }
 
-/** Efficiency from which on nothing but computing is worth looking at. */
+/** From this efficiency on, computation counts as the only bottleneck. */
 export const GOOD_EFFICIENCY = 0.95;
 
-/** With every rank as slow as the slowest is expected to be: the sums of all wait for it. */
+/**
+ * Simulates a step in which every rank is as slow as the slowest is expected to be, because the all-reduce waits for
+ * that one.
+ */
 export function stepOf(scenario: Scenario): SimulatedStep {
   const { profile, cluster, strategy } = scenario;
   const slowness = slownessOf(scenario);
@@ -24,13 +27,13 @@ export function stepOf(scenario: Scenario): SimulatedStep {
   return simulate(slowed, cluster, strategy);
 }
 
-/** What a worker without others takes for the same runs. */
+/** Returns the step time of a single worker with the same gradient accumulation. */
 export function aloneSeconds({ profile, strategy }: Pick<Scenario, 'profile' | 'strategy'>): number {
   const { dataSeconds, computeSeconds, settleSeconds, applySeconds } = profile;
   return strategy.accumulation * (dataSeconds + computeSeconds) + settleSeconds + applySeconds;
 }
 
-/** By which the slowest rank computes longer than the profile says. */
+/** Returns the expected factor by which the slowest rank's compute time exceeds the profile's. */
 export function slownessOf({ cluster, spread }: Pick<Scenario, 'cluster' | 'spread'>): number {
   return 1 + spread * expectedMaximum(cluster.workers);
 }

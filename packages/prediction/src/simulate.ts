@@ -6,30 +6,33 @@ import { ScenarioError } from './errors.ts';
 import { eventQueue } from './event-queue.ts';
 import type { StepProfile } from './profile.ts';
 
-/** What one step took. */
+/** The times of one simulated step. */
 export interface SimulatedStep {
-  /** Of the slowest rank. */
+  /** The step time of the slowest rank. */
   readonly stepSeconds: number;
-  /** Until the last gradient of the slowest rank. */
+  /** The time at which the slowest rank's backward pass ends. */
   readonly backwardEndSeconds: number;
-  /** In which a bucket of rank 0 was under way, waiting for other ranks included; of these, before its last gradient. */
+  /**
+   * The time in which rank 0 had a bucket in flight, including waits. `hiddenSeconds` of it overlapped the backward
+   * pass.
+   */
   readonly reduceSeconds: number;
   readonly hiddenSeconds: number;
 }
 
 export interface SimulationOptions {
-  /** By which a rank computes longer than the profile says. Default: 1 for all. */
+  /** Returns the factor on a rank's compute time. The default is 1 for all ranks. */
   readonly slowness?: (rank: number) => number;
-  /** Every rank, even where one host's ranks are as good as all. */
+  /** Simulates every rank, even if one host could represent all. */
   readonly everyRank?: boolean;
 }
 
 /**
- * One step of all ranks, event by event: computing, buckets that leave in backward order, frames on lanes and links, additions, apply.
+ * Runs a discrete-event simulation of one data-parallel step: the passes, the gradient buckets on streams and links,
+ * and the update.
  *
- * Where all ranks compute at one pace, hosts are interchangeable: turning the ring by a host, or exchanging halves of the hosts,
- * changes nothing. What a host sends to another it therefore receives at that very moment from a third, and one host whose frames
- * come back to it stands for all of them, exactly.
+ * If all ranks compute at the same speed, the hosts are interchangeable, and a host receives from one neighbor exactly
+ * what it sends to another. One host whose messages loop back to it then represents all of them without error.
  *
  * @throws ScenarioError
  */
@@ -46,19 +49,19 @@ export function simulate(
   const collectives = collectivesOf(profile, cluster, strategy);
   const numBuckets = collectives.filter(({ isUrgent }) => !isUrgent).length;
   const events = eventQueue();
-  const watch = reduceWatch();
-  /** Buckets and the end of the backward pass. */
+  const watch = allReduceTimer();
+  /** Before its update, each rank waits for all buckets and for the end of its backward pass. */
   const numAwaited = Array<number>(numRanks).fill(numBuckets + 1);
   let backwardEndSeconds = 0;
   let stepSeconds = 0;
 
-  const applies = (): void => {
+  const applyUpdate = (): void => {
     stepSeconds = Math.max(stepSeconds, events.nowSeconds + profile.applySeconds);
   };
-  const gradientsCome = (rank: number): void => {
+  const onGradientPart = (rank: number): void => {
     const left = (numAwaited[rank] ?? 0) - 1;
     numAwaited[rank] = left;
-    if (left === 0) events.at(events.nowSeconds + profile.settleSeconds, applies);
+    if (left === 0) events.at(events.nowSeconds + profile.settleSeconds, applyUpdate);
   };
 
   const ranks = collectiveRanks({
@@ -68,31 +71,35 @@ export function simulate(
     perHost,
     numLanes: strategy.lanes + 1,
     events,
-    begins(rank, { isUrgent }) {
+    onBegin(rank, { isUrgent }) {
       if (rank === 0 && !isUrgent) watch.begins(events.nowSeconds);
     },
-    ends(rank, { isUrgent }) {
-      if (isUrgent) computing.goesOn(rank);
+    onEnd(rank, { isUrgent }) {
+      if (isUrgent) computing.resume(rank);
       else {
         if (rank === 0) watch.ends(events.nowSeconds);
-        gradientsCome(rank);
+        onGradientPart(rank);
       }
     },
   });
   const computing: Computation = computation({
     numRanks,
     marks: collectives
-      .map(({ index, readySeconds, isUrgent }) => ({ atSeconds: readySeconds, collective: index, waits: isUrgent }))
+      .map(({ index, readySeconds, isUrgent }) => ({
+        atSeconds: readySeconds,
+        collective: index,
+        isBlocking: isUrgent,
+      }))
       .sort((a, b) => a.atSeconds - b.atSeconds),
     computeSeconds: strategy.accumulation * profile.computeSeconds,
     beginSeconds: strategy.accumulation * profile.dataSeconds,
     slowness: slowness ?? (() => 1),
     events,
-    reaches: (rank, collective) => ranks.ready(rank, collective),
-    ends(rank) {
+    onReady: (rank, collective) => ranks.ready(rank, collective),
+    onEnd(rank) {
       backwardEndSeconds = Math.max(backwardEndSeconds, events.nowSeconds);
       if (rank === 0) watch.backwardEnds(events.nowSeconds);
-      gradientsCome(rank);
+      onGradientPart(rank);
     },
   });
 
@@ -101,31 +108,31 @@ export function simulate(
   return { stepSeconds, backwardEndSeconds, ...watch.totals() };
 }
 
-/** Adds up the time in which buckets of a rank were under way, on any lane. */
-export interface ReduceWatch {
+/** Sums the time in which a rank had at least one gradient bucket in flight. */
+export interface AllReduceTimer {
   begins(nowSeconds: number): void;
   ends(nowSeconds: number): void;
-  /** The last gradient was made: what comes later is not hidden. */
+  /** Marks the end of the backward pass, after which the all-reduce is exposed. */
   backwardEnds(nowSeconds: number): void;
   totals(): { readonly reduceSeconds: number; readonly hiddenSeconds: number };
 }
 
-function reduceWatch(): ReduceWatch {
-  let numUnderWay = 0;
+function allReduceTimer(): AllReduceTimer {
+  let numInFlight = 0;
   let since = 0;
   let reduceSeconds = 0;
   let hiddenSeconds: number | undefined;
-  const passed = (nowSeconds: number) => reduceSeconds + (numUnderWay > 0 ? nowSeconds - since : 0);
+  const passed = (nowSeconds: number) => reduceSeconds + (numInFlight > 0 ? nowSeconds - since : 0);
   return {
     begins(nowSeconds) {
       reduceSeconds = passed(nowSeconds);
       since = nowSeconds;
-      numUnderWay++;
+      numInFlight++;
     },
     ends(nowSeconds) {
       reduceSeconds = passed(nowSeconds);
       since = nowSeconds;
-      numUnderWay--;
+      numInFlight--;
     },
     backwardEnds: (nowSeconds) => void (hiddenSeconds = passed(nowSeconds)),
     totals: () => ({ reduceSeconds, hiddenSeconds: hiddenSeconds ?? 0 }),

@@ -1,12 +1,10 @@
-/** Reaches so many standard deviations to both sides; beyond it the normal density is below 1e-14. */
+/** The integral covers this many standard deviations on each side. Beyond that, the normal density is below 1e-14. */
 const REACH = 8;
 const STEPS = 4_000;
 
 /**
- * By how many standard deviations the largest of `count` normal values exceeds their mean: E[max] = ∫ x d(Φ(x)ᶜᵒᵘⁿᵗ), by the
- * trapezoidal rule. 0 for one; 0.56 for 2, 2.5 for 100, 3.2 for 1,000.
- *
- * A step ends with its slowest rank, because its sums do.
+ * Returns the expected maximum of `count` standard normal values, E[max] = ∫ x d(Φ(x)ᶜᵒᵘⁿᵗ), by the trapezoidal rule.
+ * It is 0.56 for 2 values and 2.5 for 100. This models stragglers, because a step ends with its slowest rank.
  */
 export function expectedMaximum(count: number): number {
   const width = (2 * REACH) / STEPS;

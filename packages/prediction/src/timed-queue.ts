@@ -1,6 +1,9 @@
-/** Items by time; of the same time, in the order in which they were added: the same on every run. */
+/**
+ * A priority queue by time. Items with equal times leave in the order in which they were added, so a simulation is
+ * repeatable.
+ */
 export interface TimedQueue<Item> {
-  /** @param at a time, in whatever unit the caller counts */
+  /** Adds an item at a time in any unit. */
   add(at: number, item: Item): void;
   takeFirst(): { readonly at: number; readonly item: Item } | undefined;
 }
@@ -12,36 +15,36 @@ interface Entry<Item> {
 }
 
 export function timedQueue<Item>(): TimedQueue<Item> {
-  // A binary heap: the children of place i are at 2i + 1 and 2i + 2, and never before it.
+  // This is a binary min-heap: the children of index i are at 2i + 1 and 2i + 2.
   const heap: Entry<Item>[] = [];
   let order = 0;
   return {
     add(at, item) {
       const entry: Entry<Item> = { at, item, order: order++ };
-      let place = heap.length;
-      while (place > 0) {
-        const parent = (place - 1) >> 1;
+      let index = heap.length;
+      while (index > 0) {
+        const parent = (index - 1) >> 1;
         const above = heap[parent] as Entry<Item>;
         if (!isBefore(entry, above)) break;
-        heap[place] = above;
-        place = parent;
+        heap[index] = above;
+        index = parent;
       }
-      heap[place] = entry;
+      heap[index] = entry;
     },
     takeFirst() {
       const first = heap[0];
       const last = heap.pop();
       if (last === undefined || heap.length === 0) return first;
-      let place = 0;
-      for (let child = 1; child < heap.length; child = 2 * place + 1) {
+      let index = 0;
+      for (let child = 1; child < heap.length; child = 2 * index + 1) {
         const other = heap[child + 1];
         if (other !== undefined && isBefore(other, heap[child] as Entry<Item>)) child++;
         const below = heap[child] as Entry<Item>;
         if (!isBefore(below, last)) break;
-        heap[place] = below;
-        place = child;
+        heap[index] = below;
+        index = child;
       }
-      heap[place] = last;
+      heap[index] = last;
       return first;
     },
   };

@@ -1,6 +1,6 @@
 import { element } from './element.ts';
 
-/** A camera's picture on one side of the page: opened, taken or closed by buttons. */
+/** The callbacks of a camera preview, which the user opens, captures and closes with buttons. */
 export interface CameraOptions {
   taken(frame: ImageBitmap): void;
   failed(reason: string): void;
@@ -21,7 +21,7 @@ export function camera(side: string, { taken, failed }: CameraOptions): void {
     open.focus();
   }
 
-  // Browsers have cameras for pages of this machine and of https only.
+  // Browsers offer the camera only on localhost and over HTTPS.
   open.hidden = !('mediaDevices' in navigator);
   open.addEventListener('click', () => {
     navigator.mediaDevices

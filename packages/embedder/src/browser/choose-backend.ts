@@ -2,7 +2,7 @@ import '@tensorflow/tfjs-backend-cpu';
 import '@tensorflow/tfjs-backend-webgl';
 import { env, setBackend } from '@tensorflow/tfjs-core';
 
-/** The graphics card where it computes, else the processor. Returns what to call it. */
+/** Selects tfjs's WebGL backend, or its CPU backend if that fails. Returns a description for the page. */
 export async function chooseBackend(): Promise<string> {
   env().set('PROD', true); // no advice in the console
   const isWebgl = await setBackend('webgl').catch(() => false);
@@ -10,6 +10,6 @@ export async function chooseBackend(): Promise<string> {
     await setBackend('cpu');
     return 'the CPU, slowly: this browser has no WebGL';
   }
-  const isFull = env().getBool('WEBGL_RENDER_FLOAT32_ENABLED');
-  return isFull ? 'the graphics card (WebGL)' : 'the graphics card (WebGL), in half precision: less exact';
+  const isFloat32 = env().getBool('WEBGL_RENDER_FLOAT32_ENABLED');
+  return isFloat32 ? 'the graphics card (WebGL)' : 'the graphics card (WebGL), in half precision: less exact';
 }

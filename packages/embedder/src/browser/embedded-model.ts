@@ -1,6 +1,9 @@
 import type { io } from '@tensorflow/tfjs-core';
 
-/** The model that lies in the page itself, for tfjs. Frees the page's copy. */
+/**
+ * Returns a tfjs IO handler for the model that is inlined in the page. Loading removes the base64 weights from the DOM
+ * to free them.
+ */
 export function embeddedModel(): io.IOHandler {
   return {
     load() {

@@ -2,14 +2,14 @@ import type { Pixels } from '@circlet/pixels';
 import { type EmbedderImage, imagePixels } from '../image-pixels.ts';
 import { type ShownPixels, shownPixels } from '../shown-pixels.ts';
 import { camera } from './camera.ts';
-import { type Cut, cutPixels, middleOf, WHOLE } from './cut.ts';
+import { type Crop, cropPixels, centerCrop, NO_CROP } from './crop.ts';
 import { element } from './element.ts';
 
 export interface ImageSideOptions {
-  /** Width by height of the network's input. */
+  /** The width of the network's input divided by its height. */
   readonly aspect: number;
   embed(image: EmbedderImage): Promise<{ readonly seen: ShownPixels; readonly embedding: Float32Array }>;
-  /** There is another embedding, or none any more. */
+  /** Is called whenever the embedding has changed. */
   changed(): void;
 }
 
@@ -17,7 +17,7 @@ export interface ImageSide {
   embedding(): Float32Array | null;
 }
 
-/** One of the two images: where it comes from, which part of it is compared, and its embedding. */
+/** Controls one of the page's two image panels: choosing a file or a camera frame, cropping it and embedding it. */
 export function imageSide(side: string, { aspect, embed, changed }: ImageSideOptions): ImageSide {
   const cutting = element(`${side}-cut`, HTMLFieldSetElement);
   const sliders = (['zoom', 'x', 'y'] as const).map(
@@ -25,30 +25,30 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
   );
   const problem = element(`${side}-problem`, HTMLParagraphElement);
   let pixels: Pixels | null = null;
-  let cut: Cut = WHOLE;
+  let cut: Crop = NO_CROP;
   let embedding: Float32Array | null = null;
-  /** Of the last work begun: what an older one comes to does not count. */
+  /** Numbers the embedding requests, so that the result of an outdated one is dropped. */
   let latest = 0;
 
   async function show(): Promise<void> {
     if (pixels === null) return;
-    const mine = ++latest;
-    const { width, height, values: data } = cutPixels(pixels, cut);
+    const request = ++latest;
+    const { width, height, values: data } = cropPixels(pixels, cut);
     const result = await embed({ width, height, data });
-    if (mine !== latest) return;
+    if (request !== latest) return;
     draw(element(`${side}-seen`, HTMLCanvasElement), result.seen);
     draw(element(`${side}-picture`, HTMLCanvasElement), shownPixels({ width, height, channels: 3, values: data }));
     embedding = result.embedding;
     changed();
   }
 
-  function take(image: EmbedderImage, name: string, prepare: (decoded: Pixels) => Pixels): void {
+  function loadImage(image: EmbedderImage, name: string, prepare: (decoded: Pixels) => Pixels): void {
     problem.textContent = '';
     imagePixels(image, 0)
       .then(async (decoded) => {
         pixels = prepare(decoded);
-        cut = WHOLE;
-        for (const [key, slider] of sliders) slider.value = String(WHOLE[key]);
+        cut = NO_CROP;
+        for (const [key, slider] of sliders) slider.value = String(NO_CROP[key]);
         element(`${side}-picture`, HTMLCanvasElement).setAttribute('aria-label', name);
         element(`${side}-shown`, HTMLElement).hidden = false;
         cutting.hidden = false;
@@ -61,7 +61,7 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
     problem.textContent = reason;
   }
 
-  function update(next: Partial<Cut>): void {
+  function update(next: Partial<Crop>): void {
     cut = { ...cut, ...next };
     show().catch((error: unknown) => failed((error as Error).message));
   }
@@ -69,17 +69,17 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
   const file = element(`${side}-file`, HTMLInputElement);
   file.addEventListener('change', () => {
     const chosen = file.files?.[0];
-    if (chosen !== undefined) take(chosen, chosen.name, (decoded) => decoded);
+    if (chosen !== undefined) loadImage(chosen, chosen.name, (decoded) => decoded);
   });
   const card = element(side, HTMLElement);
   card.addEventListener('dragover', (event) => event.preventDefault());
   card.addEventListener('drop', (event) => {
     event.preventDefault();
     const dropped = event.dataTransfer?.files[0];
-    if (dropped !== undefined) take(dropped, dropped.name, (decoded) => decoded);
+    if (dropped !== undefined) loadImage(dropped, dropped.name, (decoded) => decoded);
   });
   camera(side, {
-    taken: (frame) => take(frame, 'picture of the camera', (decoded) => middleOf(decoded, aspect)),
+    taken: (frame) => loadImage(frame, 'picture of the camera', (decoded) => centerCrop(decoded, aspect)),
     failed,
   });
   element(`${side}-video`, HTMLVideoElement).style.setProperty('aspect-ratio', String(aspect));

@@ -8,7 +8,7 @@ import { imageSide } from './image-side.ts';
 
 const status = element('status', HTMLParagraphElement);
 
-/** Every embedding in turn: two at once would only be slower. */
+/** Starts the page that compares two images. Embeddings are queued, because two at once would only be slower. */
 async function start(): Promise<void> {
   const backend = await chooseBackend();
   const embedder = await loadEmbedder(embeddedModel());

@@ -2,7 +2,7 @@ import { unitEmbeddings } from '../embeddings.ts';
 
 // Shapes: N = points, D = dimensions.
 
-/** Neighbours that each point keeps: the default of UMAP's authors. */
+/** This is UMAP's default `n_neighbors`. */
 const NEIGHBOURS = 15;
 
 /**
@@ -20,14 +20,15 @@ export async function neighbourMap(
 ): Promise<Float64Array> {
   const { values, count } = unitEmbeddings(embeddings_ND, dimension);
   if (count <= 2) return new Float64Array(2 * count);
-  // Loaded when it is called for: those who only score do without. CommonJS: esbuild has no other name for it than the default.
+  // UMAP is imported lazily, so that evaluation alone does not load it. It is CommonJS, which esbuild exposes only as
+  // `default`.
   const { UMAP } = (await import('umap-js')).default;
   const map = new UMAP({ nNeighbors: Math.min(NEIGHBOURS, count - 1), random: randomOf(seed) });
   const rows = Array.from({ length: count }, (_, row) => [...values.subarray(row * dimension, (row + 1) * dimension)]);
   return Float64Array.from((await map.fitAsync(rows)).flat());
 }
 
-/** Uniform in [0, 1): mulberry32. */
+/** Returns a mulberry32 generator of uniform numbers in [0, 1). */
 function randomOf(seed: number): () => number {
   let state = seed >>> 0;
   return () => {

@@ -9,9 +9,12 @@ export interface Projection {
   readonly shares: readonly [number, number];
 }
 
-/** Enough for axes whose variances differ by a hundredth; axes of equal variance are any two of their plane. */
-const MOST_ROUNDS = 500;
-const SETTLED = 1e-20;
+/**
+ * This many iterations separate two axes whose variances differ by 1%. For equal variances, any two axes of their plane
+ * are right.
+ */
+const MAX_ITERATIONS = 500;
+const TOLERANCE = 1e-20;
 const ROUNDING = 1e-10;
 
 /**
@@ -39,8 +42,8 @@ export function principalComponents(points_ND: Float32Array, dimension: number):
       sums[index as 0 | 1] += value * value;
     });
   }
-  const share = (sum: number): number => (variance > 0 ? sum / variance : 0);
-  return { points_N2, shares: [share(sums[0]), share(sums[1])] };
+  const explained = (sum: number): number => (variance > 0 ? sum / variance : 0);
+  return { points_N2, shares: [explained(sums[0]), explained(sums[1])] };
 }
 
 function centred(points_ND: Float32Array, numPoints: number, dimension: number): Float64Array {
@@ -51,15 +54,18 @@ function centred(points_ND: Float32Array, numPoints: number, dimension: number):
   return Float64Array.from(points_ND, (value, index) => value - (mean_D[index % dimension] as number));
 }
 
-/** The axis of largest variance that is at right angles to those before; zeros where nothing is left. */
+/**
+ * Finds by power iteration the axis of largest variance that is orthogonal to the previous ones. It is zero if no such
+ * axis exists.
+ */
 function leadingAxis(
   centred_ND: Float64Array,
   numPoints: number,
   dimension: number,
-  before: readonly Float64Array[],
+  previousAxes: readonly Float64Array[],
 ): Float64Array {
-  let axis = unit(perpendicular(seedAxis(dimension), before));
-  for (let round = 0; round < MOST_ROUNDS; round += 1) {
+  let axis = normalize(orthogonalize(seedAxis(dimension), previousAxes));
+  for (let round = 0; round < MAX_ITERATIONS; round += 1) {
     const next = new Float64Array(dimension);
     for (let row = 0; row < numPoints; row += 1) {
       const along = dot(centred_ND, row * dimension, axis);
@@ -67,32 +73,35 @@ function leadingAxis(
         next[d] = (next[d] as number) + along * (centred_ND[row * dimension + d] as number);
       }
     }
-    // Twice: what the first time leaves of the axes before is rounding, which would grow where little else is left.
-    const rest = perpendicular(perpendicular(next, before), before);
-    // Points on a line, or one: no axis has any variance, and the one at hand is at right angles to those before.
+    // Orthogonalizing twice removes the rounding error of the first pass, which would dominate if little variance is
+    // left.
+    const rest = orthogonalize(orthogonalize(next, previousAxes), previousAxes);
+    // No variance is left, as for points on a line, and the current axis is already orthogonal to the previous ones.
     if (Math.hypot(...rest) <= ROUNDING * Math.hypot(...next)) break;
-    const turned = unit(rest);
-    const moved = turned.reduce((sum, value, d) => sum + (value - (axis[d] as number)) ** 2, 0);
-    axis = turned;
-    if (moved < SETTLED) break;
+    const nextAxis = normalize(rest);
+    const moved = nextAxis.reduce((sum, value, d) => sum + (value - (axis[d] as number)) ** 2, 0);
+    axis = nextAxis;
+    if (moved < TOLERANCE) break;
   }
-  const largest = axis.reduce((most, value) => (Math.abs(value) > Math.abs(most) ? value : most), 0);
+  const largest = axis.reduce((extreme, value) => (Math.abs(value) > Math.abs(extreme) ? value : extreme), 0);
   return largest < 0 ? axis.map((value) => -value) : axis;
 }
 
-/** At right angles to no axis that is likely: no two of its coordinates are equal. */
+/**
+ * Returns a starting vector whose coordinates all differ, so that it is unlikely to be orthogonal to a principal axis.
+ */
 function seedAxis(dimension: number): Float64Array {
   return Float64Array.from({ length: dimension }, (_, d) => 1 + Math.sin(d + 1) / 2);
 }
 
-function perpendicular(vector: Float64Array, axes: readonly Float64Array[]): Float64Array {
+function orthogonalize(vector: Float64Array, axes: readonly Float64Array[]): Float64Array {
   return axes.reduce((rest, axis) => {
     const along = dot(rest, 0, axis);
     return rest.map((value, d) => value - along * (axis[d] as number));
   }, vector);
 }
 
-function unit(vector: Float64Array): Float64Array {
+function normalize(vector: Float64Array): Float64Array {
   const length = Math.hypot(...vector);
   return length > 0 ? vector.map((value) => value / length) : vector;
 }

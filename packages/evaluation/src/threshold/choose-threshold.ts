@@ -80,7 +80,7 @@ function fitThresholds(
   // Each candidate is the gap between the last accepted and the first rejected similarity.
   const gaps: (readonly [rejected: number, accepted: number])[] = [];
   let [trueAccepts, falseAccepts, lastAccepted] = [0, 0, ABOVE_ALL];
-  let [leastError, leastSum] = [Infinity, Infinity];
+  let [minError, minSum] = [Infinity, Infinity];
   for (let at = 0; at < folds.length; at++) {
     if (((folds[at] as number) & excluded) !== 0) continue;
     const similarity = similarities[at] as number;
@@ -88,14 +88,14 @@ function fitThresholds(
       const far = falseAccepts / numDifferent;
       const frr = 1 - trueAccepts / numSame;
       const error = Math.max(far, frr);
-      if (error < leastError || (error === leastError && far + frr < leastSum)) {
-        [leastError, leastSum, gaps[0]] = [error, far + frr, [similarity, lastAccepted]];
+      if (error < minError || (error === minError && far + frr < minSum)) {
+        [minError, minSum, gaps[0]] = [error, far + frr, [similarity, lastAccepted]];
       }
       for (let target = 0; target < targets.length; target++) {
         if (far <= (targets[target] as number)) gaps[target + 1] = [similarity, lastAccepted];
       }
       // From here on false accepts only grow, so no lower threshold is better.
-      if (far > Math.max(leastError, targets[0] ?? 0)) break;
+      if (far > Math.max(minError, targets[0] ?? 0)) break;
     }
     lastAccepted = similarity;
     if (isSame[at] === 1) trueAccepts++;
