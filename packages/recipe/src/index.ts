@@ -1,3 +1,4 @@
+export { resolveAliases } from './aliases.ts';
 export { BF16_BUCKET_MEGABYTES, withBf16Buckets } from './bf16-buckets.ts';
 export { shardCount } from './batch-plan.ts';
 export { isPairLevel, isPluginLoss, memoryOf } from './cross-checks.ts';

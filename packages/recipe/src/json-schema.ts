@@ -1,10 +1,13 @@
 import * as z from 'zod';
+import { ALIASES } from './aliases.ts';
 import { recipeSchema } from './schema.ts';
 
 /** The part of JSON Schema that the recipe's schema uses. */
 interface Schema {
   readonly type?: string | readonly string[];
-  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly properties?: Record<string, Schema>;
+  readonly description?: string;
+  readonly default?: unknown;
   readonly items?: Schema | boolean;
   readonly anyOf?: readonly Schema[];
   readonly oneOf?: readonly Schema[];
@@ -14,7 +17,17 @@ interface Schema {
 
 /** JSON Schema of what a user may write, for editors; committed as `recipe.schema.json`. */
 export function recipeJsonSchema(): Record<string, unknown> {
-  return { title: 'Circlet recipe', ...z.toJSONSchema(recipeSchema, { io: 'input' }) };
+  const root = schemaWithoutAliases();
+  for (const { section, alias, key } of ALIASES) {
+    const { properties = {} } = section.reduce((outer, name) => outer.properties?.[name] ?? {}, root);
+    const { default: _default, ...schema } = properties[key] ?? {};
+    properties[alias] = { ...schema, description: `Another name for ${key}.` };
+  }
+  return { title: 'Circlet recipe', ...root };
+}
+
+function schemaWithoutAliases(): Schema {
+  return z.toJSONSchema(recipeSchema, { io: 'input' }) as Schema;
 }
 
 /** Made once: a recipe may have many problems. */
@@ -55,7 +68,7 @@ export function allKeys(): string[] {
 }
 
 function branchesAt(path: readonly PropertyKey[]): Schema[] {
-  whole ??= recipeJsonSchema();
+  whole ??= schemaWithoutAliases();
   let branches = flatten([whole]);
   for (const part of path) {
     branches = flatten(

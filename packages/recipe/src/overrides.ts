@@ -1,3 +1,4 @@
+import { assertSameValue, resolveAliasInKey } from './aliases.ts';
 import { RecipeInvalidError } from './errors.ts';
 import { isTextAt, keysAt } from './json-schema.ts';
 import { nearest } from './nearest.ts';
@@ -43,8 +44,10 @@ export function overrideWritten(
   const document = structuredClone(recipe) as unknown as Record<string, unknown>;
   const problems: string[] = [];
   const written = new Set(Object.keys(overrides).map((key) => pathOf(key).join('.')));
+  const applied = new Map<string, readonly [spelling: string, value: unknown]>();
   for (const [key, value] of Object.entries(overrides)) {
-    const path = pathOf(key);
+    const spelling = pathOf(key).join('.');
+    const path = pathOf(resolveAliasInKey(spelling));
     const [parent, last = ''] = [path.slice(0, -1), path.at(-1)];
     const place = placeAt(document, parent);
     if (place === undefined || !isPlace(place, String(last))) {
@@ -52,6 +55,9 @@ export function overrideWritten(
       continue;
     }
     place[last] = typeof value === 'string' ? valueOf(value, path) : value;
+    const earlier = applied.get(path.join('.'));
+    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, place[last]]);
+    applied.set(path.join('.'), [spelling, place[last]]);
     if (last !== 'kind' || typeof place[last] !== 'string') continue;
     const [ofAnyKind, ofNewKind] = [keysAt(parent), keysAt(parent, place[last])];
     for (const name of ofAnyKind.keys()) {

@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import { resolveAliases } from './aliases.ts';
 import { crossProblems } from './cross-checks.ts';
 import { RecipeInvalidError } from './errors.ts';
 import { needsShardedHead } from './head-sharding.ts';
@@ -51,7 +52,9 @@ function listsPlugins(document: unknown): boolean {
   return Array.isArray(plugins) ? plugins.length > 0 : plugins !== undefined;
 }
 
-export function checkSchema(value: unknown): WrittenRecipe {
+/** Validates each key by itself, and fills in the defaults. @throws RecipeInvalidError */
+export function checkSchema(document: unknown): WrittenRecipe {
+  const value = resolveAliases(document);
   const schema = listsPlugins(value) ? recipeSchemaWithPlugins() : recipeSchema;
   const result = schema.safeParse(value, { reportInput: true });
   if (!result.success) {

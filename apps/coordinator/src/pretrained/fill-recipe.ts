@@ -1,7 +1,14 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { expandHome, isRecord } from '@circlet/common';
-import { formatRecipe, overrideWritten, readYaml, type Recipe, type WrittenRecipe } from '@circlet/recipe';
+import {
+  formatRecipe,
+  overrideWritten,
+  readYaml,
+  type Recipe,
+  resolveAliases,
+  type WrittenRecipe,
+} from '@circlet/recipe';
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
 import { overridesOf, readStoredRecipe, type RecipeFlags, writtenRecipeOf } from '../settings/effective-recipe.ts';
 import type { Preprocessing } from './preprocessing.ts';
@@ -32,7 +39,7 @@ export async function recipeWithPretrained(
   options: FillOptions,
 ): Promise<WrittenRecipe> {
   const { resumed, log } = options;
-  const document = mappingOf(readYaml(text));
+  const document = mappingOf(resolveAliases(readYaml(text)));
   const [model, data] = [mappingOf(document['model']), mappingOf(document['data'])];
   const overrides = overridesOf(flags);
   const source = overrides['model.initialWeights'] ?? model['initialWeights'];

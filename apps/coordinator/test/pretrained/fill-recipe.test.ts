@@ -58,6 +58,11 @@ function folderWith(config: object, preprocessor?: object): string {
 }
 
 describe('recipeWithPretrained', () => {
+  it("prefers the recipe's std to that of the weights", async () => {
+    const { data } = await fill(`${TRAINING}data: { normalization: { std: [50] } }`);
+    expect(data.normalization).toEqual({ mean: IMAGENET.mean, deviation: [50] });
+  });
+
   it('fills the network and the preprocessing, and pins the commit', async () => {
     const { model, data } = effectiveRecipe(await fill(TRAINING), { check: true });
     expect(model).toMatchObject({
