@@ -5,7 +5,7 @@ export { auditLedger } from '@circlet/ledger';
 export { readLedger } from '@circlet/ledger';
 export { keepLedger } from '@circlet/ledger';
 export { replay } from '@circlet/ledger';
-export { ALL_CUT_MS } from './membership/away.ts';
+export { ALL_CUT_MS } from './membership/disconnected.ts';
 export {
   hasCommitted,
   initialState,

@@ -34,9 +34,9 @@ async function coordinator(mode: SecurityMode, keys = newJobKeys(), bind = 'tcp:
     message(_from, { kind, body }) {
       heard.push(kind === 'failed' ? body.message : kind);
     },
-    garbage: () => undefined,
-    stranger: onStranger,
-    gone: () => undefined,
+    versionMismatch: () => undefined,
+    unauthorized: onStranger,
+    unreachable: () => undefined,
     disconnected: () => undefined,
   });
 

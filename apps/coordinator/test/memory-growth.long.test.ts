@@ -9,8 +9,8 @@ import { parseRecipe, presetText } from '@circlet/recipe';
 import { expect, it } from 'vitest';
 import { liveRun } from '../src/dashboard/live-run.ts';
 import { observeStragglers } from '../src/health/stragglers/observe-stragglers.ts';
-import { watchForTrouble } from '../src/health/health-monitor.ts';
-import { hearing } from '../src/job/route-messages.ts';
+import { healthMonitor } from '../src/health/health-monitor.ts';
+import { messageRouter } from '../src/job/route-messages.ts';
 import { driveMembership } from '../src/job/membership-driver.ts';
 import { observeRun } from '../src/job/observe-run.ts';
 import { createRunDirectory } from '../src/run-folder/run-directory.ts';
@@ -18,6 +18,7 @@ import { runLedger } from '../src/job/run-ledger.ts';
 import { initialState } from '../src/membership/state.ts';
 import { jsonReporter } from '../src/output/json-reporter.ts';
 import { keepHistory } from '../src/telemetry/history/keep-history.ts';
+import { tensorboardLog } from '../src/telemetry/tensorboard/tensorboard-log.ts';
 import { coordinatorMetrics } from '../src/telemetry/metrics.ts';
 import { scrapeTargets } from '../src/telemetry/scrape-targets.ts';
 import { runTimeline } from '../src/telemetry/timeline/run-timeline.ts';
@@ -66,12 +67,12 @@ function coordinator(root: string) {
     ...{ recipe, folder: directory.path, metrics: '', tokenFile: '', state, nowMs },
     ...{ wantTimeline: () => undefined, isTraced: true, earlier: null },
   });
-  const trouble = watchForTrouble({
-    ...{ reporter, metrics, directory, wantFlight: () => undefined, inVain: warn, state, nowMs },
+  const health = healthMonitor({
+    ...{ reporter, metrics, directory, requestFlightRecord: () => undefined, onPermanentHang: warn, state, nowMs },
   });
-  const hear = hearing({
+  const hear = messageRouter({
     ...{ incarnation: 1, superseded: (error) => warn(error.message), onStranger: warn, membership, ledger, observer },
-    ...{ history, live, metrics, targets: scrapeTargets(), trouble, send: () => undefined, timeMs: nowMs },
+    ...{ history, live, metrics, targets: scrapeTargets(), health, send: () => undefined, timeMs: nowMs },
     files: { answer: () => Promise.resolve({}) },
     stragglers: observeStragglers(reporter, metrics, directory.log),
     timeline: runTimeline({ path: undefined, numSteps: 200 }),

@@ -1,14 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import type { ProcessFacts, ProcessTree } from '../src/processes/process-tree.ts';
-import { startersOf } from '../src/processes/process-tree.ts';
+import type { ProcessInfo, ProcessTree } from '../src/processes/process-tree.ts';
+import { ancestorsOf } from '../src/processes/process-tree.ts';
 import { onStopRequests } from '../src/processes/stop-requests.ts';
 
 /** A made-up host: pid → facts. */
-function treeOf(processes: Record<number, ProcessFacts>): ProcessTree {
-  const facts = (pid: number): ProcessFacts | null => processes[pid] ?? null;
-  return { facts, isAlive: ({ pid, began }) => facts(pid)?.began === began, numEndedForMemory: () => 0 };
+function treeOf(processes: Record<number, ProcessInfo>): ProcessTree {
+  const facts = (pid: number): ProcessInfo | null => processes[pid] ?? null;
+  return { info: facts, isAlive: ({ pid, began }) => facts(pid)?.began === began, numOomKills: () => 0 };
 }
 
 const throughNpx = {
@@ -21,11 +21,11 @@ const throughNpx = {
 
 describe('startersOf', () => {
   it('finds Nx and npx, and the shells between, but not the user’s shell', () => {
-    expect(startersOf(treeOf(throughNpx), 50).map(({ pid }) => pid)).toEqual([50, 40, 30, 20]);
+    expect(ancestorsOf(treeOf(throughNpx), 50).map(({ pid }) => pid)).toEqual([50, 40, 30, 20]);
   });
 
   it('finds nobody when the program was started from a shell: a run may outlive its terminal', () => {
-    expect(startersOf(treeOf(throughNpx), 10)).toEqual([]);
+    expect(ancestorsOf(treeOf(throughNpx), 10)).toEqual([]);
   });
 
   it('finds nobody when a script of the user started the program through a shell', () => {
@@ -33,7 +33,7 @@ describe('startersOf', () => {
       60: { parent: 10, began: '6', command: 'sh -c node apps/coordinator/dist/main.js' },
       ...throughNpx,
     });
-    expect(startersOf(tree, 60)).toEqual([]);
+    expect(ancestorsOf(tree, 60)).toEqual([]);
   });
 });
 
@@ -41,7 +41,7 @@ describe('onStopRequests', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  function listen(processes: Record<number, ProcessFacts> = {}, ppid = 10) {
+  function listen(processes: Record<number, ProcessInfo> = {}, ppid = 10) {
     const emitter = Object.assign(new EventEmitter(), { ppid });
     const heard: string[] = [];
     const stop = onStopRequests(
@@ -75,7 +75,7 @@ describe('onStopRequests', () => {
   });
 
   it('asks to stop when npx or Nx has been killed', () => {
-    const processes: Record<number, ProcessFacts> = { ...throughNpx };
+    const processes: Record<number, ProcessInfo> = { ...throughNpx };
     const { heard } = listen(processes, 50);
     vi.advanceTimersByTime(3_000);
     expect(heard).toEqual([]);
@@ -85,7 +85,7 @@ describe('onStopRequests', () => {
   });
 
   it('takes what npx, Nx and the terminal pass on as they end for no second request, however late it comes', () => {
-    const processes: Record<number, ProcessFacts> = { ...throughNpx };
+    const processes: Record<number, ProcessInfo> = { ...throughNpx };
     const { emitter, heard } = listen(processes, 50);
     delete processes[20];
     vi.advanceTimersByTime(1_000);
@@ -108,7 +108,7 @@ describe('onStopRequests', () => {
   });
 
   it('does not take the end of Nx after a Ctrl-C as a second one', () => {
-    const processes: Record<number, ProcessFacts> = { ...throughNpx };
+    const processes: Record<number, ProcessInfo> = { ...throughNpx };
     const { emitter, heard } = listen(processes, 50);
     emitter.emit('SIGINT', 'SIGINT');
     delete processes[40];

@@ -11,7 +11,7 @@ describe('a worker of a coordinator that was killed', () => {
   it('is watched and ended by the next one, with all that it has started', async () => {
     const code = 'setInterval(() => undefined, 1000)';
     const children = [0, 1].map(() => spawn(process.execPath, ['-e', code], { detached: true, stdio: 'ignore' }));
-    const adopted = children.map(({ pid = 0 }, slot) => ({ slot, pid, began: tree.facts(pid)?.began ?? '' }));
+    const adopted = children.map(({ pid = 0 }, slot) => ({ slot, pid, began: tree.info(pid)?.began ?? '' }));
     // A number that another process has by now.
     const reused = { slot: 2, pid: process.pid, began: 'long ago' };
     const ends: unknown[] = [];

@@ -10,7 +10,7 @@ import { parseTimeouts, type TimeoutFlags } from '../operations/timeout-flags.ts
 import { type Predecessor, readPredecessor } from '../failover/predecessor.ts';
 import type { JobOptions } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
-import { MOST_FAILURES } from '../membership/health.ts';
+import { DEFAULT_MAX_FAILURES } from '../membership/quarantine.ts';
 import { reporterOf } from './launch.ts';
 
 /** Flags of `take-over`, as text. What was asked for when the run began is in its state. */
@@ -102,7 +102,7 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
     dwellMs,
     waitMs,
     coordinatorWaitMs,
-    mostFailures = MOST_FAILURES,
+    mostFailures = DEFAULT_MAX_FAILURES,
     isFixed,
   } = settings;
   return {

@@ -6,7 +6,7 @@ import {
   isTraining,
   type MembershipEvent,
   type MembershipState,
-  stayingWithout,
+  countRemaining,
 } from '../membership/state.ts';
 
 export interface ActionDependencies {
@@ -49,7 +49,7 @@ export function actionRoutes({ token, state, dispatch, send, log, nowMs }: Actio
       if (member.isLeaving) return refused('that worker is already leaving');
       if (stopping || phase === 'ended') return refused('the run is stopping, with all of its workers');
       if (settings.isFixed) return refused('the head is sharded, so the run needs every worker');
-      if (stayingWithout(state(), member.id) < settings.minWorkers) {
+      if (countRemaining(state(), member.id) < settings.minWorkers) {
         return refused(`the run needs ${workers(settings.minWorkers)}; stop it instead`);
       }
       log('asked on the page', { what: 'drain', rank: member.rank, host: member.join.host, pid: member.join.pid });

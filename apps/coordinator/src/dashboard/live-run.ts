@@ -11,7 +11,7 @@ import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import {
-  agreedBy,
+  agreedPlan,
   hasCommitted,
   isInGeneration,
   type MembershipState,
@@ -234,7 +234,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     changed(before, after) {
       workers.changed(before, after);
       if (hasCommitted(before, after)) {
-        const agreed = agreedBy(after);
+        const agreed = agreedPlan(after);
         if (run === null && agreed !== null) {
           begins(agreed, nowMs());
           resumesAt(agreed.firstStep);

@@ -53,7 +53,7 @@ function processNumbers(): string {
 
 /** Coordinators that were killed leave their tokens behind. Of other hosts, which may share this home, nobody here can tell. */
 function removeAbandoned(folder: string, prefix: string): void {
-  const { facts } = hostProcessTree(process.platform);
+  const { info: facts } = hostProcessTree(process.platform);
   try {
     for (const name of readdirSync(folder)) {
       const [, pid] = name.startsWith(prefix) ? (/^(\d+)\.token$/.exec(name.slice(prefix.length)) ?? []) : [];

@@ -1,11 +1,11 @@
 import type { WorkerFacts, WorkerState } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import {
-  goneBetween,
+  removedMembers,
   isInGeneration,
   type MembershipState,
   type MemberState,
-  stayingWithout,
+  countRemaining,
 } from '../membership/state.ts';
 
 /** Who takes part, as the page lists them; those that were lost stay in the list for a while, so that somebody sees it. */
@@ -45,7 +45,7 @@ export function workerList(nowMs: () => number): WorkerList {
     changed(before, after) {
       if (before.members === after.members) return;
       after.members.forEach(({ id, ready }) => ready !== null && devices.set(id, ready.engine));
-      for (const member of goneBetween(before, after)) {
+      for (const member of removedMembers(before, after)) {
         const facts = factsOf(member, before, false);
         beats.delete(member.id);
         devices.delete(member.id);
@@ -79,5 +79,5 @@ function canSpareOne(state: MembershipState): boolean {
   const { members, settings, stopping, phase } = state;
   const one = members.find((member) => isInGeneration(member) && !member.isLeaving);
   const canHear = one !== undefined && phase === 'running' && !stopping && !settings.isFixed;
-  return canHear && stayingWithout(state, one.id) >= settings.minWorkers;
+  return canHear && countRemaining(state, one.id) >= settings.minWorkers;
 }

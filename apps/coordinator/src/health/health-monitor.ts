@@ -11,7 +11,7 @@ import { hangText } from './hang/hang-text.ts';
 import { hangWatch } from './hang/hang-watch.ts';
 
 /** Sees when a run hangs and who is to blame, and keeps what all workers did last when it ends badly. */
-export interface Trouble {
+export interface HealthMonitor {
   /** @returns whether the message was meant for nobody else */
   message(from: string, message: ControlMessage): boolean;
   tick(): void;
@@ -21,13 +21,13 @@ export interface Trouble {
   failed(cause: string): void;
 }
 
-export interface TroubleDependencies {
+export interface HealthMonitorDependencies {
   readonly reporter: Reporter;
   readonly metrics: CoordinatorMetrics;
   readonly directory: RunDirectory;
-  readonly wantFlight: (id: string) => void;
+  readonly requestFlightRecord: (id: string) => void;
   /** What the workers of the generation wait for will never come. `late`: the rank that holds them up; null: none does. */
-  readonly inVain: (reason: string, late: number | null) => void;
+  readonly onPermanentHang: (reason: string, late: number | null) => void;
   readonly state: () => MembershipState;
   readonly nowMs: () => number;
 }
@@ -35,8 +35,8 @@ export interface TroubleDependencies {
 /** Of lost workers: a long run on hosts that come and go must not fill its disk. */
 const MOST_LOSSES = 16;
 
-export function watchForTrouble(dependencies: TroubleDependencies): Trouble {
-  const { reporter, metrics, directory, wantFlight, inVain, state, nowMs } = dependencies;
+export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
+  const { reporter, metrics, directory, requestFlightRecord, onPermanentHang: inVain, state, nowMs } = dependencies;
   const listed = (members: readonly MemberState[]): FlightMember[] =>
     members.map(({ id, rank, join: { host, pid } }) => ({ id, rank, host, pid }));
   /** Those of the last generation that trained, whoever of them is lost. */
@@ -63,7 +63,7 @@ export function watchForTrouble(dependencies: TroubleDependencies): Trouble {
     hangTimeoutMs / 1000,
   );
   const flights = flightRecords({
-    want: wantFlight,
+    want: requestFlightRecord,
     nowMs,
     date: () => new Date(),
     latest: (id) => watch.latest(id, nowMs()),

@@ -4,22 +4,22 @@ import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-
 import { keepPictures } from '../dashboard/keep-pictures.ts';
 import { liveRun } from '../dashboard/live-run.ts';
 import { stateFile } from '../failover/state-file.ts';
-import { succession } from './failover-writer.ts';
+import { failoverWriter } from './failover-writer.ts';
 import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
-import { watchForTrouble } from '../health/health-monitor.ts';
+import { healthMonitor } from '../health/health-monitor.ts';
 import { withFixedSize } from '../membership/sharded-head.ts';
 import { initialState, type MembershipSettings, type MembershipState } from '../membership/state.ts';
 import { silenceTimeouts } from '../membership/timeouts.ts';
 import { runMirror } from '../storage/run-mirror.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
 import { tensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
-import { hearing } from './route-messages.ts';
+import { messageRouter } from './route-messages.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
 import { formatJobRecipe } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
 import { observeRun } from './observe-run.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
-import { directoryOf } from './run-files.ts';
+import { openRunDirectory } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
 /** Opens the run folder and connects the parts of a job. It is synchronous, so no message finds a part missing. */
@@ -28,7 +28,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
   const { recipe, runs } = options;
   const { security, control, origin } = endpoints;
   const inherited = predecessor?.state.membership ?? null;
-  const opened = directoryOf(options, predecessor);
+  const opened = openRunDirectory(options, predecessor);
   const folder = opened.path;
   const directory: RunDirectory = {
     ...opened,
@@ -43,13 +43,13 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
   const ledger = runLedger({
     ...{ recipe, folder, resumed, warn, takenOver: inherited },
     nowMs: () => performance.now(),
-    told: metrics.cluster.ledger,
+    onPosition: metrics.cluster.ledger,
   });
   const isReopened = options.reopens === true && options.resumedRun !== null;
   const history = keepHistory({ folder, isReopened, before: inherited, totals: metrics.totals, nowMs: Date.now, warn });
   const tensorboard = tensorboardLog({ folder, resumedRun: options.resumedRun, warn });
   const file = stateFile(folder, incarnation, options.circletVersion, warn);
-  const failover = succession({
+  const failover = failoverWriter({
     ...{ file, ledger, observer, send: control.send, superseded: context.superseded },
     job: {
       address: control.address,
@@ -68,16 +68,16 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
       control.send(to, kind, kind === 'welcome' ? { ...body, memberToken: security.memberToken() } : body),
     log(event, fields) {
       observer.event(event, fields);
-      trouble.event(event, fields);
+      health.event(event, fields);
     },
     record: () => ledger.record(),
     account: (standing) => ledger.account(standing),
     restart(slot) {
       context.job?.workers?.restart(slot);
-      failover.keep(membership.state);
+      failover.save(membership.state);
     },
     begin: (before, after) => ledger.changed(before, after),
-    keep: failover.keep,
+    keep: failover.save,
     changed: (before, after) => [observer, history, live].forEach((part) => part.changed(before, after)),
   });
   const state = (): MembershipState => membership.state;
@@ -93,20 +93,20 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
     isTraced: context.timeline !== null,
   });
   const pictures = keepPictures({ folder, pictures: () => live.pictures, nowMs: Date.now, warn });
-  const trouble = watchForTrouble({
+  const health = healthMonitor({
     // This clock stops while the coordinator is suspended, so no worker is blamed for that.
     ...{ reporter, metrics, directory, state, nowMs: timeMs },
-    wantFlight: (id) => control.send(id, 'flightWanted', {}),
-    inVain: (reason, late) =>
+    requestFlightRecord: (id) => control.send(id, 'flightWanted', {}),
+    onPermanentHang: (reason, late) =>
       membership.dispatch({ kind: 'standstill', generation: state().generation, late, reason, nowMs: timeMs() }),
   });
   const { runUrl } = state().settings;
   const mirror = runUrl === undefined ? null : runMirror(folder, runUrl);
   const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath, mirror });
-  const parts = { ...context, mirror, membership, ledger, observer, stragglers, history, tensorboard, live, trouble };
+  const parts = { ...context, mirror, membership, ledger, observer, stragglers, history, tensorboard, live, health };
   context.job = {
-    ...{ ...parts, ...endpoints, directory, pictures, stateFile: file, succession: failover, workers: null },
-    receive: hearing({ ...parts, files, send: control.send }),
+    ...{ ...parts, ...endpoints, directory, pictures, stateFile: file, failover, workers: null },
+    receive: messageRouter({ ...parts, files, send: control.send }),
     [Symbol.dispose]: () => [live, ledger].forEach((part) => part[Symbol.dispose]()),
   };
   return context.job;

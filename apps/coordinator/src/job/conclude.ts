@@ -1,27 +1,30 @@
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EXIT, UsageError } from '@circlet/common';
+import { writeModelThreshold } from '@circlet/checkpoint';
+import { commandLine, EXIT, UsageError } from '@circlet/common';
+import { parseThreshold, type Threshold } from '@circlet/common/threshold';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
 import { RunFailedError } from '../errors.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
-import { finalPage, type FinalPageOptions } from './final-report.ts';
+import { MODEL } from '../storage/bucket-layout.ts';
+import { writeFinalReport, type FinalReportOptions } from './final-report.ts';
 import type { Job } from './job.ts';
-import { leave } from './local-workers.ts';
-import { storeThreshold } from './store-threshold.ts';
+import { waitForExit } from './local-workers.ts';
 
 /** The last messages of workers on other nodes arrive within this time of a failure. */
 const LAST_MESSAGES_MS = 500;
 
 /**
- * Turns an outcome into a report and an exit code, or into the error that says what went wrong.
+ * Turns a run's outcome into a report and an exit code, or throws the error that ended it.
  *
  * @throws UsageError, RunFailedError
  */
 export async function conclude(
   job: Job,
   outcome: Outcome,
-  { workersGone, stop }: Pick<FinalPageOptions, 'workersGone' | 'stop'>,
+  { waitForWorkers, stop }: Pick<FinalReportOptions, 'waitForWorkers' | 'stop'>,
 ): Promise<number> {
   const { options, reporter, metrics, directory, observer, stragglers } = job;
   const { numWorkers, local, circletVersion } = options;
@@ -51,11 +54,11 @@ export async function conclude(
         devices: observer.observed.devices ?? [],
         numWorkers,
         threads: local?.threads ?? null,
-        // A worker knows of its own generations only.
+        // A worker's time covers only the generations that it took part in.
         finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
         agreed: first,
         lastLoss: observer.last?.loss ?? null,
-        unseen: observer.unseen,
+        unseen: observer.heldOut,
         pretrained: observer.pretrained,
         rawPixels: observer.rawPixels,
         threshold: outcome.finished.complete ? await storeThreshold(job) : null,
@@ -69,7 +72,12 @@ export async function conclude(
       directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
       directory.publish();
       directory.log('ended', { complete: report.complete, steps: report.steps });
-      const page = await finalPage(report, options, { folder: directory.path, reporter, workersGone, stop });
+      const page = await writeFinalReport(report, options, {
+        folder: directory.path,
+        reporter,
+        waitForWorkers,
+        stop,
+      });
       await uploadRecords(job);
       const location = { directory: job.mirror?.url ?? directory.path, page };
       reporter.report(report, location.directory, page);
@@ -83,11 +91,11 @@ export async function conclude(
 export async function recordFailure(job: Job, error: Error): Promise<void> {
   job.observer.failed(error);
   await Promise.all([job.history.save(), job.pictures.save()]);
-  await leave(job.workers);
+  await waitForExit(job.workers);
   // An error that the user can correct needs no flight record.
   if (!(error instanceof UsageError)) {
     if (job.options.local === null) await sleep(LAST_MESSAGES_MS);
-    job.trouble.failed(error.message);
+    job.health.failed(error.message);
   }
   writeTimeline(job);
   if (!(error instanceof StorageError)) await uploadRecords(job);
@@ -108,4 +116,25 @@ function writeTimeline({ timeline, directory, membership, reporter }: Job): void
   } catch (error) {
     reporter.warn(`cannot write the trace: ${(error as Error).message}. Choose another file with --trace=FILE.`);
   }
+}
+
+/**
+ * Adds the threshold of the final evaluation to the run's model, and returns it. Rank 0 saves the model before it evaluates, so the
+ * weights are safe already and a failure here is only a warning.
+ */
+async function storeThreshold({ observer, directory, mirror, reporter }: Job): Promise<Threshold | null> {
+  const json = observer.heldOut?.threshold?.json;
+  if (json === undefined) return null;
+  let threshold: Threshold | null = null;
+  try {
+    threshold = parseThreshold(json);
+    await writeModelThreshold(join(directory.path, MODEL), threshold);
+    await mirror?.saveFile(MODEL);
+  } catch (error) {
+    reporter.warn(
+      `The threshold was not stored in the model: ${(error as Error).message}. ` +
+        `Add it with: ${commandLine('evaluate')} --model=${directory.path} --save-threshold`,
+    );
+  }
+  return threshold;
 }

@@ -23,26 +23,28 @@ export interface ControlServer extends AsyncDisposable {
 
 export interface ControlHandlers {
   message(from: string, message: ControlMessage, head: ControlHead): void;
-  /** Something that is no message of this protocol's version came; the sender has been told. */
-  garbage(error: Error): void;
-  /** A connection, or what came on it, got nowhere. */
-  readonly stranger: OnStranger;
-  /** A worker's connection is gone: nothing can be sent to it. */
-  gone(id: string): void;
-  /** Some connection has ended; whose, sending to each will tell. */
+  /** Reports a message of another protocol version. The sender has already been refused. */
+  versionMismatch(error: Error): void;
+  /** Reports a connection or message from an unauthorized peer. */
+  readonly unauthorized: OnStranger;
+  /** Reports that a send failed because the worker's connection is closed. */
+  unreachable(id: string): void;
+  /** Reports that a connection has closed. ZeroMQ does not name the peer, so the caller sends to each to find it. */
   disconnected(): void;
 }
 
 /**
- * A worker's ZeroMQ thread answers these however busy its program is, so what they miss is a process that was stopped, a host that
- * hangs or a link that is dead: its lease ends with its connection.
+ * A worker's ZeroMQ thread answers heartbeats even while its event loop is busy. A missed heartbeat therefore means a
+ * stopped process, a hung host or a dead link, and closes the connection.
  */
 const HEARTBEAT_MS = 250;
 
 /**
- * @param bind `tcp://host:port`; port `*` for a free one
- * @param keys options of the socket by which it knows whom to let in
- * @param incarnation of the coordinator, in every message
+ * Binds the ZeroMQ socket on which the coordinator exchanges control messages with its workers.
+ *
+ * @param bind - `tcp://host:port`, with port `*` for a free one.
+ * @param keys - The socket options that authenticate peers.
+ * @param incarnation - This coordinator's number, which rises with each failover and is sent in every message.
  * @param heartbeatTimeoutMs - A connection that answers no heartbeat for this long is closed.
  * @throws PortInUseError
  */
@@ -53,30 +55,30 @@ export async function controlServer(
   incarnation = 1,
   heartbeatTimeoutMs: number = DEFAULT_TIMEOUTS.heartbeatTimeoutMs,
 ): Promise<ControlServer> {
-  // Mandatory: a message for a worker that has gone is an error here, not silence.
   const limits = { maxMessageSize: MAX_CONTROL_BYTES, sendTimeout: 0 };
   const family = { ipv6: isIPv6Address(bind) };
-  // Of a worker that comes back before the end of its old connection was seen, the new one counts.
+  // With `mandatory`, a send to a disconnected worker fails instead of being dropped. With `handover`, a worker's new
+  // connection replaces an old one that still looks open.
   const addressing = { mandatory: true, handover: true };
   const socket = new Router({
     ...{ linger: 500, ...addressing, ...family, ...limits },
     ...heartbeat(HEARTBEAT_MS, heartbeatTimeoutMs),
     ...keys,
   });
-  watchConnections(socket, handlers.stranger);
+  watchConnections(socket, handlers.unauthorized);
   try {
     await socket.bind(bind);
   } catch (cause) {
     socket.close();
     throw new PortInUseError('the coordinator', bind, { cause });
   }
-  // One send at a time per socket.
+  // ZeroMQ allows only one send at a time on a socket.
   let tail: Promise<void> = Promise.resolve();
   const send = <K extends ControlKind>(to: string, kind: K, body: ControlBodies[K]): void => {
     tail = tail
       .then(() => socket.send([Buffer.from(to, 'hex'), encodeControl(kind, body, { incarnation, sequence: 0 })]))
       .catch((error: unknown) => {
-        if ((error as NodeJS.ErrnoException).code === 'EHOSTUNREACH') handlers.gone(to);
+        if ((error as NodeJS.ErrnoException).code === 'EHOSTUNREACH') handlers.unreachable(to);
       });
   };
   const decode = (from: string, bytes: Buffer): ReturnType<typeof decodeEnvelope> | null => {
@@ -85,22 +87,22 @@ export async function controlServer(
     } catch (error) {
       const { message, code = '' } = error as Error & { code?: string };
       send(from, 'refused', { code, message });
-      if (error instanceof ProtocolMessageError) handlers.stranger('junk');
-      else handlers.garbage(error as Error);
+      if (error instanceof ProtocolMessageError) handlers.unauthorized('junk');
+      else handlers.versionMismatch(error as Error);
       return null;
     }
   };
   const receive = async (): Promise<void> => {
-    for await (const [identity = NOTHING, bytes] of socket) {
+    for await (const [identity = EMPTY, bytes] of socket) {
       const from = identity.toString('hex');
-      const envelope = decode(from, bytes ?? NOTHING);
+      const envelope = decode(from, bytes ?? EMPTY);
       if (envelope !== null) handlers.message(from, envelope.message, envelope.head);
     }
   };
   let isClosed = false;
   socket.events.on('disconnect', () => handlers.disconnected());
   receive().catch((error: unknown) => {
-    // Closing the socket ends the wait with an error, which is how it is meant to end. Anything else is a bug.
+    // Closing the socket rejects the pending receive, which is expected. Any other error is a bug.
     if (!isClosed) throw error;
   });
   return {
@@ -114,4 +116,4 @@ export async function controlServer(
   };
 }
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);

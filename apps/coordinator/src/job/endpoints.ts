@@ -3,7 +3,7 @@ import { actionRoutes } from '../dashboard/actions.ts';
 import { livePageRoutes } from '../dashboard/page-routes.ts';
 import type { PageToken } from '../dashboard/page-token.ts';
 import { writeKeys } from '../failover/keys-file.ts';
-import { ALL_CUT_MS } from '../membership/away.ts';
+import { ALL_CUT_MS } from '../membership/disconnected.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
 import { serveRun } from '../telemetry/metrics-page.ts';
 import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-targets.ts';
@@ -58,9 +58,9 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
   const { options, incarnation, onStranger, timeMs } = context;
   const handlers: ControlHandlers = {
     message: (...received) => jobOf(context).receive(...received),
-    garbage: (error) => jobOf(context).observer.garbage(error),
-    stranger: onStranger,
-    gone(id) {
+    versionMismatch: (error) => jobOf(context).observer.versionMismatch(error),
+    unauthorized: onStranger,
+    unreachable(id) {
       const { membership } = jobOf(context);
       membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
       setTimeout(() => membership.dispatch({ kind: 'tick', nowMs: timeMs() }), ALL_CUT_MS).unref();

@@ -6,33 +6,33 @@ import type { MembershipState } from '../membership/state.ts';
 import type { DurableJob } from '../failover/durable-state.ts';
 import type { StateFile } from '../failover/state-file.ts';
 
-/** What a coordinator does all the time so that another can take its place at any moment. */
-export interface Succession {
-  /** Brings everything to the disk that others are about to be told of. @returns whether this is still the run's coordinator */
-  keep(state: MembershipState): boolean;
-  /** Tells workers what they need not keep any more, if there is something. Called now and then. */
+/** Keeps the coordinator's state on disk, so that another coordinator can take over at any moment. */
+export interface FailoverWriter {
+  /** Saves the state before workers are sent its effects. Returns false if another coordinator has taken over. */
+  save(state: MembershipState): boolean;
+  /** Saves the state and acknowledges the workers' messages, which they then no longer keep for resending. */
   acknowledge(state: MembershipState): void;
 }
 
-export interface SuccessionDependencies {
+export interface FailoverWriterDependencies {
   readonly file: StateFile;
   readonly job: DurableJob;
   readonly ledger: Pick<RunLedger, 'flush'>;
   readonly observer: Pick<RunObserver, 'observed'>;
-  /** Those of this host. */
+  /** Returns the worker processes of this host. */
   readonly workers: () => Pick<WorkerProcesses, 'started'>;
   readonly send: (to: string, kind: 'heard', body: ControlBodies['heard']) => void;
-  /** Another coordinator is there. */
+  /** Is called when another coordinator has taken over. */
   readonly superseded: (error: Error) => void;
 }
 
-export function succession(dependencies: SuccessionDependencies): Succession {
+export function failoverWriter(dependencies: FailoverWriterDependencies): FailoverWriter {
   const { file, job, ledger, observer, workers, send, superseded } = dependencies;
-  const answered = new Map<string, number>();
+  const acknowledged = new Map<string, number>();
   let isSuperseded = false;
 
   const write = (membership: MembershipState): boolean => {
-    // What was heard of is in the ledger before the state says that it was heard.
+    // Messages must be in the ledger before the state marks them as received.
     ledger.flush();
     try {
       return file.write({ job, processes: workers().started, membership, observed: observer.observed });
@@ -43,15 +43,15 @@ export function succession(dependencies: SuccessionDependencies): Succession {
     }
   };
   return {
-    keep(state) {
+    save(state) {
       if (!isSuperseded) write(state);
       return !isSuperseded;
     },
     acknowledge(state) {
-      const due = state.members.filter(({ id, heard, isAway }) => !isAway && heard > (answered.get(id) ?? 0));
+      const due = state.members.filter(({ id, heard, isAway }) => !isAway && heard > (acknowledged.get(id) ?? 0));
       if (isSuperseded || due.length === 0 || !write(state)) return;
       for (const { id, heard } of due) {
-        answered.set(id, heard);
+        acknowledged.set(id, heard);
         send(id, 'heard', { sequence: heard });
       }
     },

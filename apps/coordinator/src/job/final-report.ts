@@ -6,42 +6,43 @@ import type { Reporter } from '../output/reporter.ts';
 import { lacksSummary } from '../report/summary-file.ts';
 import { summariseRun } from '../report/summary-process.ts';
 
-/** Who trains fewer images tries something out: the report's pictures would take longer than that. */
-const LEAST_IMAGES = 1_000;
-/** What the model makes of images is worked out within this time, or within that of the training where it was longer, up to a day. */
-const LEAST_LIMIT_SECONDS = 600;
-const MOST_LIMIT_SECONDS = 86_400;
+/** A run that trains fewer images is a trial, and the report's plots would take longer than its training. */
+const MIN_IMAGES_FOR_PLOTS = 1_000;
+/** Embedding the held-out images may take as long as the training did, within these bounds. */
+const MIN_TIMEOUT_SECONDS = 600;
+const MAX_TIMEOUT_SECONDS = 86_400;
 
-export interface FinalPageOptions {
+export interface FinalReportOptions {
   readonly folder: string;
   readonly reporter: Reporter;
-  /** Resolves when the workers of this host have left it their memory and GPUs. */
-  readonly workersGone: () => Promise<void>;
-  /** Somebody asks to stop, for this reason: the page is made without what takes long. */
+  /** Resolves when this host's workers have exited and freed their memory and GPUs. */
+  readonly waitForWorkers: () => Promise<void>;
+  /** When this is aborted, the report is written without its slow plots. */
   readonly stop: AbortSignal;
 }
 
 /**
- * Writes the page of a run that has just ended. What was trained is safe already: whatever goes wrong here is a warning.
+ * Writes the HTML report of a run that has just ended. The model is already saved, so any failure is only a warning.
  *
- * @returns its path; null: there is none
+ * @returns The report's path, or null if it could not be written.
  */
-export async function finalPage(
+export async function writeFinalReport(
   report: Report,
   job: Pick<JobOptions, 'recipe' | 'numWorkers' | 'local' | 'plugins' | 'skipEmbeddings'>,
-  options: FinalPageOptions,
+  options: FinalReportOptions,
 ): Promise<string | null> {
   const { folder, reporter } = options;
-  const isTry = report.steps * job.recipe.batch.global < LEAST_IMAGES;
-  const hasUnseen = report.complete && report.scores !== null;
-  if (hasUnseen && !isTry && !job.skipEmbeddings && lacksSummary(folder)) await summarise(report, job, options);
+  const isTrialRun = report.steps * job.recipe.batch.global < MIN_IMAGES_FOR_PLOTS;
+  const hasHeldOutScores = report.complete && report.scores !== null;
+  if (hasHeldOutScores && !isTrialRun && !job.skipEmbeddings && lacksSummary(folder))
+    await summarise(report, job, options);
   try {
     const { readRun } = await import('../report/read-run.ts');
     const { writeReport } = await import('../report/write-report.ts');
     return await writeReport([readRun(folder)], {
       folder: join(folder, 'report'),
       hourlyPrice: null,
-      withPng: !isTry,
+      withPng: !isTrialRun,
       now: new Date(),
     });
   } catch (error) {
@@ -53,13 +54,13 @@ export async function finalPage(
 async function summarise(
   { trainSeconds }: Report,
   { numWorkers, local, plugins }: Pick<JobOptions, 'numWorkers' | 'local' | 'plugins'>,
-  { folder, reporter, workersGone, stop }: FinalPageOptions,
+  { folder, reporter, waitForWorkers, stop }: FinalReportOptions,
 ): Promise<void> {
-  // Where workers come on their own, this host may have neither data nor TensorFlow.
+  // Under `serve`, this host may have neither the data nor TensorFlow.
   if (local === null) return;
-  await workersGone();
+  await waitForWorkers();
   reporter.note("Embedding the held-out images for the report's plots. Press Ctrl-C to skip this.");
-  const limitSeconds = Math.min(Math.max(LEAST_LIMIT_SECONDS, Math.ceil(trainSeconds)), MOST_LIMIT_SECONDS);
+  const limitSeconds = Math.min(Math.max(MIN_TIMEOUT_SECONDS, Math.ceil(trainSeconds)), MAX_TIMEOUT_SECONDS);
   const limit = AbortSignal.timeout(1000 * limitSeconds);
   try {
     await summariseRun(folder, {

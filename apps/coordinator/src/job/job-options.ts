@@ -12,6 +12,7 @@ import type {
   WorkerProcessesOptions,
 } from '../processes/worker-processes.ts';
 
+/** The complete, validated settings of one training job. */
 export interface JobOptions {
   readonly recipe: Recipe;
   /** Whether the hardware of the workers that join decides the precision. `recipe` says fp32 until then. */
@@ -25,26 +26,27 @@ export interface JobOptions {
   /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
   readonly plugins?: readonly string[] | undefined;
   readonly numWorkers: number;
+  /** The number of micro-batches in a global batch. */
   readonly numShards: number;
   readonly membership: MembershipOptions;
   readonly timeouts: Timeouts;
   readonly runs: { readonly root: string; readonly path: string | undefined };
   /** The `s3://` URL that the run folder is mirrored to. Absent: the run is local. */
   readonly runUrl?: string | undefined;
-  /** Folder of the checkpoint to go on from, or empty. */
+  /** The folder of the checkpoint to resume from, or empty. */
   readonly resumePath: string;
-  /** Folder of the run it belongs to; null: this is a run of its own. */
+  /** The folder of the run that is resumed, or null for a new run. */
   readonly resumedRun: string | null;
   /** The `--resume` that the run began with, as it was typed. */
   readonly resumeFlag?: string | null;
   readonly bind: string;
-  /** Null: the workers come on their own (`serve`). */
+  /** Null under `serve`, whose workers are started with `circlet join`. */
   readonly local: LocalWorkers | null;
   readonly access: AccessOptions;
   readonly metrics: PageAccess;
-  /** Null: no timeline. */
+  /** Null when no trace is recorded. */
   readonly trace: TraceOptions | null;
-  /** Whether the report goes without what the model makes of images that it never saw. */
+  /** Whether the report omits its plots of held-out embeddings. */
   readonly skipEmbeddings: boolean;
   readonly circletVersion: string;
   /** Set when a launcher has started this process. */
@@ -84,15 +86,15 @@ export interface GroupRun {
   hasTrained(): boolean;
 }
 
-/** Who may take part once training has begun. */
+/** The limits and delays of elastic training. */
 export interface MembershipOptions {
   readonly minWorkers: number;
   readonly maxWorkers: number;
   readonly dwellMs: number;
   readonly waitMs: number;
-  /** How long a worker looks for a coordinator that has gone. */
+  /** How long a worker tries to reconnect to a lost coordinator. */
   readonly coordinatorWaitMs: number;
-  /** Failures of one host or slot that set it aside; 0: none do. */
+  /** A host or slot is quarantined after this many failures. 0 turns quarantine off. */
   readonly mostFailures: number;
   /** Whether the head is sharded. The run then does not grow, and all workers go back to a checkpoint when one is lost. */
   readonly isFixed: boolean;

@@ -4,9 +4,9 @@ import type { PictureKeeper } from '../dashboard/keep-pictures.ts';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import type { StateFile } from '../failover/state-file.ts';
-import type { Succession } from './failover-writer.ts';
+import type { FailoverWriter } from './failover-writer.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
-import type { Trouble } from '../health/health-monitor.ts';
+import type { HealthMonitor } from '../health/health-monitor.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
 import type { RunMirror } from '../storage/run-mirror.ts';
@@ -17,7 +17,7 @@ import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts
 import { type RunTimeline, runTimeline } from '../telemetry/timeline/run-timeline.ts';
 import type { ControlHandlers, ControlServer } from './control-server.ts';
 import type { JobOptions } from './job-options.ts';
-import { listeningTime } from './listening-time.ts';
+import { membershipClock } from './membership-clock.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
 import { hostProcessTree, type ProcessTree } from '../processes/process-tree.ts';
@@ -66,7 +66,7 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   /** Null unless the run is kept in object storage. */
   readonly mirror: RunMirror | null;
   readonly stateFile: StateFile;
-  readonly succession: Succession;
+  readonly failover: FailoverWriter;
   readonly membership: MembershipDriver;
   readonly ledger: RunLedger;
   readonly observer: RunObserver;
@@ -75,7 +75,7 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly tensorboard: TensorboardLog;
   readonly live: LiveRun;
   readonly pictures: PictureKeeper;
-  readonly trouble: Trouble;
+  readonly health: HealthMonitor;
   /** Passes a worker's message to the parts that use it. */
   readonly receive: ControlHandlers['message'];
   /** The worker processes of this node, once they are started. */
@@ -100,9 +100,12 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
     resumed: run === null ? null : { run, ledger: ledgerOf(run) },
     tree: hostProcessTree(process.platform),
     timeline: options.trace === null ? null : runTimeline(options.trace),
-    onStranger: countStrangers({ count: metrics.stranger, tell: (...peer) => context.job?.observer.stranger(...peer) }),
+    onStranger: countStrangers({
+      count: metrics.stranger,
+      tell: (...peer) => context.job?.observer.unauthorized(...peer),
+    }),
     warn: (text) => reporter.warn(text),
-    timeMs: listeningTime(Date.now(), () => performance.now()),
+    timeMs: membershipClock(Date.now(), () => performance.now()),
     job: null,
   };
   return context;

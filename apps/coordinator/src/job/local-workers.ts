@@ -12,28 +12,28 @@ import {
 } from '../processes/worker-processes.ts';
 
 /**
- * What a worker says, the end of its connection and the end of its process are seen in any order. Whichever tells most is
- * seen within this time of the others, which is less than a broken collective waits for its cause.
+ * A worker's last message, its disconnection and its exit arrive in any order. The exit is reported after this delay,
+ * so that an error message can come first. The delay is shorter than a failed collective op waits for its cause.
  */
-const ALL_SEEN_MS = 1_500;
-/** Workers told to leave have this long before they are ended. */
-const LEAVE_MS = 4_000;
+const EXIT_REPORT_DELAY_MS = 1_500;
+/** Workers that were asked to exit are killed after this time. */
+const EXIT_GRACE_MS = 4_000;
 
 export interface LocalWorkersDependencies {
-  /** Of the coordinator. */
+  /** The coordinator's address. */
   readonly address: string;
   readonly security: JobSecurity;
   readonly membership: MembershipDriver;
   readonly reporter: Reporter;
   readonly tree: ProcessTree;
-  /** By which membership is decided. */
+  /** The clock of membership decisions, in ms. */
   readonly timeMs: () => number;
 }
 
 /**
- * Starts the workers of this host, or of all tasks of the job, and tells the membership of their ends.
+ * Starts the workers of this host, or of all tasks of the job, and reports their exits to the membership.
  *
- * @param adopted those of a coordinator that was killed: none is started then
+ * @param adopted - After a failover, the previous coordinator's workers. No new ones are started then.
  */
 export function startLocalWorkers(
   { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,
@@ -49,7 +49,7 @@ export function startLocalWorkers(
   adopted: readonly StartedProcess[] | undefined,
 ): WorkerProcesses {
   const { env: environment } = process;
-  const each = {
+  const workerOptions = {
     threads,
     gpus,
     plugins,
@@ -65,16 +65,16 @@ export function startLocalWorkers(
   const start: typeof startWorkers =
     group === null ? startWorkers : (...args) => group.startWorkers(...args, { ...run, token: memberToken() || null });
   return start(
-    { numWorkers, coordinatorAddress, ...each, ...(adopted === undefined ? {} : { adopted }) },
+    { numWorkers, coordinatorAddress, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },
     {
       exited(slot, how, bySignal, lastLines) {
-        const tell = (): void => {
+        const reportExit = (): void => {
           if (membership.state.phase === 'ended') return;
           lastLines.forEach((text) => reporter.warn(`worker ${slot}: ${text}`));
           membership.dispatch({ kind: 'exited', slot, how, nowMs: timeMs() });
         };
-        // Nothing tells more than a signal.
-        setTimeout(tell, bySignal ? 0 : ALL_SEEN_MS).unref();
+        // A worker that a signal killed sends no error message, so there is nothing to wait for.
+        setTimeout(reportExit, bySignal ? 0 : EXIT_REPORT_DELAY_MS).unref();
       },
       line: (slot, text) => {
         if (verbose) reporter.note(`worker ${slot}: ${text}`);
@@ -83,10 +83,10 @@ export function startLocalWorkers(
   );
 }
 
-/** Waits for the workers to leave by themselves, then ends them. */
-export async function leave(workers: WorkerProcesses | null): Promise<void> {
+/** Waits for the workers to exit, and kills those that take too long. */
+export async function waitForExit(workers: WorkerProcesses | null): Promise<void> {
   if (workers === null) return;
-  const timer = setTimeout(() => workers.kill(), LEAVE_MS);
+  const timer = setTimeout(() => workers.kill(), EXIT_GRACE_MS);
   await workers.ended();
   clearTimeout(timer);
 }

@@ -2,7 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { type Effect, type MembershipEvent, type MembershipState, type Outcome } from '../membership/state.ts';
 import { step } from '../membership/step.ts';
 
-/** Holds the state of a run's membership and performs what its pure decisions ask for. */
+/** Holds the membership state, passes events to the pure `step` function and performs the effects that it returns. */
 export interface MembershipDriver {
   readonly state: MembershipState;
   /** Resolves when the run has ended, in whatever way. */
@@ -13,24 +13,24 @@ export interface MembershipDriver {
 export interface MembershipDriverDependencies {
   readonly send: <K extends keyof ControlBodies>(to: string, kind: K, body: ControlBodies[K]) => void;
   readonly log: (event: string, fields: Readonly<Record<string, unknown>>) => void;
-  /** Brings what was said of steps so far to the disk. */
+  /** Flushes all reported steps to the ledger on disk. */
   readonly record: () => void;
-  /** Tells the ledger where the survivors of a generation stand. */
+  /** Adds to the ledger the steps that a surviving worker has trained but not reported. */
   readonly account: (standing: ControlBodies['available']) => void;
-  /** Starts a worker of this host again. */
+  /** Restarts a worker of this host. */
   readonly restart: (slot: number) => void;
-  /** Tells the ledger that a generation begins, where one does. */
+  /** Records in the ledger the start of a generation, if one starts between the two states. */
   readonly begin: (before: MembershipState, after: MembershipState) => void;
-  /** Brings the state to the disk. @returns whether this coordinator may go on */
+  /** Writes the state to disk. Returns false if another coordinator has taken over. */
   readonly keep: (state: MembershipState) => boolean;
   readonly changed: (before: MembershipState, after: MembershipState) => void;
 }
 
 /**
- * The order of what is done is what lets another coordinator take over at any moment: the ledger first, then the state, then what
- * others are told of it. What somebody knows is on the disk.
+ * Runs the membership state machine. It writes the ledger first, then the state, and only then sends messages. So
+ * whatever a worker has been sent is on disk, and another coordinator can take over at any moment.
  *
- * @param from a new state, or that of a coordinator which was killed
+ * @param from - A new state, or that of a coordinator that was killed.
  */
 export function driveMembership(
   from: MembershipState,
@@ -39,7 +39,7 @@ export function driveMembership(
   let state = from;
   let settle: (outcome: Outcome) => void = () => undefined;
   const outcome = new Promise<Outcome>((resolve) => (settle = resolve));
-  // The other one was killed before it had told.
+  // The previous coordinator was killed after the run had ended, but before it reported the outcome.
   if (from.ended !== null) settle(from.ended.outcome);
   const perform = (effect: Effect): void => {
     switch (effect.kind) {
@@ -66,11 +66,11 @@ export function driveMembership(
       const before = state;
       const decision = step(state, event);
       state = decision.state;
-      const isOfLedger = ({ kind }: Effect): boolean => kind === 'record' || kind === 'account';
-      decision.effects.filter(isOfLedger).forEach(perform);
+      const isLedgerEffect = ({ kind }: Effect): boolean => kind === 'record' || kind === 'account';
+      decision.effects.filter(isLedgerEffect).forEach(perform);
       begin(before, state);
       if (decision.effects.length > 0 && !keep(state)) return;
-      decision.effects.filter((effect) => !isOfLedger(effect)).forEach(perform);
+      decision.effects.filter((effect) => !isLedgerEffect(effect)).forEach(perform);
       changed(before, state);
     },
   };

@@ -6,45 +6,45 @@ import { type StrangerReason, strangerSentence } from '@circlet/security';
 import { COLLAPSE_ADVICE } from '../output/event-text.ts';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import { collapseDetector, describeCollapse } from '../health/collapse.ts';
-import { agreedBy, goneBetween, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
+import { agreedPlan, removedMembers, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';
 import type { Progress, Reporter } from '../output/reporter.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
-import { refusedBatches } from './refused-batches.ts';
+import { skippedBatchLog } from './skipped-batch-log.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { describeDevices, deviceWarnings, type WorkerDevice, workerDevices } from '../run-folder/worker-devices.ts';
 
-/** Tells what happens to the user, the metrics and the run's log; decides nothing. */
+/** Reports a run's events to the user, the metrics and events.jsonl, and collects the data of the final report. */
 export interface RunObserver {
   message(message: ControlMessage): void;
-  /** A milestone; one with a `code` is a failure, and counted. */
+  /** Logs an event. One with a `code` is also counted as a failure. */
   event(event: string, fields: Readonly<Record<string, unknown>>): void;
-  /** Something came that is no message of this protocol's version. */
-  garbage(error: Error): void;
-  /** The 1st, 10th, 100th … of those that got nowhere for a reason. */
-  stranger(reason: StrangerReason, numSoFar: number): void;
+  /** Reports a message of another protocol version. */
+  versionMismatch(error: Error): void;
+  /** Reports an unauthorized peer. It is called for the 1st, 10th, 100th … with the same reason. */
+  unauthorized(reason: StrangerReason, numSoFar: number): void;
   changed(before: MembershipState, after: MembershipState): void;
   failed(error: Error): void;
-  /** All of it that a successor needs for the report. */
+  /** The collected data, which is saved for a failover. */
   readonly observed: ObservedRun;
-  /** What the first generation agreed on. */
+  /** The training plan that the first generation agreed on. */
   readonly first: ControlBodies['ready'] | null;
-  /** From the first generation's beginning to the last step. */
+  /** The time from the start of the first generation to the last step. */
   readonly trainSeconds: number;
-  /** What the report is made of. */
+  /** The last applied step. */
   readonly last: Progress | null;
-  readonly unseen: ControlBodies['evaluation'] | null;
+  readonly heldOut: ControlBodies['evaluation'] | null;
   readonly pretrained: ControlBodies['evaluation'] | null;
   readonly rawPixels: ControlBodies['evaluation'] | null;
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
   readonly checkpoints: Report['checkpoints'];
-  /** Batches that no worker applied. */
+  /** The number of non-finite batches that were skipped. */
   readonly refusedBatches: number;
 }
 
-/** @param before what the coordinator had seen whose place this one takes, and its membership; null: the run begins */
+/** @param before - After a failover, the previous coordinator's state. It is null for a new run. */
 export function observeRun(
   reporter: Reporter,
   metrics: CoordinatorMetrics,
@@ -57,12 +57,12 @@ export function observeRun(
   const replicaDifferences = [...(before?.observed.replicaDifferences ?? [])];
   const { saved = 0, leftOut = 0, failed = [] } = before?.observed.checkpoints ?? {};
   const checkpoints = { saved, leftOut, failed: [...failed] };
-  const refusals = refusedBatches(directory.path, (text) => reporter.warn(text), before !== null);
+  const skipped = skippedBatchLog(directory.path, (text) => reporter.warn(text), before !== null);
 
-  const refused = (message: ControlBodies['batchRefused']): void => {
+  const onSkippedBatch = (message: ControlBodies['batchRefused']): void => {
     const { step, batch } = message;
-    // Every rank tells of it.
-    if (!refusals.take(message)) return;
+    // Every rank reports the batch, and only the first report is announced.
+    if (!skipped.record(message)) return;
     directory.log('batch refused', { step, batch });
     metrics.refused();
     reporter.warn(
@@ -92,7 +92,7 @@ export function observeRun(
     }
   };
 
-  const devicesChange = (state: MembershipState): void => {
+  const updateDevices = (state: MembershipState): void => {
     const earlier = devices;
     devices = workerDevices(state, earlier);
     if (devices.length === 0) return;
@@ -102,10 +102,10 @@ export function observeRun(
     deviceWarnings(devices).forEach((text) => known.includes(text) || reporter.warn(text));
   };
 
-  const generationBegins = (state: MembershipState): void => {
-    const agreed = agreedBy(state);
+  const onGenerationStart = (state: MembershipState): void => {
+    const agreed = agreedPlan(state);
     if (agreed === null) return;
-    devicesChange(state);
+    updateDevices(state);
     const ranks = state.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
     const worldSize = ranks.length;
     if (first !== null && shape !== null) {
@@ -125,8 +125,8 @@ export function observeRun(
     directory.log('training', { engine, numParameters, totalSteps, firstStep, metrics: metricsAddress, workers });
   };
 
-  // It was killed between the beginning and its first word of it.
-  if (before !== null && first === null && before.membership.hasTrained) generationBegins(before.membership);
+  // The previous coordinator was killed after training had started, but before it recorded that.
+  if (before !== null && first === null && before.membership.hasTrained) onGenerationStart(before.membership);
 
   return {
     get observed() {
@@ -142,14 +142,14 @@ export function observeRun(
     get last() {
       return last;
     },
-    get unseen() {
+    get heldOut() {
       return evaluations['unseen'] ?? null;
     },
     get checkpoints() {
       return checkpoints;
     },
     get refusedBatches() {
-      return refusals.count;
+      return skipped.count;
     },
     get pretrained() {
       return evaluations['pretrained'] ?? null;
@@ -174,7 +174,7 @@ export function observeRun(
           reporter.evaluation(message.body);
           break;
         case 'batchRefused':
-          refused(message.body);
+          onSkippedBatch(message.body);
           break;
         case 'replicasDiffered':
           replicaDifferences.push(message.body);
@@ -211,23 +211,23 @@ export function observeRun(
       directory.log(event, fields);
       reporter.event(event, fields);
     },
-    garbage(error) {
+    versionMismatch(error) {
       const { code = '', message } = error as Error & { code?: string };
       metrics.failure(code);
       reporter.warn(message);
     },
-    stranger(reason, numSoFar) {
+    unauthorized(reason, numSoFar) {
       const text = strangerSentence(reason, numSoFar);
       directory.log('stranger', { reason, numSoFar, text });
       reporter.warn(text);
     },
     changed(before, after) {
       metrics.cluster.changed(before, after, performance.now());
-      goneBetween(before, after).forEach(({ join }) => metrics.totals.gone(join.instance));
+      removedMembers(before, after).forEach(({ join }) => metrics.totals.gone(join.instance));
       const { recipe } = after.settings;
       if (recipe !== before.settings.recipe) tryWriting('recipe.yaml', () => directory.write('recipe.yaml', recipe));
-      if (hasCommitted(before, after)) generationBegins(after);
-      // From its first checkpoint on, a run is one that can be gone on with.
+      if (hasCommitted(before, after)) onGenerationStart(after);
+      // A run can be resumed from its first checkpoint on, so `runs/latest` now points to it.
       if (before.lastCheckpoint === null && after.lastCheckpoint !== null) directory.publish();
     },
     failed(error) {

@@ -3,7 +3,7 @@ import type { OnStranger } from '@circlet/security';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../errors.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
-import type { Trouble } from '../health/health-monitor.ts';
+import type { HealthMonitor } from '../health/health-monitor.ts';
 import { isHeard, type WorkerMessage } from '../membership/state.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
@@ -15,7 +15,8 @@ import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { RunLedger } from './run-ledger.ts';
 
-export interface Hearers {
+/** The parts of a job that consume the workers' messages. */
+export interface MessageReceivers {
   readonly incarnation: number;
   readonly superseded: (error: Error) => void;
   readonly onStranger: OnStranger;
@@ -29,17 +30,17 @@ export interface Hearers {
   readonly targets: ScrapeTargets;
   readonly stragglers: StragglerObserver;
   readonly timeline: RunTimeline | null;
-  readonly trouble: Trouble;
+  readonly health: HealthMonitor;
   readonly files: RunFolderServer;
   readonly send: ControlServer['send'];
-  /** By which membership is decided. */
+  /** The clock of membership decisions, in ms. */
   readonly timeMs: () => number;
 }
 
-/** Who hears what of a worker's messages. */
-export function hearing(hearers: Hearers): ControlHandlers['message'] {
-  const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = hearers;
-  const { metrics, targets, stragglers, timeline, trouble, send, timeMs } = hearers;
+/** Returns the handler that passes each worker message to the parts of the job that use it. */
+export function messageRouter(receivers: MessageReceivers): ControlHandlers['message'] {
+  const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
+  const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;
   return (from, message, head) => {
     if (head.incarnation > incarnation) {
       superseded(new SupersededError(incarnation, head.incarnation));
@@ -50,19 +51,19 @@ export function hearing(hearers: Hearers): ControlHandlers['message'] {
     const { sequence } = head;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
     if (!isHeard(membership.state, from, message.kind)) {
-      // Who knows this coordinator's number has been let in before: it was taken for lost, and is told so now.
+      // A sender that knows a coordinator's number was a member until it was declared lost. Membership now informs it.
       if (head.incarnation === 0) onStranger('not-a-member');
       membership.dispatch(event);
       return;
     }
-    // Said again, because the answer that it was heard was lost.
+    // The worker has resent this message because its acknowledgement was lost.
     if (sequence > 0 && sequence <= (member?.heard ?? 0)) return;
     if (message.kind === 'fileRequest') {
       const { id } = message.body;
-      return void hearers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
+      return void receivers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
     }
     live.message(from, message);
-    if (trouble.message(from, message)) return;
+    if (health.message(from, message)) return;
     switch (message.kind) {
       case 'clockQuestion':
         return send(from, 'clockAnswer', { ...message.body, coordinatorMs: performance.now() });
@@ -90,7 +91,7 @@ export function hearing(hearers: Hearers): ControlHandlers['message'] {
     }
     observer.message(message);
     history.message(message);
-    hearers.tensorboard.message(message);
+    receivers.tensorboard.message(message);
     ledger.message(message);
     membership.dispatch({ ...event, sequence });
   };

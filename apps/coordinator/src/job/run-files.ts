@@ -10,10 +10,10 @@ import { KEYS_FILE, STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-folder/run-directory.ts';
 
-// What a run has on the disk beside what it trains: its folder, what it was begun with, and what lets another coordinator take over.
+// These functions open a job's run folder, write its settings there and remove its failover files.
 
 /** Returns a new folder, or that of an earlier attempt or of the dead coordinator, which is this one's from now on. @throws UsageError */
-export function directoryOf(
+export function openRunDirectory(
   { runs, recipe, circletVersion, reopens }: JobOptions,
   predecessor: Predecessor | null,
 ): RunDirectory {
@@ -41,11 +41,11 @@ function reopen(directory: RunDirectory): RunDirectory {
   return directory;
 }
 
-/** The two files that a run has from its beginning: what is trained, and with what. */
-export function describeRun(options: JobOptions, directory: RunDirectory): void {
+/** Writes recipe.yaml and run.json, which describe the run's recipe and hardware. */
+export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
   const { numWorkers, numShards, local, resumePath, circletVersion, access } = options;
   directory.write('recipe.yaml', formatJobRecipe(options));
-  const facts = {
+  const settings = {
     circlet: circletVersion,
     node: process.version,
     workers: numWorkers,
@@ -58,11 +58,11 @@ export function describeRun(options: JobOptions, directory: RunDirectory): void 
     ...(options.resumeFlag == null ? {} : { resumeFlag: options.resumeFlag }),
     startedAt: new Date().toISOString(),
   };
-  directory.write('run.json', `${JSON.stringify(facts, null, 2)}\n`);
+  directory.write('run.json', `${JSON.stringify(settings, null, 2)}\n`);
 }
 
-/** The run has ended: nobody is to take over, and its keys open nothing any more. */
-export function forget(file: StateFile, { path }: RunDirectory): void {
+/** Removes the failover state, the keys and unfinished files of a run that has ended. */
+export function removeFailoverFiles(file: StateFile, { path }: RunDirectory): void {
   file.remove();
   removeKeys(path);
   removePartials(path);

@@ -12,8 +12,8 @@ import { conclude, recordFailure } from './conclude.ts';
 import { openControl, openDashboard, openSecurity, sendHeartbeats } from './endpoints.ts';
 import { createJobContext, type Job } from './job.ts';
 import type { JobOptions } from './job-options.ts';
-import { leave, startLocalWorkers } from './local-workers.ts';
-import { describeRun, forget } from './run-files.ts';
+import { waitForExit, startLocalWorkers } from './local-workers.ts';
+import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
 import { onStopRequests } from '../processes/stop-requests.ts';
 
 const TICK_MS = 500;
@@ -41,21 +41,21 @@ export async function runJob(
   const ticking = startTicking(job);
   const reporting = new AbortController();
   const stopListening = listenForStop(job, reporting, caller);
-  const workersGone = async (): Promise<void> => {
+  const waitForWorkers = async (): Promise<void> => {
     clearInterval(ticking);
-    await leave(job.workers);
+    await waitForExit(job.workers);
   };
   let isSuperseded = false;
   try {
-    if (predecessor === null) describeRun(options, job.directory);
-    job.succession.keep(job.membership.state);
+    if (predecessor === null) writeRunSettings(options, job.directory);
+    job.failover.save(job.membership.state);
     // A bucket that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);
     const outcome = await Promise.race([job.membership.outcome, job.whenSuperseded]);
-    return await conclude(job, outcome, { workersGone, stop: reporting.signal });
+    return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });
   } catch (error) {
     isSuperseded = error instanceof SupersededError;
     if (!isSuperseded) await recordFailure(job, error as Error);
@@ -65,8 +65,8 @@ export async function runJob(
     stopListening();
     // After a failover the workers and the run folder belong to the new coordinator.
     if (!isSuperseded) {
-      await leave(job.workers);
-      forget(job.stateFile, job.directory);
+      await waitForExit(job.workers);
+      removeFailoverFiles(job.stateFile, job.directory);
       job.directory.discardIfEmpty();
     }
   }
@@ -79,8 +79,8 @@ function startTicking(job: Job): NodeJS.Timeout {
     sendHeartbeats(job);
     membership.dispatch({ kind: 'tick', nowMs: job.timeMs() });
     job.ledger.tick();
-    job.succession.acknowledge(membership.state);
-    if (++numTicks % TICKS_PER_SECOND === 0) job.trouble.tick();
+    job.failover.acknowledge(membership.state);
+    if (++numTicks % TICKS_PER_SECOND === 0) job.health.tick();
     live.tick();
     void job.pictures.tick();
     job.reporter.workers(live.workers());
@@ -102,7 +102,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
   };
   const second = (): void => {
     job.workers?.kill();
-    forget(job.stateFile, directory);
+    removeFailoverFiles(job.stateFile, directory);
     directory.discardIfEmpty('stopped');
     reporter[Symbol.dispose]();
     process.exit(EXIT.INTERRUPTED);
@@ -143,7 +143,7 @@ function startOrAdoptWorkers(job: Job): void {
   if (options.local !== null) {
     const dependencies = { ...job, address: job.control.address };
     job.workers = startLocalWorkers(options, options.local, dependencies, predecessor?.state.processes);
-    job.succession.keep(membership.state);
+    job.failover.save(membership.state);
   }
   if (predecessor !== null) {
     const alive = aliveSlots(predecessor, (process) => tree.isAlive({ ...process, name: 'worker' }));

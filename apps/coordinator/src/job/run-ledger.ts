@@ -4,7 +4,7 @@ import { type FoundLedger, keepLedger, ledgerFile, type LedgerKeeper, ledgerOf, 
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import {
-  agreedBy,
+  agreedPlan,
   hasCommitted,
   isInGeneration,
   isTraining,
@@ -12,37 +12,40 @@ import {
   type Outcome,
 } from '../membership/state.ts';
 
-/** Tells the ledger what happens in a run; decides nothing. */
-export interface RunTeller {
+/** Passes a run's events to the ledger, the append-only record of which samples were trained in which step. */
+export interface LedgerEvents {
   message(message: ControlMessage): void;
   changed(before: MembershipState, after: MembershipState): void;
-  /** Where the survivors of a generation stand: what they did and nobody told is written down. */
+  /** Adds the steps that a surviving worker has trained but that were never reported. */
   account(standing: ControlBodies['available']): void;
   tick(): void;
-  /** Brings what was said of steps so far to the disk. */
+  /** Flushes all reported steps to disk. */
   record(): void;
   end(outcome: Outcome): void;
 }
 
-export interface RunLedger extends RunTeller, Disposable {
-  /** As `record`, but for steps that make one record with later ones: their workers can say where they stand. */
+export interface RunLedger extends LedgerEvents, Disposable {
+  /**
+   * Syncs the written records. Unlike `record`, it leaves the open range of steps, which the workers can report again.
+   */
   flush(): void;
 }
 
 export interface RunLedgerOptions {
   readonly recipe: Recipe;
-  /** The run's own. */
+  /** The run folder. */
   readonly folder: string;
-  /** Folder of the run that is gone on with, and its ledger; null: none. */
+  /** The folder and ledger of the run that is resumed, or null. */
   readonly resumed: { readonly run: string; readonly ledger: FoundLedger | null } | null;
-  /** Where the membership stood when the run's coordinator was killed, whose place this one takes. Default: the run begins. */
+  /** After a failover, the previous coordinator's last membership state. */
   readonly takenOver?: MembershipState | null;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
-  /** Where the ledger is, and how many applied steps were abandoned now. */
-  readonly told?: (position: number, abandonedSteps: number) => void;
+  /** Receives the ledger's position and the number of applied steps that were just abandoned. */
+  readonly onPosition?: (position: number, abandonedSteps: number) => void;
 }
 
+/** Opens the run's ledger. It continues the ledger of a resumed run or of a previous coordinator. */
 export function runLedger({
   recipe,
   folder,
@@ -50,22 +53,22 @@ export function runLedger({
   takenOver = null,
   nowMs,
   warn,
-  told = () => undefined,
+  onPosition: told = () => undefined,
 }: RunLedgerOptions): RunLedger {
   const before = resumed?.ledger ?? null;
-  const own = takenOver === null ? null : ownLedger(folder, before);
-  if (own?.stored.damage != null) {
-    const { record, problem } = own.stored.damage;
+  const inherited = takenOver === null ? null : inheritedLedger(folder, before);
+  if (inherited?.stored.damage != null) {
+    const { record, problem } = inherited.stored.damage;
     warn(
       `the ledger of this run is damaged at record ${record} (${problem}). ` +
         'It continues from the records before that one.',
     );
   }
-  if (own === null && takenOver?.hasTrained === true) {
+  if (inherited === null && takenOver?.hasTrained === true) {
     warn('the ledger has no record of this run, so it is rebuilt from what the workers still know');
   }
-  const previous = own ?? before;
-  if (resumed !== null && own === null) {
+  const previous = inherited ?? before;
+  if (resumed !== null && inherited === null) {
     const damage = previous?.stored.damage;
     if (previous === null) {
       warn(`${resumed.run} has no ledger, so its steps cannot be audited`);
@@ -77,12 +80,12 @@ export function runLedger({
     }
   }
   const history = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
-  const isSameRun = own !== null;
+  const isSameRun = inherited !== null;
   // Such a ledger is appended to. Writing it anew would lose all of it in a crash.
   const isContinuedInPlace = resumed !== null && before !== null && realpathSync(resumed.run) === realpathSync(folder);
   const store = ledgerFile(folder, history, warn, isSameRun || isContinuedInPlace);
   const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told });
-  // Its workers go on in a generation: a ledger that does not have it would pass over every step of theirs.
+  // The workers are in the middle of a generation, and a ledger without it would ignore all their steps.
   if (takenOver !== null && isTraining(takenOver)) beginGeneration(keeper, recipe, basename(folder), takenOver);
   return {
     ...tellLedger(keeper, recipe, basename(folder)),
@@ -91,12 +94,12 @@ export function runLedger({
   };
 }
 
-/** @param folder of the run: its name */
-export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, folder: string): RunTeller {
+/** Adapts a ledger to the membership's events. @param folder - The name of the run folder. */
+export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, folder: string): LedgerEvents {
   return {
     message(message) {
       if (message.kind === 'progress') keeper.trained(message.body);
-      // Of rank 0, which tells of trained steps too: what others say may come before its word of the step before.
+      // Only rank 0's report is used. That rank also reports the steps, so its messages arrive in the right order.
       else if (message.kind === 'batchRefused' && message.body.rank === 0) keeper.refused(message.body);
       else if (message.kind === 'imagesReplaced') keeper.replaced(message.body.images);
     },
@@ -111,7 +114,7 @@ export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, folder: string)
 }
 
 function beginGeneration(keeper: LedgerKeeper, recipe: Recipe, folder: string, state: MembershipState): void {
-  const agreed = agreedBy(state);
+  const agreed = agreedPlan(state);
   if (agreed === null) return;
   keeper.begin({
     folder,
@@ -123,10 +126,10 @@ function beginGeneration(keeper: LedgerKeeper, recipe: Recipe, folder: string, s
   });
 }
 
-/** What a killed coordinator has written of this run; null: no generation had begun, so that the file is begun anew. */
-function ownLedger(folder: string, before: FoundLedger | null): FoundLedger | null {
-  const own = ledgerOf(folder);
+/** Returns the ledger that a killed coordinator wrote for this run, or null if no generation had started. */
+function inheritedLedger(folder: string, before: FoundLedger | null): FoundLedger | null {
+  const inherited = ledgerOf(folder);
   const lastRun = (found: FoundLedger | null): number =>
     replay(found?.stored.records ?? []).generations.at(-1)?.run ?? 0;
-  return lastRun(own) > lastRun(before) ? own : null;
+  return lastRun(inherited) > lastRun(before) ? inherited : null;
 }

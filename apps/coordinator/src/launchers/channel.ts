@@ -7,7 +7,7 @@ import { PortInUseError } from '@circlet/common';
 import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from './placement.ts';
 
-/** What the tasks of a job say to each other. The leader is the task that runs the coordinator. */
+/** The messages between the tasks of a multi-node job. The leader is the task that runs the coordinator. */
 export type TaskMessage =
   // From a follower:
   | { readonly kind: 'offer'; readonly offer: Offer }
@@ -90,7 +90,7 @@ function channelOf(socket: Socket): Channel {
   const received = lines[Symbol.asyncIterator]();
   const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()));
   void closed.then(() => lines.close());
-  // Whatever breaks the connection ends the iteration, which is all that a reader needs to know.
+  // Any connection error ends the iteration, and readers need no more detail.
   [socket, lines].forEach((emitter) => emitter.on('error', () => undefined));
   return {
     localHost: plain(socket.localAddress),

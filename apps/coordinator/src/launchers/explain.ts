@@ -3,7 +3,7 @@ import type { Reasoned } from '../settings/defaults.ts';
 import { type LauncherHint, launcherHints } from './launchers.ts';
 import { resolveTask, type Task, type TaskFlags } from './task.ts';
 
-/** One thing that a training here would have, and why. */
+/** One setting that a run started here would have, with the reason for its value. */
 export interface Derivation {
   readonly what: string;
   readonly value: string;
@@ -12,14 +12,14 @@ export interface Derivation {
 
 export interface Explanation {
   readonly derived: readonly Derivation[];
-  /** What each launcher says, the innermost first. */
+  /** The values that each launcher has set, the innermost launcher first. */
   readonly hints: readonly LauncherHint[];
-  /** Other variables that were seen and used, with what they do. */
+  /** Other environment variables that are set, with their effects. */
   readonly used: readonly Derivation[];
   readonly warnings: readonly string[];
 }
 
-/** What a launch here would be, as the program that launches derives it. */
+/** The defaults that `launch` would derive on this host. */
 export interface LaunchFacts {
   readonly workers: Reasoned<number>;
   readonly threads: Reasoned<number>;
@@ -27,7 +27,7 @@ export interface LaunchFacts {
   readonly precision: Reasoned<string>;
 }
 
-/** Variables that Circlet itself, or TensorFlow in its workers, goes by. */
+/** The variables that Circlet, or TensorFlow in its workers, reads. */
 const USED: Readonly<Record<string, string>> = {
   CUDA_VISIBLE_DEVICES: 'it selects the GPUs, one for each worker',
   CUDA_DEVICE_ORDER: 'it sets how CUDA numbers GPUs; workers always use PCI_BUS_ID, the order of nvidia-smi',
@@ -41,10 +41,10 @@ const USED: Readonly<Record<string, string>> = {
 /** Explains where rank, world size, addresses and devices come from. Pure: the environment is an argument. */
 export function explainEnvironment(
   environment: NodeJS.ProcessEnv,
-  facts: LaunchFacts,
+  defaults: LaunchFacts,
   flags: TaskFlags = {},
 ): Explanation {
-  const { workers, threads, gpus, precision } = facts;
+  const { workers, threads, gpus, precision } = defaults;
   const hints = launcherHints(environment);
   const warnings = nestingWarnings(hints);
   let task: Task | null = null;
@@ -115,6 +115,7 @@ function nestingWarnings(hints: readonly LauncherHint[]): string[] {
   const [first, ...others] = hints.filter(({ rank, worldSize }) => rank !== null && worldSize !== null);
   const other = others.find(({ rank, worldSize }) => rank !== first?.rank || worldSize !== first?.worldSize);
   if (first === undefined || other === undefined) return [];
-  const says = ({ launcher, rank, worldSize }: LauncherHint): string => `${launcher} says rank ${rank} of ${worldSize}`;
-  return [`${says(first)}, and ${says(other)}. The first is used, because it runs inside the other.`];
+  const describeHint = ({ launcher, rank, worldSize }: LauncherHint): string =>
+    `${launcher} says rank ${rank} of ${worldSize}`;
+  return [`${describeHint(first)}, and ${describeHint(other)}. The first is used, because it runs inside the other.`];
 }

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, UsageError } from '@circlet/common';
 import { RendezvousError, RunFailedError } from '../errors.ts';
-import { leave } from '../job/local-workers.ts';
+import { waitForExit } from '../job/local-workers.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
 import { startWorkers, type WorkerProcesses } from '../processes/worker-processes.ts';
 import type { Reporter } from '../output/reporter.ts';
@@ -14,7 +14,7 @@ import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 export interface Leader {
   readonly rank: number;
   readonly host: string;
-  /** Only the task that has elected it knows this. */
+  /** Only the task that elected the leader knows this. */
   readonly isOnOtherNode?: boolean;
 }
 
@@ -31,7 +31,7 @@ export interface FollowOptions {
 }
 
 const RETRY_MS = 250;
-/** A follower says what it is waiting for after this time. */
+/** A follower logs why it is still waiting after this time. */
 const SLOW_MS = 15_000;
 
 /**
@@ -44,7 +44,7 @@ const SLOW_MS = 15_000;
 export async function follow(leader: Leader, options: FollowOptions): Promise<number | Leader> {
   const { port, secret, timeoutMs, stop, reporter } = options;
   const where = `task ${leader.rank} at ${leader.host}:${port}`;
-  const beganMs = performance.now();
+  const startMs = performance.now();
   let hasWarned = false;
   while (!stop.aborted) {
     let obstacle = `${secret.file} has not appeared. If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
@@ -62,11 +62,11 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
             return null;
           });
     if (channel !== null) {
-      const result = await work(leader, channel, options).finally(() => channel.close());
+      const result = await serveLeader(leader, channel, options).finally(() => channel.close());
       if (result !== null) return result;
       obstacle = 'it closed the connection before the job began. Read its output';
     }
-    const waitedMs = performance.now() - beganMs;
+    const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs)
       throw new RendezvousError(`This task has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`);
     if (waitedMs > SLOW_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${obstacle}.`);
@@ -76,28 +76,28 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
   return EXIT.PREEMPTED;
 }
 
-/** Returns null when the connection ends before the job has begun. */
-async function work(
+/** Starts and restarts workers as the leader asks. Returns null when the connection ends before the job has begun. */
+async function serveLeader(
   leader: Leader,
   channel: Channel,
   { offer, stop, reporter, onReport, plugins }: FollowOptions,
 ): Promise<number | Leader | null> {
   const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
-  const passStopOn = (): void => channel.send({ kind: 'stop', reason: `task ${offer.rank} ${String(stop.reason)}` });
+  const forwardStop = (): void => channel.send({ kind: 'stop', reason: `task ${offer.rank} ${String(stop.reason)}` });
   let workers: WorkerProcesses | null = null;
   channel.send({ kind: 'offer', offer });
-  if (stop.aborted) passStopOn();
-  stop.addEventListener('abort', passStopOn);
+  if (stop.aborted) forwardStop();
+  stop.addEventListener('abort', forwardStop);
   try {
     for await (const message of channel) {
       if (message.kind === 'redirect') return { rank: message.rank, host: message.host };
       if (message.kind === 'restart') workers?.restart(message.slot);
       if (message.kind === 'start') {
-        workers = startOwnWorkers(message, channel, plugins);
+        workers = startTaskWorkers(message, channel, plugins);
         reporter.note(`${self} runs ${message.workers.numWorkers} of the workers; task ${leader.rank} prints the log`);
       }
       if (message.kind === 'end') {
-        await leave(workers);
+        await waitForExit(workers);
         if (message.error !== null)
           throw new (message.code === EXIT.USAGE ? UsageError : RunFailedError)(`${self}: ${message.error}`);
         if (message.report !== null) onReport(message.report);
@@ -108,12 +108,12 @@ async function work(
     reporter.warn(`${self} has lost the coordinator. Start the job again with the same --run-dir to resume it.`);
     return EXIT.PREEMPTED;
   } finally {
-    stop.removeEventListener('abort', passStopOn);
+    stop.removeEventListener('abort', forwardStop);
     workers?.kill();
   }
 }
 
-function startOwnWorkers(
+function startTaskWorkers(
   { workers, token }: TaskMessage & { readonly kind: 'start' },
   channel: Channel,
   plugins: FollowOptions['plugins'],

@@ -1,20 +1,20 @@
-/** What a launcher tells each of its processes by variables of the environment. Null: it does not say. */
+/** The values that a launcher, such as torchrun or Slurm, passes in environment variables. Absent values are null. */
 export interface LauncherHint {
   readonly launcher: string;
-  /** Those that were seen, by name. */
+  /** The names of the launcher's variables that are set. */
   readonly variables: readonly string[];
   readonly rank: number | null;
   readonly worldSize: number | null;
   readonly localRank: number | null;
   /** The number of its processes on this host. */
   readonly localSize: number | null;
-  /** Text that tells this job from others on the same nodes. */
+  /** An id that distinguishes this job from others on the same nodes. */
   readonly jobId: string | null;
-  /** Where its processes would meet: a host, or a host with a port. */
+  /** The rendezvous address: a host, or a host with a port. */
   readonly meetingPoint: string | null;
-  /** Whether there are others beside this process; it may not say how many. */
+  /** Whether the job has other processes, even if their number is unknown. */
   readonly isOneOfSeveral: boolean;
-  /** What does not fit together. */
+  /** Descriptions of malformed or inconsistent variables. */
   readonly problems: readonly string[];
 }
 
@@ -22,9 +22,9 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 interface Launcher {
   readonly name: string;
-  /** Any of these shows that it was there. */
+  /** The launcher is detected when any of these variables is set. */
   readonly signs: readonly string[];
-  /** Others of its variables. */
+  /** Further variables of the launcher, which do not identify it. */
   readonly others?: readonly string[];
   readonly rank?: string;
   readonly worldSize?: string;
@@ -32,7 +32,7 @@ interface Launcher {
   readonly localSize?: string;
   /** The variables that together identify a job. */
   readonly jobId?: readonly string[];
-  /** Corrects what the variables above would say. */
+  /** Overrides values where the variables above are misleading. */
   correct?(environment: Environment): Partial<LauncherHint>;
   meetingPoint?(environment: Environment): string | null;
 }
@@ -136,13 +136,15 @@ const LAUNCHERS: readonly Launcher[] = [
     signs: ['JOB_COMPLETION_INDEX'],
     others: ['JOBSET_NAME', 'REPLICATED_JOB_NAME', 'JOB_INDEX'],
     rank: 'JOB_COMPLETION_INDEX',
-    // `train-0`, or of a JobSet `set-workers-0-2`: the first of the same.
+    // Rank 0 is the pod with the same name and index 0, such as `train-0`, or `set-workers-0-0` in a JobSet.
     meetingPoint: ({ HOSTNAME: host, JOB_COMPLETION_INDEX: index }) =>
       host !== undefined && index !== undefined && host.endsWith(`-${index}`) ? host.replace(/\d+$/, '0') : null,
   },
 ];
 
-/** What was seen of launchers, the innermost first. Each variable belongs to the first that claims it as a sign. */
+/**
+ * Detects launchers from the environment, the innermost first. A variable that one has claimed detects no later one.
+ */
 export function launcherHints(environment: Environment): LauncherHint[] {
   const claimed = new Set<string>();
   return LAUNCHERS.flatMap((launcher) => {
@@ -168,13 +170,15 @@ export function launcherHints(environment: Environment): LauncherHint[] {
       meetingPoint: launcher.meetingPoint?.(environment) ?? null,
       ...launcher.correct?.(environment),
     };
-    const { rank: own, worldSize: size } = hint;
+    const { rank: taskRank, worldSize: size } = hint;
     return {
       ...hint,
-      isOneOfSeveral: (size ?? 1) > 1 || (own ?? 0) > 0,
+      isOneOfSeveral: (size ?? 1) > 1 || (taskRank ?? 0) > 0,
       problems: [
         ...malformed.map((variable) => `${variable}=${environment[variable as string]} is not a number`),
-        ...(own !== null && size !== null && own >= size ? [`rank ${own} is not below the world size ${size}`] : []),
+        ...(taskRank !== null && size !== null && taskRank >= size
+          ? [`rank ${taskRank} is not below the world size ${size}`]
+          : []),
       ],
     };
   });
@@ -183,7 +187,7 @@ export function launcherHints(environment: Environment): LauncherHint[] {
 /** Slurm numbers the batch script, the external step and salloc's shell from here on. */
 const FIRST_SPECIAL_STEP = 0xffff_fff0;
 
-/** SLURM_NTASKS describes the allocation. A batch script is a single process whatever it says, and a step may be smaller. */
+/** SLURM_NTASKS describes the allocation. A batch script is always a single process, and a step may be smaller. */
 function slurmStep(env: Environment): Partial<LauncherHint> {
   const { SLURM_STEP_ID: id, SLURM_STEP_NODELIST: nodes, SLURM_PROCID: rank } = env;
   const isStep = id === undefined ? nodes !== undefined || Number(rank) > 0 : Number(id) < FIRST_SPECIAL_STEP;
@@ -202,7 +206,7 @@ function join(host: string | undefined, port: string | undefined): string | null
   return host === undefined ? null : port === undefined ? host : `${host}:${port}`;
 }
 
-/** The first host of a list as Slurm writes it: `node[03-05,9],login1` → `node03`. Null: there is none. */
+/** Returns the first host of a Slurm node list, or null: `node[03-05,9],login1` gives `node03`. */
 export function firstHost(list: string): string | null {
   const [, prefix = '', first = '', suffix = ''] = /^([^[,]*)(?:\[(\d+)[^\]]*\])?([^[,]*)/.exec(list) ?? [];
   const host = `${prefix}${first}${suffix}`;

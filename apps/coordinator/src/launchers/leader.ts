@@ -30,7 +30,7 @@ interface Follower {
   readonly channel: Channel;
 }
 
-/** What happens to the followers once their workers run. */
+/** Handles the followers' events after their workers have started. */
 interface Listeners {
   arrived(follower: Follower): void;
   message(message: TaskMessage): void;
@@ -38,7 +38,12 @@ interface Listeners {
 }
 
 /** Opens the rendezvous of a job. @throws PortInUseError */
-export async function acceptFollowers(task: Task, own: Offer, secret: string, stop: TaskStop): Promise<Followers> {
+export async function acceptFollowers(
+  task: Task,
+  leaderOffer: Offer,
+  secret: string,
+  stop: TaskStop,
+): Promise<Followers> {
   const present = new Map<number, Follower>();
   let offers: Offer[] = [];
   let listeners: Listeners | null = null;
@@ -59,7 +64,7 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
   };
   const admit = (follower: Follower): void => {
     const { offer, channel } = follower;
-    const problem = problemOf(offer, own);
+    const problem = problemOf(offer, leaderOffer);
     if (problem !== null && offers.length > 0) return void dismiss(channel, problem);
     const former = present.get(offer.rank);
     present.set(offer.rank, follower);
@@ -71,7 +76,7 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
   const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
   const stopListening = await listenForTasks(address, secret, (channel) => void serve(channel));
   // A node may resolve its own name to 127.0.1.1, so its address is learnt from the connection of another node.
-  const ownAddress = (): string =>
+  const leaderAddress = (): string =>
     [...present.values()].map(({ channel }) => channel.localHost).find((host) => !isLoopback(host)) ?? LOOPBACK;
   return {
     gather: (timeoutMs) =>
@@ -80,13 +85,14 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
         onChange = () => {
           if (offers.length > 0) return;
           const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
-          // A task's problem ends the job only once all have come, so that all of them hear of it. A wrong size cannot wait.
+          // A task's problem ends the job only after all have connected, so that all get the error. A wrong size ends
+          // it at once.
           const isComplete = others.length === task.size - 1 || others.some(({ size }) => size !== task.size);
           if (!isComplete && !stop.signal.aborted) return;
           clearTimeout(timer);
           if (stop.signal.aborted) return resolve(null);
-          const [problem] = [own, ...others].flatMap((offer) => problemOf(offer, own) ?? []);
-          if (problem === undefined) resolve((offers = [own, ...others]));
+          const [problem] = [leaderOffer, ...others].flatMap((offer) => problemOf(offer, leaderOffer) ?? []);
+          if (problem === undefined) resolve((offers = [leaderOffer, ...others]));
           else reject(new UsageError(problem));
         };
         stop.signal.addEventListener('abort', onChange);
@@ -94,12 +100,12 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
       }),
     addressOf(rank) {
       const host = present.get(rank)?.channel.remoteHost ?? LOOPBACK;
-      return isLoopback(host) ? ownAddress() : host;
+      return isLoopback(host) ? leaderAddress() : host;
     },
     group(totalWorkers) {
       const placements = placeWorkers(offers, totalWorkers);
       return {
-        address: ownAddress(),
+        address: leaderAddress(),
         numTasks: task.size,
         numNodes: new Set(offers.map(({ host }) => host)).size,
         numWorkers: placements.reduce((sum, { numWorkers }) => sum + numWorkers, 0),
@@ -134,7 +140,7 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
           };
           present.forEach(listeners.arrived);
           for (let slot = 0; slot < options.numWorkers; slot++) {
-            if (ownerOf(slot) !== own.rank && !present.has(ownerOf(slot))) lose(slot);
+            if (ownerOf(slot) !== leaderOffer.rank && !present.has(ownerOf(slot))) lose(slot);
           }
           const local = startWorkers({ ...options, ...workersOf(placements[0] as Placement) }, handlers);
           return {
@@ -142,7 +148,7 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
             started: [],
             restart(slot) {
               const follower = present.get(ownerOf(slot));
-              if (ownerOf(slot) === own.rank) local.restart(slot);
+              if (ownerOf(slot) === leaderOffer.rank) local.restart(slot);
               else if (follower !== undefined) follower.channel.send({ kind: 'restart', slot });
               // A run in progress waits for the scheduler to replace the task. One that has not begun would wait for ever.
               else if (!job.hasTrained()) lose(slot);
@@ -160,7 +166,7 @@ export async function acceptFollowers(task: Task, own: Offer, secret: string, st
   };
 }
 
-/** Sends every task that comes to this one's port on to the leader. @throws PortInUseError */
+/** Redirects every task that connects to this task's port to the leader. @throws PortInUseError */
 export async function redirectLatecomers(task: Task, { rank, host }: Leader, secret: string): Promise<Disposable> {
   const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
   const stopListening = await listenForTasks(address, secret, (channel) => {
@@ -170,13 +176,13 @@ export async function redirectLatecomers(task: Task, { rank, host }: Leader, sec
   return { [Symbol.dispose]: stopListening };
 }
 
-function problemOf(offer: Offer, own: Offer): string | null {
+function problemOf(offer: Offer, leaderOffer: Offer): string | null {
   const who = `Task ${offer.rank} on ${offer.host}`;
-  if (offer.version !== own.version) {
-    return `${who} runs Circlet ${offer.version}, and task ${own.rank} runs ${own.version}. Install the same release on all nodes.`;
+  if (offer.version !== leaderOffer.version) {
+    return `${who} runs Circlet ${offer.version}, and task ${leaderOffer.rank} runs ${leaderOffer.version}. Install the same release on all nodes.`;
   }
-  if (offer.size !== own.size || (offer !== own && offer.rank === own.rank)) {
-    return `${who} belongs to a job of ${offer.size} tasks, and task ${own.rank} to one of ${own.size}. Give all nodes the same --nodes, and each its own rank.`;
+  if (offer.size !== leaderOffer.size || (offer !== leaderOffer && offer.rank === leaderOffer.rank)) {
+    return `${who} belongs to a job of ${offer.size} tasks, and task ${leaderOffer.rank} to one of ${leaderOffer.size}. Give all nodes the same --nodes, and each its own rank.`;
   }
   return offer.problem === null ? null : `${who}: ${offer.problem}`;
 }

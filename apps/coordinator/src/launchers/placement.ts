@@ -1,6 +1,6 @@
 import { UsageError } from '@circlet/common';
 
-/** What a task brings to the job. */
+/** The resources of one task (a process that a launcher started), which it sends to the leader at the rendezvous. */
 export interface Offer {
   readonly version: string;
   readonly rank: number;
@@ -51,7 +51,7 @@ export function placeWorkers(offers: readonly Offer[], totalWorkers?: number): P
     );
   }
   const gpusKey = ({ gpus }: Offer): string => gpus.map(({ uuid }) => uuid).join();
-  const shares = offers.map((offer, index) => {
+  const assignments = offers.map((offer, index) => {
     const peers = offers.filter((other) => gpusKey(other) === gpusKey(offer));
     const ids = offer.gpus.map(({ id }) => id);
     if (ids.length > 0 && ids.length < peers.length && totalWorkers === undefined) {
@@ -66,11 +66,13 @@ export function placeWorkers(offers: readonly Offer[], totalWorkers?: number): P
       totalWorkers === undefined ? Math.max(1, gpus.length) : Math.ceil((totalWorkers - index) / offers.length);
     return { offer, numWorkers, gpus: gpus.slice(0, numWorkers) };
   });
-  const count = (some: typeof shares): number => some.reduce((sum, { numWorkers }) => sum + numWorkers, 0);
-  return shares.map(({ offer, numWorkers, gpus }, index) => {
-    const neighbours = shares.filter(({ offer: other }) => other.host === offer.host && other.cpuSet === offer.cpuSet);
+  const count = (some: typeof assignments): number => some.reduce((sum, { numWorkers }) => sum + numWorkers, 0);
+  return assignments.map(({ offer, numWorkers, gpus }, index) => {
+    const neighbours = assignments.filter(
+      ({ offer: other }) => other.host === offer.host && other.cpuSet === offer.cpuSet,
+    );
     const cores = Math.min(offer.cores / count(neighbours), (offer.maxCores ?? Infinity) / numWorkers);
-    const firstSlot = count(shares.slice(0, index));
+    const firstSlot = count(assignments.slice(0, index));
     return { rank: offer.rank, firstSlot, numWorkers, gpus, threads: Math.max(1, Math.floor(cores)) };
   });
 }

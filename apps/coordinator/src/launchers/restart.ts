@@ -57,7 +57,7 @@ export interface EarlierAttempt {
 export async function earlierAttempt(runDir: string | undefined): Promise<EarlierAttempt | null> {
   if (runDir === undefined || !existsSync(join(runDir, 'run.json'))) return null;
   const folder = resolve(runDir);
-  await mustNotBeRunning(folder);
+  await assertNotRunning(folder);
   const finished = finishedReport(folder);
   // The checkpoints of a finished run may have been deleted.
   const hasCheckpoint = savedStepOf(folder) > (finished === null ? -1 : 0);
@@ -69,7 +69,7 @@ async function progressOf(folder: string): Promise<EarlierAttempt['progress']> {
   for (const { path } of (await listCheckpoints(checkpointFolder(folder))).toReversed()) {
     const state = await readCheckpointState(path).catch(() => null);
     if (state === null) continue;
-    // The epoch counts batches, among them those that were refused and became no step.
+    // The epoch counts batches, including the non-finite ones that were skipped.
     const numBatches = (state.sampler as { step?: number } | null)?.step ?? state.step;
     return state.epoch > 0 ? { step: state.step, stepsPerEpoch: Math.round(numBatches / state.epoch) } : null;
   }
@@ -133,8 +133,8 @@ export function isAlreadyDone(
   const differences = recipeDifference([stored, recipe]).filter(
     ({ key }) => ![...HARDWARE_KEYS, ...open].includes(key),
   );
-  const refused = differences.filter(({ key }) => resume === null || !LENGTH_KEYS.includes(key));
-  if (refused.length === 0) {
+  const forbidden = differences.filter(({ key }) => resume === null || !LENGTH_KEYS.includes(key));
+  if (forbidden.length === 0) {
     if (finished !== null && differences.length === 0) return true;
     const numSteps = progress === null ? Infinity : totalSteps(recipe, progress.stepsPerEpoch);
     if (progress === null || numSteps >= progress.step) return false;
@@ -142,7 +142,7 @@ export function isAlreadyDone(
       `The run in ${folder} has trained ${progress.step} steps, and this command asks for only ${numSteps}. Raise --steps or --epochs, or choose another --run-dir.`,
     );
   }
-  const list = refused.map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
+  const list = forbidden.map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
   const remedy =
     resume === null
       ? 'It has no checkpoint to continue from. Choose another --run-dir.'
@@ -150,8 +150,8 @@ export function isAlreadyDone(
   throw new UsageError(`${folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }
 
-/** Finds a coordinator that holds no lock on its folder, because no launcher has started it. @throws UsageError */
-async function mustNotBeRunning(folder: string): Promise<void> {
+/** Detects a live coordinator that holds no lock on its folder, because no launcher started it. @throws UsageError */
+async function assertNotRunning(folder: string): Promise<void> {
   let address: string;
   try {
     ({ address } = readState(folder, CIRCLET_VERSION).state.job);

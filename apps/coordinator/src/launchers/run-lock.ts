@@ -12,9 +12,9 @@ import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 
 // The holder of a lock advances its modification time. Others watch for a change, so the hosts' clocks need not agree.
 
-const BEAT_MS = 1_000;
-/** A lock that stands still for this many beats belongs to a coordinator that was killed. */
-const STALE_BEATS = 10;
+const HEARTBEAT_MS = 1_000;
+/** A lock that stays unchanged for this many heartbeats belongs to a coordinator that was killed. */
+const STALE_HEARTBEATS = 10;
 
 /**
  * Keeps other jobs, on any host that shares the disk, out of a run folder until the result is disposed of.
@@ -22,15 +22,15 @@ const STALE_BEATS = 10;
  * @returns Null without `--run-dir`, and when the folder cannot be written, which the first write of the run reports.
  * @throws UsageError when a live coordinator holds the lock.
  */
-export async function lockRun({ runDir, runs }: RunFlags, beatMs: number = BEAT_MS): Promise<Disposable | null> {
+export async function lockRun({ runDir, runs }: RunFlags, beatMs: number = HEARTBEAT_MS): Promise<Disposable | null> {
   if (runDir === undefined || isS3Url(runs)) return null;
   // A download replaces the working folder of a bucket, so its lock lies beside it.
   const file = isS3Url(runDir) ? `${workingFolder(runs, runDir)}${LOCK_FILE}` : join(resolve(runDir), LOCK_FILE);
   const isNewFolder = !existsSync(dirname(file));
-  const own = `process ${process.pid} on ${hostname()}\n${randomUUID()}\n`;
+  const lockText = `process ${process.pid} on ${hostname()}\n${randomUUID()}\n`;
   try {
     makeFolder(dirname(file));
-    while (!create(file, own)) {
+    while (!create(file, lockText)) {
       const holder = await liveHolder(file, beatMs);
       if (holder !== null) {
         throw new UsageError(
@@ -39,20 +39,20 @@ export async function lockRun({ runDir, runs }: RunFlags, beatMs: number = BEAT_
       }
       if (!existsSync(file)) continue;
       // Of two jobs that replace a stale lock at once, the later one keeps it.
-      writeFileSync(file, own);
+      writeFileSync(file, lockText);
       await sleep(beatMs);
-      if (read(file)?.text === own) break;
+      if (read(file)?.text === lockText) break;
     }
   } catch (error) {
     if (error instanceof UsageError) throw error;
     return null;
   }
-  const beating = setInterval(() => void utimes(file, new Date(), new Date()).catch(() => undefined), beatMs).unref();
+  const heartbeat = setInterval(() => void utimes(file, new Date(), new Date()).catch(() => undefined), beatMs).unref();
   const release = (): void => {
-    clearInterval(beating);
+    clearInterval(heartbeat);
     process.off('exit', release);
     try {
-      if (read(file)?.text === own) rmSync(file);
+      if (read(file)?.text === lockText) rmSync(file);
       if (isNewFolder) rmdirSync(dirname(file));
     } catch {
       // The folder holds the run, or is gone.
@@ -76,7 +76,7 @@ function create(file: string, text: string): boolean {
 /** Names the process that advances the lock. Returns null when the lock is released or stale. */
 async function liveHolder(file: string, beatMs: number): Promise<string | null> {
   const first = read(file);
-  for (let beat = 0; beat < STALE_BEATS; beat++) {
+  for (let beat = 0; beat < STALE_HEARTBEATS; beat++) {
     await sleep(beatMs);
     const now = read(file);
     if (now === null) return null;

@@ -160,7 +160,7 @@ async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortS
     await installForDevice(device, signal);
     return { ...offer, gpus: gpus.map(({ id, uuid }) => ({ id, uuid })) };
   } catch (error) {
-    // The leader ends the whole job with it, so that no task waits for this one.
+    // The leader fails the whole job with this error, so that no task waits for this one.
     return { ...offer, problem: (error as Error).message };
   }
 }

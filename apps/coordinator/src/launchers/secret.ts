@@ -63,13 +63,13 @@ export function sharedSecret(file: string, isWriter: boolean): JobSecret {
       cause,
     });
   }
-  let mustRemove = isWriter;
+  let shouldRemove = isWriter;
   return {
     file,
     read,
     [Symbol.dispose]() {
-      if (!mustRemove) return;
-      mustRemove = false;
+      if (!shouldRemove) return;
+      shouldRemove = false;
       rmSync(file, { force: true });
       try {
         if (isNewFolder) rmdirSync(dirname(file));

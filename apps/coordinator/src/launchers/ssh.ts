@@ -11,8 +11,9 @@ import { newSecret, SECRET_VARIABLE } from './secret.ts';
 import { parseRendezvous, type TaskFlags } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
 
-// `--hosts` starts one task on each host. The standard input of a task is its lifeline: the first line holds the variables, with
-// the secret, and the end of the input stops the job. The kernel closes it even when this process is killed.
+// `--hosts` starts one task on each host and controls it through its standard input. The first line holds the
+// variables, with the secret, and the end of the input stops the job. The kernel closes the input even when this
+// process is killed.
 
 const OVER_SSH = 'CIRCLET_OVER_SSH';
 const FORCE = 'force';
@@ -35,7 +36,7 @@ export async function launchOverSsh({
   if (flags.standalone === true || flags.nodes !== undefined || flags.nodeRank !== undefined) {
     throw new UsageError('--hosts cannot be combined with --standalone, --nodes or --node-rank.');
   }
-  await Promise.all(hosts.map(mustRunCirclet));
+  await Promise.all(hosts.map(assertCircletRuns));
   const { host, port = randomInt(...PORTS) } = parseRendezvous(
     flags.rendezvous ?? (await hostNameOf(hosts[0] as string)),
   );
@@ -114,7 +115,7 @@ function sshArguments(target: string, args: readonly string[]): string[] {
 }
 
 /** Checks a host before any task starts, because the others would wait for it. @throws UsageError */
-async function mustRunCirclet(target: string): Promise<void> {
+async function assertCircletRuns(target: string): Promise<void> {
   const { stdout } = await run('ssh', sshArguments(target, ['--version'])).catch(
     (cause: Error & { stderr?: string }) => {
       throw new UsageError(

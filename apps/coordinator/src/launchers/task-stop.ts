@@ -15,6 +15,7 @@ export interface TaskStop extends Disposable {
   subscribe(handlers: StopHandlers): () => void;
 }
 
+/** Listens for this task's stop signals and for the library caller's abort. */
 export function watchForStop(caller?: Caller): TaskStop {
   const controller = new AbortController();
   let subscriber: StopHandlers | null = null;

@@ -4,7 +4,7 @@ import { UsageError } from '@circlet/common';
 import { MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { launcherHints } from './launchers.ts';
 
-/** The flags that say, or override, which task of a job this process is. */
+/** The flags that set or override this process's rank in a multi-node job. */
 export interface TaskFlags {
   readonly standalone?: boolean;
   readonly nodes?: string;
@@ -49,27 +49,34 @@ export function resolveTask(
     if (flags.nodes === undefined && flags.rendezvous === undefined) return null;
     throw new UsageError('--nodes and --rendezvous need --node-rank, because no launcher has set a rank.');
   }
-  const own = flags.nodeRank === undefined ? hint : undefined;
-  const launcher = own?.launcher ?? '--node-rank';
-  if (own !== undefined && own.problems.length > 0) {
+  const launcherHint = flags.nodeRank === undefined ? hint : undefined;
+  const launcher = launcherHint?.launcher ?? '--node-rank';
+  if (launcherHint !== undefined && launcherHint.problems.length > 0) {
     throw new UsageError(
-      `The variables of ${launcher} are invalid: ${own.problems.join('; ')}. Correct them, ${OR_ALONE}.`,
+      `The variables of ${launcher} are invalid: ${launcherHint.problems.join('; ')}. Correct them, ${OR_ALONE}.`,
     );
   }
-  const ownSize = launcher === 'Slurm' && isInSlurmShell(environment, hasTerminal) ? 1 : own?.worldSize;
-  const sizeText = flags.nodes ?? ownSize?.toString() ?? (environment['WORLD_SIZE'] || undefined);
+  const launcherSize = launcher === 'Slurm' && isInSlurmShell(environment, hasTerminal) ? 1 : launcherHint?.worldSize;
+  const sizeText = flags.nodes ?? launcherSize?.toString() ?? (environment['WORLD_SIZE'] || undefined);
   if (sizeText === undefined) {
     throw new UsageError(`${launcher} does not say how many tasks the job has. Pass --nodes=N, ${OR_ALONE}.`);
   }
   const size = wholeNumber('--nodes', sizeText, 1, MOST_WORKERS);
-  const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(own?.rank), 0, size - 1);
+  const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(launcherHint?.rank), 0, size - 1);
   // MASTER_PORT is left alone, because torchrun's own store listens on it.
-  const jobId = own === undefined ? '' : (own.jobId ?? environment['SLURM_JOB_ID'] ?? environment['MASTER_PORT'] ?? '');
+  const jobId =
+    launcherHint === undefined
+      ? ''
+      : (launcherHint.jobId ?? environment['SLURM_JOB_ID'] ?? environment['MASTER_PORT'] ?? '');
   const port =
     BASE_PORT + (jobId === '' ? 0 : 1 + (createHash('sha256').update(jobId).digest().readUInt32BE() % NUM_PORTS));
   if (flags.rendezvous !== undefined) return { launcher, rank, size, port, ...parseRendezvous(flags.rendezvous) };
-  if (size === 1 || own?.localSize === size) return { launcher, rank, size, port, host: LOOPBACK };
-  const named = [environment['MASTER_ADDR'], own?.meetingPoint, ...hints.map(({ meetingPoint }) => meetingPoint)];
+  if (size === 1 || launcherHint?.localSize === size) return { launcher, rank, size, port, host: LOOPBACK };
+  const named = [
+    environment['MASTER_ADDR'],
+    launcherHint?.meetingPoint,
+    ...hints.map(({ meetingPoint }) => meetingPoint),
+  ];
   const address = named.find((one) => one != null && one !== '');
   if (address == null) {
     throw new UsageError(

@@ -1,10 +1,11 @@
 import type { MembershipState, MemberState } from './state.ts';
 
+/** Names a worker in a message, such as `rank 1 (pid 512 on gpu-01)`. */
 export function describe({ rank, join }: MemberState): string {
   return `${rank < 0 ? 'a worker' : `rank ${rank}`} (pid ${join.pid} on ${join.host})`;
 }
 
-export function whereabouts({ hasTrained, step }: MembershipState): string {
+export function describeStep({ hasTrained, step }: MembershipState): string {
   return hasTrained ? ` in step ${step}` : ' before the first step';
 }
 

@@ -1,32 +1,32 @@
 import { workers } from './describe.ts';
 import { candidatesOf } from './forming.ts';
-import { agreedBy, type Decision, type Effect, isInGeneration, log, type MembershipState } from './state.ts';
+import { agreedPlan, type Decision, type Effect, isInGeneration, log, type MembershipState } from './state.ts';
 
-/** The generation ends after the step, all together: nothing is thrown away. */
+/** Asks all workers to end the generation after the current step, so that no work is lost. */
 export function drain(state: MembershipState, nowMs: number, reason: string): Decision {
   const { generation } = state;
-  const told = state.members
+  const messages = state.members
     .filter(isInGeneration)
     .map(({ id }): Effect => ({ kind: 'send', to: id, message: 'drain', body: { generation, reason } }));
   return {
     state: { ...state, phase: 'draining', sinceMs: nowMs, cause: reason },
-    effects: [...told, log('generation drained', { generation, reason })],
+    effects: [...messages, log('generation drained', { generation, reason })],
   };
 }
 
-/** Workers that wait are let in once the generation has trained for long enough. */
+/** Drains the generation to admit waiting workers, once it has trained for the minimum dwell time. */
 export function drainForNewcomers(state: MembershipState, nowMs: number): Decision {
   const { settings, stopping, phase, sinceMs } = state;
   const unchanged = { state, effects: [] };
   if (phase !== 'running' || stopping || settings.isFixed || nowMs - sinceMs < settings.dwellMs) return unchanged;
-  // What is left is to score and to write: there is no step after which it could end.
-  if (state.step >= (agreedBy(state)?.totalSteps ?? Infinity)) return unchanged;
-  const room = settings.maxWorkers - state.members.filter(isInGeneration).length;
-  const numNew = Math.min(room, candidatesOf(state, nowMs).length);
+  // After the last step only evaluation and saving remain, so there is no step to drain after.
+  if (state.step >= (agreedPlan(state)?.totalSteps ?? Infinity)) return unchanged;
+  const numFreeRanks = settings.maxWorkers - state.members.filter(isInGeneration).length;
+  const numNew = Math.min(numFreeRanks, candidatesOf(state, nowMs).length);
   return numNew > 0 ? drain(state, nowMs, `${workers(numNew)} more`) : unchanged;
 }
 
-/** Whoever could take part and finds no room waits as a spare, which is told once. */
+/** Keeps workers beyond the maximum as spares, and logs each of them once. */
 export function keepSpares(state: MembershipState): Decision {
   const { settings, phase, members } = state;
   const isFull = members.filter(isInGeneration).length >= settings.maxWorkers;

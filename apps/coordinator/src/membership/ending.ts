@@ -11,7 +11,7 @@ import {
   type Outcome,
 } from './state.ts';
 
-/** Ends the run: everybody but the culprit is told why. */
+/** Ends the run, and sends the reason to every unfinished worker except `culprit`. */
 export function end(state: MembershipState, outcome: Outcome, reason: string, culprit?: string): Decision {
   const others = state.members.filter((member) => member.id !== culprit && member.finished === null);
   return {
@@ -23,13 +23,13 @@ export function end(state: MembershipState, outcome: Outcome, reason: string, cu
   };
 }
 
-/** The run cannot go on. The sentence says how it can be gone on with. */
+/** Ends the run as failed, with a message that says how to resume it. */
 export function fail(state: MembershipState, code: string, message: string, culprit?: string): Decision {
   const text = withResumeHint(message, state);
   return end(state, { kind: 'failed', code, userError: false, message: text }, text, culprit);
 }
 
-/** The last failure as what ends the run, with what came on top of it. */
+/** Returns the last failure with `more` appended, as the error that ends the run. */
 export function failureWith({ lastFailure }: MembershipState, more: string): Failure {
   const { code, message } = lastFailure ?? {
     code: 'CIRCLET_COORDINATOR_WORKER_LOST',
@@ -38,7 +38,10 @@ export function failureWith({ lastFailure }: MembershipState, more: string): Fai
   return { code, message: `${message}; ${more}` };
 }
 
-/** A stop is a request to the workers once they train: their vote makes all of them stop after the same step. */
+/**
+ * Handles a stop request. Workers that are training agree on it through their commit flags, and stop after the same
+ * step.
+ */
 export function onStop(state: MembershipState, reason: string): Decision {
   if (!state.hasTrained) {
     return end(state, { kind: 'cancelled', reason }, reason);
@@ -49,18 +52,18 @@ export function onStop(state: MembershipState, reason: string): Decision {
   const stopping = { ...state, stopping: true, cause: reason };
   return {
     state: stopping,
-    // Of a generation that is being formed, the members are told when it begins.
-    effects: [...(isTraining(state) ? toldToStop(stopping) : []), log('stopping after this step', { reason })],
+    // The members of a generation that is still forming get the request when it starts.
+    effects: [...(isTraining(state) ? stopMessages(stopping) : []), log('stopping after this step', { reason })],
   };
 }
 
-export function toldToStop({ members, cause }: MembershipState): Effect[] {
+export function stopMessages({ members, cause }: MembershipState): Effect[] {
   return members
     .filter(isInGeneration)
     .map(({ id }): Effect => ({ kind: 'send', to: id, message: 'stop', body: { reason: cause } }));
 }
 
-/** All members of a generation end together: whoever of them is still here has to have said so. */
+/** Ends the run once every remaining member of the generation has reported that it has finished. */
 export function concludeIfFinished(state: MembershipState): Decision {
   const ends = state.members.flatMap(({ finished }) => (finished === null ? [] : [finished]));
   const isTraining = state.members.some(isInGeneration);
@@ -69,7 +72,7 @@ export function concludeIfFinished(state: MembershipState): Decision {
     return { state, effects: [] };
   }
   const writer = ends.find(({ modelPath }) => modelPath !== '') ?? first;
-  // Each rank has met the broken images of its own shards; one of them may have met the same image as another.
+  // Each rank lists the corrupt images of its own micro-batches, and two ranks may list the same image.
   const skippedImages = [...new Set(ends.flatMap((end: ControlBodies['finished']) => end.skippedImages))].sort();
   const finished = { ...writer, skippedImages };
   const { givenUp } = state;

@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
-import { asideUntilMs, placeOf } from './health.ts';
-import { placed } from './places.ts';
+import { asideUntilMs, placeOf } from './quarantine.ts';
+import { assignRanks } from './sharded-head.ts';
 import {
   andThen,
   type Decision,
@@ -13,12 +13,14 @@ import {
   type MemberState,
 } from './state.ts';
 
-/** A worker that can take part in the next generation, and where it stands. */
+/** A worker that can join the next generation. Its `standing` holds its step and whether it has weights. */
 type Candidate = MemberState & { readonly standing: NonNullable<MemberState['standing']> };
 
-/** Workers that could take part in the next generation, those first that have been in the last, by their ranks. */
+/**
+ * Lists the workers that can join the next generation. Those with weights come first, then by rank, slot and arrival.
+ */
 export function candidatesOf(state: MembershipState, nowMs: number): Candidate[] {
-  const able = state.members
+  const eligible = state.members
     .filter(isCandidate)
     .filter((member) => !member.isLeaving && !member.isAway && !isAside(state, member, nowMs));
   const orderOf = (member: Candidate, arrival: number): number[] => [
@@ -27,21 +29,21 @@ export function candidatesOf(state: MembershipState, nowMs: number): Candidate[]
     member.join.slot < 0 ? Infinity : member.join.slot,
     arrival,
   ];
-  return able
+  return eligible
     .map((member, arrival) => ({ member, order: orderOf(member, arrival) }))
     .sort((a, b) => compare(a.order, b.order))
     .map(({ member }) => member);
 }
 
-/** Whether a worker, or a new one of a place that fails again and again, is left out for now. */
+/** Returns whether a worker is quarantined, either itself or as a new worker on a slot or host that keeps failing. */
 export function isAside({ health }: MembershipState, member: MemberState, nowMs: number): boolean {
-  const { asideUntilMs: ownMs, hasTrained, join } = member;
-  return nowMs < (hasTrained ? ownMs : Math.max(ownMs, asideUntilMs(health, placeOf(join))));
+  const { asideUntilMs: workerUntilMs, hasTrained, join } = member;
+  return nowMs < (hasTrained ? workerUntilMs : Math.max(workerUntilMs, asideUntilMs(health, placeOf(join))));
 }
 
 /**
- * Prepares the next generation from whoever is there, once everybody of the last one has left it or is lost. The first waits for
- * all workers of the run.
+ * Forms the next generation (a process group with fixed members) once every member of the last one has left it or is
+ * lost. The first generation waits for all of the run's workers.
  */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
   const { settings } = state;
@@ -49,40 +51,45 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   if (!isBetween || state.members.some((member) => isInGeneration(member) || isAwaited(member))) {
     return { state, effects: [] };
   }
-  // Whoever has finished has seen everybody come to the end: the others were only held up on their way out.
+  // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
   const chosen = candidatesOf(state, nowMs).slice(0, settings.maxWorkers);
   const leaving = state.members.filter(({ isLeaving, standing }) => isLeaving && standing !== null);
-  // To save before a stop, one is enough, unless each has class weights that no other has.
-  const fewest = state.stopping && !settings.isFixed ? 1 : settings.minWorkers;
-  const required = state.hasTrained ? fewest : settings.numWorkers;
+  // One worker can save the checkpoint before a stop, unless the head is sharded.
+  const minWorkersNow = state.stopping && !settings.isFixed ? 1 : settings.minWorkers;
+  const required = state.hasTrained ? minWorkersNow : settings.numWorkers;
   if (chosen.length >= required) {
-    return andThen(released(state, leaving), (next) => prepare(next, nowMs, chosen));
+    return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
   }
   if (!state.hasTrained && leaving.length > 0) {
-    // Nobody starts a worker of this host again before the run has begun.
-    const isMissed = settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
-    return isMissed
+    // A local worker that leaves before training has started is not restarted.
+    const isIrreplaceable = settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
+    return isIrreplaceable
       ? onStop(state, 'a worker was asked to leave, and without it there are too few')
-      : released({ ...state, phase: 'forming' }, leaving);
+      : release({ ...state, phase: 'forming' }, leaving);
   }
-  // Whoever was to leave stays to save what there is.
+  // Too few workers would remain, so those that were asked to leave stay to save a checkpoint.
   const savers = [...chosen, ...leaving].filter(isCandidate);
-  const isLeft = leaving.some(({ standing }) => standing?.hasState === true);
-  if (state.hasTrained && settings.isFixed && savers.length < settings.numWorkers && (isLeft || state.stopping)) {
+  const leaverHasWeights = leaving.some(({ standing }) => standing?.hasState === true);
+  if (
+    state.hasTrained &&
+    settings.isFixed &&
+    savers.length < settings.numWorkers &&
+    (leaverHasWeights || state.stopping)
+  ) {
     const { code, message } = failureWith(
       state,
       'a worker was asked to stop before another had received its class weights',
     );
     return fail(state, code, message);
   }
-  return state.hasTrained && isLeft
+  return state.hasTrained && leaverHasWeights
     ? prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, savers)
     : { state: { ...state, phase: 'forming' }, effects: [] };
 }
 
-/** Lets workers go that were asked to. */
-export function released(state: MembershipState, leaving: readonly MemberState[]): Decision {
+/** Releases workers that were asked to leave. */
+export function release(state: MembershipState, leaving: readonly MemberState[]): Decision {
   const ids = leaving.map(({ id }) => id);
   const members = state.members.filter(({ id }) => !ids.includes(id));
   return {
@@ -97,14 +104,15 @@ export function released(state: MembershipState, leaving: readonly MemberState[]
   };
 }
 
+/** Assigns ranks, and chooses the rank whose weights the lagging ones copy, or else a checkpoint. */
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
   const { isFixed, numWorkers } = state.settings;
   const generation = state.generation + 1;
   // After re-sharding, the ranks of the last generation no longer fit.
   const keepsRanks = isFixed && (state.prepared?.members.length ?? numWorkers) === numWorkers;
-  const chosen = keepsRanks ? placed(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
-  const receivers = behind(chosen);
-  // Nobody has a copy of another's class weights.
+  const chosen = keepsRanks ? assignRanks(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
+  const receivers = laggingRanks(chosen);
+  // With a sharded head no rank has another's class weights, so all must restore a checkpoint.
   const source = isFixed && receivers.length > 0 ? -1 : sourceOf(chosen);
   const { step, batches } = chosen[source]?.standing ?? { step: 0, batches: 0 };
   const record = {
@@ -132,7 +140,8 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   return {
     state: { ...state, phase: 'preparing', generation, prepared: record, members, sinceMs: nowMs },
     effects: [
-      // On the disk before this state is: whoever takes over while it is prepared does not ask for it again.
+      // The ledger is written before this state, because a coordinator that takes over will not ask for these steps
+      // again.
       ...(standing === undefined ? [] : [{ kind: 'account', standing } as const, { kind: 'record' } as const]),
       ...chosen.map(({ id }, rank): Effect => ({
         kind: 'send',
@@ -140,12 +149,12 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
         message: 'prepare',
         body: { ...record, rank },
       })),
-      log('generation formed', { generation, workers: chosen.length, reason: whyFormed(state, record) }),
+      log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, record) }),
     ],
   };
 }
 
-function whyFormed(
+function formationReason(
   { cause, hasTrained }: MembershipState,
   { source, resumePath }: Pick<ControlBodies['prepare'], 'source' | 'resumePath'>,
 ): string {
@@ -157,7 +166,7 @@ function whyFormed(
   );
 }
 
-/** Could take part as soon as it is back. */
+/** Returns whether a disconnected worker could join the next generation as soon as it reconnects. */
 function isAwaited({ isAway, standing, finished }: MemberState): boolean {
   return isAway && standing !== null && finished === null;
 }
@@ -166,19 +175,21 @@ function isCandidate(member: MemberState): member is Candidate {
   return member.standing !== null && member.finished === null;
 }
 
-/** The run's own, of which the newest that is whole is meant, or those that it went on from. */
+/**
+ * Returns the run's own checkpoint folder, whose newest complete checkpoint is used, or else the one it resumed from.
+ */
 function checkpointsOf({ lastCheckpoint, settings }: MembershipState): string {
   return lastCheckpoint === null ? settings.resumePath : dirname(lastCheckpoint);
 }
 
-/** The rank that has got furthest; −1 when nobody has weights. */
+/** Returns the rank that has trained furthest, or −1 when no rank has weights. */
 function sourceOf(chosen: readonly Candidate[]): number {
   const furthest = Math.max(...chosen.map(({ standing }) => (standing.hasState ? standing.batches : -1)));
   return chosen.findIndex(({ standing }) => standing.hasState && standing.batches === furthest);
 }
 
-/** The ranks that are not where the furthest is. */
-function behind(chosen: readonly Candidate[]): number[] {
+/** Returns the ranks that lack the weights of the furthest rank. */
+function laggingRanks(chosen: readonly Candidate[]): number[] {
   const furthest = chosen[sourceOf(chosen)]?.standing;
   return chosen.flatMap(({ standing: { hasState, step, batches } }, rank) =>
     hasState && step === furthest?.step && batches === furthest.batches ? [] : [rank],
@@ -188,4 +199,22 @@ function behind(chosen: readonly Candidate[]): number[] {
 function compare(a: readonly number[], b: readonly number[]): number {
   const at = a.findIndex((value, index) => value !== b[index]);
   return at < 0 || (a[at] as number) < (b[at] as number) ? -1 : 1;
+}
+
+export interface WorkerCount {
+  /** The number of workers present, including those that are still starting or may reconnect. */
+  readonly numHere: number;
+  readonly isEnough: boolean;
+}
+
+/** Counts the workers, and checks whether they and those about to be restarted reach the minimum. */
+export function countWorkers(state: MembershipState, nowMs: number): WorkerCount {
+  const { settings, health } = state;
+  const present = state.members.filter(
+    (member) => !member.isLeaving && member.finished === null && !isAside(state, member, nowMs),
+  );
+  const restarting = state.restarts.filter(
+    ({ slot, atMs }) => nowMs >= asideUntilMs(health, placeOf({ slot, host: '' })) && nowMs - atMs < settings.waitMs,
+  );
+  return { numHere: present.length, isEnough: present.length + restarting.length >= settings.minWorkers };
 }

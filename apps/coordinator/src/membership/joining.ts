@@ -1,26 +1,28 @@
-import type { ControlBodies } from '@circlet/protocol';
-import { ifAlike } from './arithmetic.ts';
+import { type ControlBodies, differingArithmetic } from '@circlet/protocol';
 import { deviceMismatch, settlePrecision } from './devices.ts';
 import { drain, drainForNewcomers } from './draining.ts';
 import { onStop } from './ending.ts';
-import { candidatesOf, formIfPossible, released } from './forming.ts';
-import { placeOf } from './health.ts';
+import { candidatesOf, formIfPossible, release } from './forming.ts';
+import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
-import { placed } from './places.ts';
-import { withFixedSize } from './sharded-head.ts';
+import { assignRanks, withFixedSize } from './sharded-head.ts';
 import {
+  andThen,
   type Decision,
   type Effect,
   isInGeneration,
   log,
   type MembershipState,
   type MemberState,
-  andThen,
   withMember,
+  withoutMember,
 } from './state.ts';
 import { peerTimeoutMs } from './timeouts.ts';
 
-/** Takes a worker in, or says by name why not. It builds its data and programs before it can take part. */
+/**
+ * Admits a worker, or refuses it with an error code. An admitted worker still has to open its data and compile its
+ * graphs.
+ */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
   const { settings } = state;
   if (join.circletVersion !== settings.circletVersion) {
@@ -82,10 +84,10 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
     to: id,
     message: 'welcome',
     body: {
-      ...placeAhead(state, join),
+      ...predictRank(state, join),
       ...{ job, recipe, runDirectory, numShards, trace },
       dataPath: '',
-      // A secret, which is filled in where it is sent.
+      // The token is a secret, so it is filled in only when the message is sent.
       memberToken: '',
       coordinatorWaitSeconds: coordinatorWaitMs / 1000,
       peerTimeoutMs: peerTimeoutMs(state.settings),
@@ -93,8 +95,8 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
   };
 }
 
-/** Rank and number of workers that the next generation will probably give it. */
-function placeAhead(
+/** Predicts the rank and world size that the worker will get in the next generation. */
+function predictRank(
   { settings, members, hasTrained }: MembershipState,
   join: ControlBodies['join'],
 ): Pick<ControlBodies['welcome'], 'rank' | 'worldSize'> {
@@ -103,14 +105,14 @@ function placeAhead(
   if (!hasTrained) return { rank: Math.min(slot < 0 ? members.length : slot, numWorkers - 1), worldSize: numWorkers };
   if (isFixed) {
     const newcomer = { rank: -1, join };
-    const rank = placed([...members, newcomer], numWorkers).indexOf(newcomer);
+    const rank = assignRanks([...members, newcomer], numWorkers).indexOf(newcomer);
     return { rank: rank < 0 ? numWorkers - 1 : rank, worldSize: numWorkers };
   }
   const worldSize = Math.min(maxWorkers, members.length + 1);
   return { rank: worldSize - 1, worldSize };
 }
 
-/** The same slot or process: its old connection is over, even if nobody has noticed. */
+/** Returns whether two joins come from the same slot or process, whose old connection must then be dead. */
 function isSameWorker(a: ControlBodies['join'], b: ControlBodies['join']): boolean {
   return placeOf(a) === placeOf(b) && (a.slot >= 0 || a.instance === b.instance);
 }
@@ -131,20 +133,20 @@ function refuse(
   };
 }
 
-/** A worker has left its generation, or comes from none: it can take part in the next. */
+/** Handles a worker that is available for the next generation, because it is new or has left its last one. */
 export function onAvailable(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
-  said: ControlBodies['available'],
+  report: ControlBodies['available'],
 ): Decision {
   const expected = member.rank < 0 ? 0 : state.generation;
-  if (said.generation !== expected) {
+  if (report.generation !== expected) {
     return { state, effects: [] };
   }
-  const standing = { ...said, hasState: said.hasState && !member.isOutdated };
-  return ifAlike(state, member, standing, (alike) =>
-    andThen(fixIfSharded(alike, said), (next) => takenIn(next, member, nowMs, standing)),
+  const standing = { ...report, hasState: report.hasState && !member.isOutdated };
+  return checkNumerics(state, member, standing, (alike) =>
+    andThen(fixIfSharded(alike, report), (next) => onCandidate(next, member, nowMs, standing)),
   );
 }
 
@@ -159,50 +161,82 @@ function fixIfSharded(state: MembershipState, { shardedHead }: ControlBodies['av
   };
 }
 
-function takenIn(
+function onCandidate(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
   standing: ControlBodies['available'],
 ): Decision {
   const step = standing.hasState ? Math.max(state.step, standing.step) : state.step;
-  const heard = withMember({ ...state, step }, { ...member, standing, ready: null, hasSettled: false });
+  const updated = withMember({ ...state, step }, { ...member, standing, ready: null, hasSettled: false });
   switch (state.phase) {
     case 'forming':
     case 'draining':
-      return formIfPossible(heard, nowMs);
+      return formIfPossible(updated, nowMs);
     case 'running':
-      // Of the generation that trains, nobody comes out alone unless it is broken for all.
+      // A member leaves a running generation only if the process group has failed for all.
       return member.rank < 0
-        ? drainForNewcomers(heard, nowMs)
-        : abandon(heard, nowMs, `rank ${member.rank} has left the generation`);
+        ? drainForNewcomers(updated, nowMs)
+        : abandon(updated, nowMs, `rank ${member.rank} has left the generation`);
     default:
-      return { state: heard, effects: [] };
+      return { state: updated, effects: [] };
   }
 }
 
-/** Without a rollback, if the others can do without it; else the run stops, with a checkpoint. */
+/** Lets a worker leave without a rollback if the others can continue. Otherwise the run stops with a checkpoint. */
 export function onLeaving(state: MembershipState, member: MemberState, nowMs: number, reason: string): Decision {
   const { rank, join } = member;
-  const told: Decision = {
+  const marked: Decision = {
     state: withMember(state, { ...member, isLeaving: true }),
     effects: [log('worker asked to leave', { rank, host: join.host, pid: join.pid, reason })],
   };
-  // Without weights nobody needs it, but a run of this host that has not begun would wait for it for ever.
+  // A worker without weights can leave at once, but a launch that has not started would wait for it forever.
   if (!isInGeneration(member) && member.standing?.hasState !== true) {
     if (!state.hasTrained && state.settings.restartsWorkers && join.slot >= 0) {
-      return andThen(told, (next) => onStop(next, `${reason}, and without that worker there are too few`));
+      return andThen(marked, (next) => onStop(next, `${reason}, and without that worker there are too few`));
     }
-    return andThen(told, (next) => released(next, [member]));
+    return andThen(marked, (next) => release(next, [member]));
   }
-  return state.phase === 'running' ? andThen(told, (next) => letGo(next, nowMs, reason)) : told;
+  return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }
 
-/** The generation that runs has members that were asked to go. */
-export function letGo(state: MembershipState, nowMs: number, reason: string): Decision {
+/** Drains a running generation whose members were asked to leave, or stops the run if too few would remain. */
+export function drainForLeavers(state: MembershipState, nowMs: number, reason: string): Decision {
   const staying = state.members.filter((member) => isInGeneration(member) && !member.isLeaving).length;
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;
   return isEnough && !state.settings.isFixed
     ? drain(state, nowMs, 'a worker was asked to leave')
     : onStop(state, `${reason}, and without that worker there are too few`);
+}
+
+/**
+ * Checks that a worker's numerics (CPU, libraries, threads) match those of the first worker. Only deterministic mode
+ * reports them. A worker that differs is refused, because its results would differ in the last bit.
+ *
+ * @param next - Continues with a worker that matches.
+ */
+function checkNumerics(
+  state: MembershipState,
+  member: MemberState,
+  { arithmetic }: Pick<ControlBodies['available'], 'arithmetic'>,
+  next: (state: MembershipState) => Decision,
+): Decision {
+  if (arithmetic.length === 0) return next(state);
+  const { id, join } = member;
+  const { arithmetic: first } = state;
+  if (first === null) return next({ ...state, arithmetic: { host: join.host, lines: arithmetic } });
+  const differing = differingArithmetic(arithmetic, first.lines, [`on ${join.host}`, `on ${first.host}`]);
+  if (differing.length === 0) return next(state);
+  const { host, pid } = join;
+  const code = 'CIRCLET_COORDINATOR_HOSTS_DIFFER';
+  const message =
+    `the recipe is deterministic, but the hosts' numerics differ: ${differing.join('; ')}. ` +
+    'Use hosts of one kind, or set deterministic to false';
+  return {
+    state: withoutMember(state, id),
+    effects: [
+      { kind: 'send', to: id, message: 'refused', body: { code, message } },
+      log('worker refused', { host, pid, code, reason: message }),
+    ],
+  };
 }

@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { end, toldToStop } from './ending.ts';
-import { letGo } from './joining.ts';
+import { end, stopMessages } from './ending.ts';
+import { drainForLeavers } from './joining.ts';
 import { abandon } from './losing.ts';
 import {
   type Decision,
@@ -14,7 +14,7 @@ import {
   withoutMember,
 } from './state.ts';
 
-/** Commits a generation when all of its members are ready for the same. */
+/** Commits the generation once all members are ready and agree on the data, the step and the compiled graphs. */
 export function onReady(
   state: MembershipState,
   member: MemberState,
@@ -24,53 +24,55 @@ export function onReady(
   if (state.phase !== 'preparing' || ready.generation !== state.generation || !isInGeneration(member)) {
     return { state, effects: [] };
   }
-  const heard = withMember(state, { ...member, ready, isOutdated: false });
-  const ranks = heard.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
+  const updated = withMember(state, { ...member, ready, isOutdated: false });
+  const ranks = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
   if (ranks.some((other) => other.ready === null)) {
-    return { state: heard, effects: [] };
+    return { state: updated, effects: [] };
   }
   const [first, ...others] = ranks as [MemberState, ...MemberState[]];
   for (const other of others) {
     const difference = differenceOf(first, other);
-    if (difference !== null) return onDifference(heard, nowMs, first, other, difference);
+    if (difference !== null) return onDifference(updated, nowMs, first, other, difference);
   }
-  return commit(heard, nowMs, ranks);
+  return commit(updated, nowMs, ranks);
 }
 
 function commit(state: MembershipState, nowMs: number, ranks: readonly MemberState[]): Decision {
   const { generation, hasTrained } = state;
   const members = state.members.map((member) =>
-    isInGeneration(member) ? { ...member, hasTrained: true } : outdated(member),
+    isInGeneration(member) ? { ...member, hasTrained: true } : markOutdated(member),
   );
-  // Behind the last one where all went back to a checkpoint.
+  // The step goes backwards if all workers have restored a checkpoint.
   const step = ranks[0]?.ready?.firstStep ?? state.step;
   const running: MembershipState = {
     ...state,
     ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs, blamed: null },
   };
-  const facts = { workers: ranks.length };
+  const fields = { workers: ranks.length };
   const reason = 'all workers are ready and agree';
   const committed: Decision = {
     state: running,
     effects: [
       ...ranks.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'commit', body: { generation } })),
       hasTrained
-        ? log('generation committed', { generation, ...facts, step: ranks[0]?.ready?.firstStep, reason })
-        : log('training started', { ...facts, reason }),
-      ...(state.stopping ? toldToStop(running) : []),
+        ? log('generation committed', { generation, ...fields, step: ranks[0]?.ready?.firstStep, reason })
+        : log('training started', { ...fields, reason }),
+      ...(state.stopping ? stopMessages(running) : []),
     ],
   };
-  const isLeft = !state.stopping && ranks.some(({ isLeaving }) => isLeaving);
-  return isLeft ? andThen(committed, (next) => letGo(next, nowMs, 'a worker was asked to leave')) : committed;
+  const hasLeaver = !state.stopping && ranks.some(({ isLeaving }) => isLeaving);
+  return hasLeaver
+    ? andThen(committed, (next) => drainForLeavers(next, nowMs, 'a worker was asked to leave'))
+    : committed;
 }
 
-/** Of one that training goes on without: should all others be lost, the last checkpoint is to be gone on from, not its old weights. */
-function outdated(member: MemberState): MemberState {
+/** Marks the weights of a worker outside the generation as stale, so that a checkpoint is preferred to them. */
+function markOutdated(member: MemberState): MemberState {
   if (member.standing?.hasState !== true) return member;
   return { ...member, isOutdated: true, standing: { ...member.standing, hasState: false } };
 }
 
-/** Workers that have been training together cannot differ; a new one that does has no place among them. */
+/** Refuses a new worker whose plan differs from the others'. Before the first step, a difference ends the run. */
 function onDifference(
   state: MembershipState,
   nowMs: number,
@@ -80,15 +82,15 @@ function onDifference(
 ): Decision {
   const code = 'CIRCLET_COORDINATOR_PLANS_DIFFER';
   const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
-  const odd = [other, first].find(({ hasTrained }) => !hasTrained);
-  if (!state.hasTrained || odd === undefined) {
+  const newcomer = [other, first].find(({ hasTrained }) => !hasTrained);
+  if (!state.hasTrained || newcomer === undefined) {
     return end(state, { kind: 'failed', code, userError: true, message }, message);
   }
-  const { host, pid } = odd.join;
+  const { host, pid } = newcomer.join;
   const refused: Decision = {
-    state: withoutMember(state, odd.id),
+    state: withoutMember(state, newcomer.id),
     effects: [
-      { kind: 'send', to: odd.id, message: 'refused', body: { code, message } },
+      { kind: 'send', to: newcomer.id, message: 'refused', body: { code, message } },
       log('worker refused', { host, pid, code, reason: message }),
     ],
   };

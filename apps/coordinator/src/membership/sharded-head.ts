@@ -1,4 +1,4 @@
-import { type Decision, log, type MembershipSettings, type MembershipState } from './state.ts';
+import { type Decision, log, type MembershipSettings, type MembershipState, type MemberState } from './state.ts';
 
 /**
  * Holds a run with a sharded head at `numWorkers`. Every rank has class weights that no other has, so all of them are needed, and a
@@ -29,4 +29,22 @@ export function reshard(state: MembershipState, numHere: number): Decision {
     state: { ...state, members, settings: withFixedSize(settings, numHere), tooFewSinceMs: null },
     effects: [log('head resharded', { workers: numHere, before: settings.numWorkers, reason })],
   };
+}
+
+/**
+ * Orders members by rank for a sharded head. A member keeps its rank, and a new one takes a free rank, preferably its
+ * slot's number. A rank without a member is undefined.
+ */
+export function assignRanks<M extends Pick<MemberState, 'rank' | 'join'>>(
+  members: readonly M[],
+  worldSize: number,
+): (M | undefined)[] {
+  const byRank = Array.from({ length: worldSize }, (_, rank) => members.find((member) => member.rank === rank));
+  for (const member of members.filter(({ rank }) => rank < 0)) {
+    const { slot } = member.join;
+    const isSlotFree = slot >= 0 && slot < worldSize && byRank[slot] === undefined;
+    const free = isSlotFree ? slot : byRank.indexOf(undefined);
+    if (free >= 0) byRank[free] = member;
+  }
+  return byRank;
 }

@@ -1,36 +1,36 @@
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
-import type { Health } from './health.ts';
+import type { FailureRecord } from './quarantine.ts';
 
-/** One connected worker, from its Join on. */
+/** The coordinator's record of one worker, from its join on. */
 export interface MemberState {
-  /** Identity of its connection. */
+  /** The identity of the worker's connection. */
   readonly id: string;
-  /** In the generation that is prepared or runs, or in the one just left; −1: in none so far. */
+  /** The worker's rank in the current generation or the one that it has just left, or −1. */
   readonly rank: number;
   readonly join: ControlBodies['join'];
-  /** Where it says it stands, from when it can take part in the next generation until it is asked to. */
+  /** The worker's step and whether it has weights. It is set only while the worker waits for the next generation. */
   readonly standing: ControlBodies['available'] | null;
-  /** Its answer to the last Prepare. */
+  /** The worker's answer to the last `prepare` message. */
   readonly ready: ControlBodies['ready'] | null;
   readonly finished: ControlBodies['finished'] | null;
   /** Whether it has been a member of a generation that trained. */
   readonly hasTrained: boolean;
-  /** Training has gone on without it: whatever it says, its weights are not the run's until it has been ready for a generation again. */
+  /** Whether training has continued without the worker. Its weights then count as stale until it joins a generation. */
   readonly isOutdated: boolean;
-  /** It takes part in no generation before this time: others cannot reach it. */
+  /** The end of the worker's quarantine, which it gets when the others cannot reach it. */
   readonly asideUntilMs: number;
-  /** It was asked to go. */
+  /** Whether the worker was asked to leave. */
   readonly isLeaving: boolean;
-  /** Whether it has told everything of the steps before a checkpoint and waits until that is recorded. */
+  /** Whether the worker has reported all steps before a checkpoint, and waits for the ledger to be flushed. */
   readonly hasSettled: boolean;
-  /** What it does, as its heartbeats say. */
+  /** The worker's current phase, from its last heartbeat. */
   readonly activity: string;
   readonly lastBeatMs: number;
-  /** Up to which number it has been heard of what it keeps until then. */
+  /** The sequence number of the last message received from the worker, which resends unacknowledged ones. */
   readonly heard: number;
-  /** It has no connection: it or the coordinator is cut off, or it has not come back to a new coordinator yet. */
+  /** Whether the worker is disconnected, because of the network or because it has not yet reached a new coordinator. */
   readonly isAway: boolean;
-  /** When its connection began or, of one that is away, ended. */
+  /** When the worker connected or, if it is away, disconnected. */
   readonly connectionMs: number;
 }
 
@@ -41,20 +41,23 @@ export interface MemberState {
  */
 export type Phase = 'forming' | 'preparing' | 'running' | 'draining' | 'ended';
 
-/** What the coordinator knows of who takes part. Plain data: the whole decision logic is `step(state, event)`. */
+/**
+ * The state of elastic training. A run is a sequence of generations, each a process group with fixed members. This is
+ * plain data that is saved for failover, and `step(state, event)` makes all decisions.
+ */
 export interface MembershipState {
   readonly phase: Phase;
   readonly settings: MembershipSettings;
-  /** The last one prepared; it only grows. 0: none yet. */
+  /** The number of the last generation that was prepared, or 0. It only grows. */
   readonly generation: number;
-  /** What its members were asked for; null: none yet. */
+  /** The last `prepare` message, or null before the first. */
   readonly prepared: Omit<ControlBodies['prepare'], 'rank'> | null;
-  /** Up to where the ledger was on the disk when all ranks had last settled; null: they have not. */
+  /** The ledger's position on disk at the last checkpoint barrier, or null before the first. */
   readonly recorded: ControlBodies['recorded'] | null;
   readonly members: readonly MemberState[];
   /** Whether a generation has begun to train. */
   readonly hasTrained: boolean;
-  /** Steps that are applied: the most that a worker has reported since the last generation began. */
+  /** The number of applied steps: the highest that a worker has reported since the last generation started. */
   readonly step: number;
   readonly lastCheckpoint: string | null;
   readonly stopping: boolean;
@@ -64,27 +67,29 @@ export interface MembershipState {
   readonly cause: string;
   /** The failure that ends the run if it cannot go on. */
   readonly lastFailure: Failure | null;
-  /** As what the run ends when whoever is left has saved; null: it has not been given up. */
+  /** The error to end with once the remaining workers have saved a checkpoint, or null. */
   readonly givenUp: Failure | null;
-  /** Failures of hosts and slots, and until when they are set aside. */
-  readonly health: readonly Health[];
-  /** Workers of this host to be started again. */
+  /** The failures and quarantines of hosts and slots. */
+  readonly health: readonly FailureRecord[];
+  /** The scheduled restarts of local workers. */
   readonly restarts: readonly Restart[];
-  /** Slots whose workers were lost before anything was trained: each is started once more, then there is something to be looked at. */
+  /**
+   * The slots whose workers were lost before training started. Each is restarted once, and a second loss ends the run.
+   */
   readonly lostAtStart: readonly number[];
-  /** Workers that wait because the generation has no room. */
+  /** The ids of workers that wait because the generation is full. */
   readonly spares: readonly string[];
-  /** Slots whose workers were let go, until their processes have ended. */
+  /** The slots of released workers whose processes have not exited yet. */
   readonly letGo: readonly number[];
-  /** Whom members blamed when the last generations could not form, and how often in a row. */
+  /** The worker that the others could not reach while forming a generation, and how many times in a row. */
   readonly blamed: { readonly id: string; readonly times: number } | null;
-  /** The step at which workers last waited for each other in vain, and how often in a row; null: at none. */
+  /** The step that last hung without a late rank, and how many times in a row. */
   readonly standstill: { readonly step: number; readonly times: number } | null;
-  /** Since when there have been too few workers, those on their way included; null: there are enough. */
+  /** Since when there have been too few workers, counting those being restarted. It is null while there are enough. */
   readonly tooFewSinceMs: number | null;
-  /** How the run has ended, and what its workers are told of it. */
+  /** The run's outcome, and the reason that its workers are sent. */
   readonly ended: { readonly outcome: Outcome; readonly reason: string } | null;
-  /** How all workers compute; null: nobody has said, or the recipe is not deterministic. */
+  /** The numerics that all workers must share. It is null until one reports them, and outside deterministic mode. */
   readonly arithmetic: Arithmetic | null;
 }
 
@@ -96,32 +101,33 @@ export interface Failure {
 export interface Restart {
   readonly slot: number;
   readonly atMs: number;
-  /** Its process is on its way and has not joined yet. */
+  /** Whether the process has been started and has not joined yet. */
   readonly isStarted: boolean;
   readonly reason: string;
 }
 
 export interface MembershipSettings {
-  /** Workers that the first generation waits for. */
+  /** The number of workers that the first generation waits for. */
   readonly numWorkers: number;
-  /** Later ones form with so many at least. */
+  /** The minimum size of later generations. */
   readonly minWorkers: number;
   /** Workers beyond these wait as spares. */
   readonly maxWorkers: number;
-  /** A generation trains for so long before it makes room for new workers. */
+  /** A generation trains for at least this long before it is drained to admit new workers. */
   readonly dwellMs: number;
   /** How long the run waits with fewer than `minWorkers` before it ends. */
   readonly waitMs: number;
-  /** Failures of one host or slot within ten minutes that set it aside for five; 0: none do. Default 3. */
+  /** This many failures within ten minutes quarantine a host or slot for five. The default is 3, and 0 turns it off. */
   readonly mostFailures?: number;
   /**
-   * Whether each rank holds what no other has (a sharded head). Whoever stays keeps its rank, and when one is lost all go back to the
-   * last checkpoint. The size changes only by re-sharding, when no replacement has come within `waitMs`.
+   * Whether the head is sharded, so that each rank has class weights that no other has. Workers then keep their ranks,
+   * and all restore the last checkpoint when one is lost. The size changes only by re-sharding, when no replacement has
+   * come within `waitMs`.
    */
   readonly isFixed: boolean;
   /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
   readonly minReshardWorkers?: number;
-  /** Whether the coordinator started the workers with slots and starts them again. */
+  /** Whether the coordinator started the workers that have slots, and restarts them. */
   readonly restartsWorkers: boolean;
   readonly circletVersion: string;
   readonly job: string;
@@ -133,19 +139,20 @@ export interface MembershipSettings {
   readonly runDirectory: string;
   /** The `s3://` URL that the run folder is mirrored to. */
   readonly runUrl?: string;
-  /** How long a worker looks for a coordinator that has gone. */
+  /** How long a worker tries to reconnect to a lost coordinator. */
   readonly coordinatorWaitMs: number;
-  /** Checkpoints to go on from, or empty. */
+  /** The checkpoint folder to resume from, or empty. */
   readonly resumePath: string;
+  /** The number of micro-batches in a global batch. */
   readonly numShards: number;
-  /** Whether workers send what they do and when. */
+  /** Whether workers send a trace of every step. */
   readonly trace: boolean;
   /** See `Timeouts`. A state file without these two stands for the defaults. */
   readonly heartbeatTimeoutMs?: number;
   readonly hangTimeoutMs?: number;
-  /** A member that has not been heard of for this long while it trains is lost. */
+  /** A training member that sends nothing for this long is lost. */
   readonly silenceMs: number;
-  /** The same while it reads its data, traces its programs or scores, which keeps its event loop busy. */
+  /** The same limit while a worker opens its data, compiles or evaluates, which blocks its event loop. */
   readonly buildingSilenceMs: number;
 }
 
@@ -155,16 +162,16 @@ export type MembershipEvent =
       readonly id: string;
       readonly nowMs: number;
       readonly message: WorkerMessage;
-      /** Its number among those that its sender keeps; absent or 0: it is not kept. */
+      /** The message's sequence number. It is absent or 0 for messages that are never resent. */
       readonly sequence?: number;
     }
-  /** This coordinator takes the place of one that has gone, with its state. `alive`: slots whose processes are there. */
+  /** This coordinator has taken over a dead one's state. `alive` lists the slots whose processes still run. */
   | { readonly kind: 'takenOver'; readonly alive: readonly number[]; readonly nowMs: number }
   /** The process of a worker of this host ended; `how` completes the sentence "rank 1 …". */
   | { readonly kind: 'exited'; readonly slot: number; readonly how: string; readonly nowMs: number }
   /** The connection of a worker ended. */
   | { readonly kind: 'disconnected'; readonly id: string; readonly nowMs: number }
-  /** The workers of a generation wait in vain: for a rank that is `late`, or for what was lost on its way (null). */
+  /** The generation hangs for good. `late` is the rank that blocks it, or null if a message was lost. */
   | {
       readonly kind: 'standstill';
       readonly generation: number;
@@ -232,11 +239,11 @@ type Send = {
 
 export type Effect =
   | Send
-  /** What was said of steps so far goes to the disk before the effects after this one. */
+  /** Flushes all reported steps to the ledger before the following effects. */
   | { readonly kind: 'record' }
-  /** What the survivors of a generation have done, told or not: the ledger fills in what nobody lived to tell. */
+  /** Adds to the ledger the steps that a surviving worker has trained but that were never reported. */
   | { readonly kind: 'account'; readonly standing: ControlBodies['available'] }
-  /** Ends what is left of a slot's process, and starts another one. */
+  /** Kills a slot's process if it still runs, and starts another one. */
   | { readonly kind: 'restart'; readonly slot: number }
   | { readonly kind: 'log'; readonly event: string; readonly fields: Readonly<Record<string, unknown>> }
   | { readonly kind: 'end'; readonly outcome: Outcome };
@@ -284,23 +291,23 @@ export function initialState(settings: MembershipSettings): MembershipState {
   };
 }
 
-/** Whether it has been asked into the generation that is prepared or runs and has not left it. */
+/** Returns whether a worker is a member of the generation that is being prepared or is running. */
 export function isInGeneration({ rank, standing, finished }: MemberState): boolean {
   return rank >= 0 && standing === null && finished === null;
 }
 
-/** Whether a generation trains, or comes to the end of its last step. */
+/** Returns whether a generation is training, which includes its last step while it drains. */
 export function isTraining({ phase }: Pick<MembershipState, 'phase'>): boolean {
   return phase === 'running' || phase === 'draining';
 }
 
-/** A worker becomes a member by its Join: what others say must reach neither the ledger nor the user. */
+/** Returns whether a message is a join or comes from a member. No other may reach the ledger or the user. */
 export function isHeard({ members }: MembershipState, from: string, kind: ControlKind): boolean {
   return kind === 'join' || members.some(({ id }) => id === from);
 }
 
-/** What the ranks of the generation agreed on; null before the first is ready. */
-export function agreedBy({ members }: MembershipState): ControlBodies['ready'] | null {
+/** Returns the training plan that the generation's ranks agreed on, or null before the first rank is ready. */
+export function agreedPlan({ members }: MembershipState): ControlBodies['ready'] | null {
   const ranks = members.filter(({ rank, ready }) => rank >= 0 && ready !== null);
   return ranks.sort((a, b) => a.rank - b.rank)[0]?.ready ?? null;
 }
@@ -310,15 +317,15 @@ export function hasCommitted(before: MembershipState, after: MembershipState): b
   return before.phase === 'preparing' && isTraining(after);
 }
 
-/** Members that are there no more. */
-export function goneBetween(before: MembershipState, after: MembershipState): MemberState[] {
+/** Returns the members of `before` that are missing from `after`. */
+export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
   if (before.members === after.members) return [];
   const ids = new Set(after.members.map(({ id }) => id));
   return before.members.filter(({ id }) => !ids.has(id));
 }
 
-/** How many stay when this one goes: who leaves or has finished does not. */
-export function stayingWithout({ members }: MembershipState, id: string): number {
+/** Counts the workers that would remain without this one, leaving out those that are leaving or have finished. */
+export function countRemaining({ members }: MembershipState, id: string): number {
   return members.filter((other) => other.id !== id && !other.isLeaving && other.finished === null).length;
 }
 
@@ -334,16 +341,16 @@ export function log(event: string, fields: Readonly<Record<string, unknown>>): E
   return { kind: 'log', event, fields };
 }
 
-/** One decision after the other, as one. */
+/** Chains two decisions and concatenates their effects. The second is skipped if the first ends the run. */
 export function andThen(first: Decision, next: (state: MembershipState) => Decision): Decision {
   if (first.state.phase === 'ended') return first;
   const second = next(first.state);
   return { state: second.state, effects: [...first.effects, ...second.effects] };
 }
 
-/** How the workers of a run compute, where all must do it alike: what the first of them said. */
+/** The numerics of the first worker, which all others must match in deterministic mode. */
 export interface Arithmetic {
   readonly host: string;
-  /** `what: value`. */
+  /** Each line has the form `name: value`. */
   readonly lines: readonly string[];
 }

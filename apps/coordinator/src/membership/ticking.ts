@@ -1,9 +1,8 @@
-import { lossOfAway } from './away.ts';
+import { lossOfDisconnected } from './disconnected.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
 import { fail, failureWith, onStop } from './ending.ts';
-import { expectedWorkers } from './enough.ts';
-import { candidatesOf, formIfPossible } from './forming.ts';
+import { candidatesOf, countWorkers, formIfPossible } from './forming.ts';
 import { lose } from './losing.ts';
 import { canReshard, reshard } from './sharded-head.ts';
 import {
@@ -16,19 +15,21 @@ import {
   andThen,
   type Restart,
 } from './state.ts';
-import { isScoring } from './timeouts.ts';
+import { isEvaluating } from './timeouts.ts';
 
-/** A step is thrown away in milliseconds, but whoever scores or saves may have to come to the end of what it does. */
+/** The time to leave an abandoned generation. A step is discarded at once, but an evaluation or a save must finish. */
 const ABANDON_MS = 30_000;
 
-/** What time brings: silence, workers to be started again, a generation that has dwelt for long enough, patience that ends. */
+/**
+ * Handles everything that depends on time: heartbeat timeouts, restarts, admitting new workers and waiting for more.
+ */
 export function onTick(state: MembershipState, nowMs: number): Decision {
   for (const member of state.members) {
     const loss = lossOf(state, member, nowMs);
     if (loss !== null) return andThen(lose(state, member, nowMs, loss), (next) => onTick(next, nowMs));
   }
   let decision: Decision = { state, effects: [] };
-  for (const decide of [restart, formIfPossible, drainForNewcomers, keepSpares, waitForEnough]) {
+  for (const decide of [restart, formIfPossible, drainForNewcomers, keepSpares, checkMinWorkers]) {
     decision = andThen(decision, (next) => decide(next, nowMs));
   }
   return decision;
@@ -38,9 +39,9 @@ function lossOf(state: MembershipState, member: MemberState, nowMs: number): Los
   const { settings, phase, generation, sinceMs } = state;
   const { finished, isAway, rank, lastBeatMs, activity } = member;
   if (finished !== null) return null;
-  if (isAway) return lossOfAway(state, member, nowMs);
+  if (isAway) return lossOfDisconnected(state, member, nowMs);
   const code = 'CIRCLET_COORDINATOR_WORKER_SILENT';
-  const isBusy = rank < 0 || phase === 'preparing' || isScoring(activity);
+  const isBusy = rank < 0 || phase === 'preparing' || isEvaluating(activity);
   const silentMs = nowMs - lastBeatMs;
   if (silentMs > (isBusy ? settings.buildingSilenceMs : settings.silenceMs)) {
     return { code, how: `has sent no heartbeat for ${(silentMs / 1000).toFixed(0)} s`, isGone: false };
@@ -66,12 +67,12 @@ function restart(state: MembershipState, nowMs: number): Decision {
 }
 
 /**
- * Ends the run when there have been too few workers for too long. Whoever still builds, or is to be started, counts. Those that are
- * left save first what they have trained since the last checkpoint. A sharded head is re-sharded instead, if enough workers are left.
+ * Ends the run when it has had too few workers for too long. Workers that are starting or will be restarted count. The
+ * remaining ones first save a checkpoint. A sharded head is re-sharded instead, if enough workers are left.
  */
-function waitForEnough(state: MembershipState, nowMs: number): Decision {
+function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
   const { settings, hasTrained, tooFewSinceMs } = state;
-  const { numHere, isEnough } = expectedWorkers(state, nowMs);
+  const { numHere, isEnough } = countWorkers(state, nowMs);
   if (!hasTrained || isEnough) {
     return { state: { ...state, tooFewSinceMs: null }, effects: [] };
   }
@@ -82,12 +83,12 @@ function waitForEnough(state: MembershipState, nowMs: number): Decision {
     return { state: waited, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
   }
   if (canReshard(state, numHere)) return andThen(reshard(state, numHere), (next) => formIfPossible(next, nowMs));
-  // Without the class weights of one that is lost there is nothing whole to save.
+  // A sharded head cannot be saved without the lost worker's class weights.
   const canSave = !settings.isFixed && candidatesOf(state, nowMs).some(({ standing }) => standing.hasState);
-  // Whoever is left is about to save, or does.
+  // The remaining workers are saving, or are about to.
   if (state.stopping && (canSave || state.phase !== 'forming')) return { state: waited, effects: [] };
-  const patience = `the run has had only ${workers(numHere)} of at least ${settings.minWorkers} for ${Math.round(settings.waitMs / 1000)} s`;
-  const failure = failureWith(state, patience);
+  const reason = `the run has had only ${workers(numHere)} of at least ${settings.minWorkers} for ${Math.round(settings.waitMs / 1000)} s`;
+  const failure = failureWith(state, reason);
   if (!canSave) return fail(waited, failure.code, failure.message);
-  return andThen(onStop({ ...waited, givenUp: failure }, patience), (next) => formIfPossible(next, nowMs));
+  return andThen(onStop({ ...waited, givenUp: failure }, reason), (next) => formIfPossible(next, nowMs));
 }

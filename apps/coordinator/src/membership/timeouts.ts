@@ -28,7 +28,7 @@ export function silenceTimeouts({ heartbeatTimeoutMs, hangTimeoutMs }: Timeouts)
   return { silenceMs, buildingSilenceMs: Math.max(300_000, silenceMs) };
 }
 
-/** In these a worker's own event loop computes: scores, what raw pixels alone would tell. It then says nothing, and is busy. */
-export function isScoring(phase: string): boolean {
+/** Returns whether a phase computes metrics on the worker's event loop, which then sends no heartbeats. */
+export function isEvaluating(phase: string): boolean {
   return phase === 'validation' || phase === 'evaluation';
 }

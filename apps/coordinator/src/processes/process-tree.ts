@@ -1,62 +1,63 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-/** A process that started this one, recognised again by when it began: numbers are reused. */
-export interface Starter {
+/** An ancestor of this process. Process ids are reused, so its start time (`began`) identifies it too. */
+export interface Ancestor {
   readonly pid: number;
   readonly began: string;
   readonly name: string;
 }
 
-export interface ProcessFacts {
+export interface ProcessInfo {
   readonly parent: number;
   readonly began: string;
   readonly command: string;
 }
 
-/** Looks at other processes of this host. */
+/** Inspects other processes of this host. */
 export interface ProcessTree {
-  facts(pid: number): ProcessFacts | null;
-  isAlive(starter: Starter): boolean;
-  /** Since this host started: what the kernel has ended because memory had run out. 0 where it does not tell. */
-  numEndedForMemory(): number;
+  info(pid: number): ProcessInfo | null;
+  isAlive(starter: Ancestor): boolean;
+  /** Counts the kernel's out-of-memory kills since the host booted. Returns 0 where the count is unavailable. */
+  numOomKills(): number;
 }
 
-/** npx, npm, Nx and the shells they put between: their end ends the run. The user's own shell does not: a run may outlive it. */
+/** The run stops when npx, npm, Nx or a shell between them exits. It may outlive the user's own shell. */
 const RUNNERS = /(?:^|[\s/])(npx|npm|nx)(?:-cli)?(?:\.js)?(?:\s|$)|\/nx\/(?:bin|dist|src)\//;
 const SHELL = /^\S*sh -c /;
 
-/** The processes between this one and the user's shell, nearest first. Empty when this program was started directly. */
-export function startersOf(tree: ProcessTree, parent: number): Starter[] {
-  const chain: Starter[] = [];
+/** Returns the processes between this one and the user's shell, nearest first. A direct start has none. */
+export function ancestorsOf(tree: ProcessTree, parent: number): Ancestor[] {
+  const chain: Ancestor[] = [];
   let runners = 0;
   for (let pid = parent; pid > 1;) {
-    const facts = tree.facts(pid);
-    if (facts === null) break;
-    const [, runner] = RUNNERS.exec(facts.command) ?? [];
-    const isRunner = RUNNERS.test(facts.command) && !SHELL.test(facts.command);
-    if (!isRunner && !SHELL.test(facts.command)) break;
-    chain.push({ pid, began: facts.began, name: runner ?? 'Nx' });
+    const info = tree.info(pid);
+    if (info === null) break;
+    const [, runner] = RUNNERS.exec(info.command) ?? [];
+    const isRunner = RUNNERS.test(info.command) && !SHELL.test(info.command);
+    if (!isRunner && !SHELL.test(info.command)) break;
+    chain.push({ pid, began: info.began, name: runner ?? 'Nx' });
     if (isRunner) runners = chain.length;
-    pid = facts.parent;
+    pid = info.parent;
   }
   return chain.slice(0, runners);
 }
 
-/** By /proc on Linux, by `ps` elsewhere. */
+/** Reads process information from /proc on Linux, and from `ps` elsewhere. */
 export function hostProcessTree(platform: NodeJS.Platform): ProcessTree {
-  const facts = platform === 'linux' ? factsFromProc : factsFromPs;
+  const info = platform === 'linux' ? infoFromProc : infoFromPs;
   return {
-    facts,
-    isAlive: ({ pid, began }) => facts(pid)?.began === began,
-    numEndedForMemory: platform === 'linux' ? numEndedForMemory : () => 0,
+    info,
+    isAlive: ({ pid, began }) => info(pid)?.began === began,
+    numOomKills: platform === 'linux' ? numOomKills : () => 0,
   };
 }
 
-function factsFromProc(pid: number): ProcessFacts | null {
+function infoFromProc(pid: number): ProcessInfo | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // After the command in parentheses, which may hold anything: state, parent, …; the 20th of these is the start time.
+    // The command, in parentheses, may hold any character. The state and the parent follow, and the 20th field is the
+    // start time.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const isDead = fields[0] === 'Z' || fields[0] === 'X';
     const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').join(' ').trim();
@@ -66,7 +67,7 @@ function factsFromProc(pid: number): ProcessFacts | null {
   }
 }
 
-function numEndedForMemory(): number {
+function numOomKills(): number {
   try {
     return Number(/^oom_kill (\d+)$/m.exec(readFileSync('/proc/vmstat', 'latin1'))?.[1] ?? 0);
   } catch {
@@ -74,7 +75,7 @@ function numEndedForMemory(): number {
   }
 }
 
-function factsFromPs(pid: number): ProcessFacts | null {
+function infoFromPs(pid: number): ProcessInfo | null {
   try {
     const options = { encoding: 'utf8' as const, stdio: ['ignore', 'pipe', 'ignore'] as ('ignore' | 'pipe')[] };
     const line = execFileSync('ps', ['-o', 'ppid=,lstart=,command=', '-p', String(pid)], options).trim();

@@ -1,9 +1,10 @@
-import { type ProcessTree, type Starter, startersOf } from './process-tree.ts';
+import { STOP_SIGNALS } from '@circlet/common';
+import { type ProcessTree, type Ancestor, ancestorsOf } from './process-tree.ts';
 
 export interface StopHandlers {
-  /** Finish the step, save, leave. */
+  /** Handles the first request: the run finishes its step, saves a checkpoint and exits. */
   first(reason: string): void;
-  /** Leave now. */
+  /** Handles the second request: the run exits at once. */
   second(): void;
 }
 
@@ -17,34 +18,32 @@ export interface StopSources {
 }
 
 /**
- * Ctrl-C reaches every process of the terminal, and npx and Nx pass it on once more (npx at once, Nx also as SIGTERM): one
- * press is one request.
+ * Signals within this time count as one request. Ctrl-C reaches every process of the terminal, and npx and Nx forward
+ * it again (Nx also as SIGTERM).
  */
 const SAME_PRESS_MS = 500;
 /**
- * When npx, Nx or the terminal ends, all of them hear of it, and those that are left pass it on as SIGTERM and SIGHUP, on a busy host
- * seconds later. Nobody has asked twice.
+ * Signals within this time of the exit of npx, Nx or the terminal count as one request. The surviving ancestors forward
+ * that exit as SIGTERM and SIGHUP, seconds later on a busy host.
  */
-const SAME_END_MS = 10_000;
-
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const SAME_HANGUP_MS = 10_000;
 
 /**
- * Listens for what asks a run to stop: Ctrl-C, SIGTERM, SIGHUP, and the end of npx or Nx, which leave their children behind
- * when they are killed.
+ * Listens for requests to stop a run: Ctrl-C, SIGTERM, SIGHUP, and the exit of npx or Nx, which leave their children
+ * running when they are killed.
  *
- * @returns stops listening
+ * @returns A function that stops listening.
  */
 export function onStopRequests(handlers: StopHandlers, sources: StopSources): () => void {
   let requests = 0;
   let lastMs = -Infinity;
-  let isEnd = false;
-  const starters = startersOf(sources.tree, sources.process.ppid);
-  const endedStarter = (): Starter | undefined => starters.find((starter) => !sources.tree.isAlive(starter));
+  let isParentGone = false;
+  const ancestors = ancestorsOf(sources.tree, sources.process.ppid);
+  const exitedAncestor = (): Ancestor | undefined => ancestors.find((ancestor) => !sources.tree.isAlive(ancestor));
   const onSignal = (signal: NodeJS.Signals): void => {
     const sinceMs = sources.nowMs() - lastMs;
-    isEnd ||= signal === 'SIGHUP' || endedStarter() !== undefined;
-    const isSame = sinceMs < (isEnd && signal !== 'SIGINT' ? SAME_END_MS : SAME_PRESS_MS);
+    isParentGone ||= signal === 'SIGHUP' || exitedAncestor() !== undefined;
+    const isSame = sinceMs < (isParentGone && signal !== 'SIGINT' ? SAME_HANGUP_MS : SAME_PRESS_MS);
     lastMs = sources.nowMs();
     if (isSame || (sources.isScheduled === true && requests > 0 && signal !== 'SIGINT')) return;
     requests++;
@@ -54,13 +53,13 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources): ()
       handlers.second();
     }
   };
-  SIGNALS.forEach((signal) => sources.process.on(signal, onSignal));
+  STOP_SIGNALS.forEach((signal) => sources.process.on(signal, onSignal));
   const watch = setInterval(() => {
-    const ended = endedStarter();
+    const ended = exitedAncestor();
     if (ended === undefined) return;
     clearInterval(watch);
-    isEnd = true;
-    // Ending because of the Ctrl-C that was heard here too: no second request.
+    isParentGone = true;
+    // An ancestor that exits because of the same Ctrl-C is not a second request.
     if (requests === 0) {
       requests++;
       lastMs = sources.nowMs();
@@ -70,6 +69,6 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources): ()
   watch.unref();
   return () => {
     clearInterval(watch);
-    SIGNALS.forEach((signal) => sources.process.off(signal, onSignal));
+    STOP_SIGNALS.forEach((signal) => sources.process.off(signal, onSignal));
   };
 }

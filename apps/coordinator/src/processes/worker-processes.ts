@@ -5,32 +5,33 @@ import { LESS_MEMORY } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { ProcessTree } from './process-tree.ts';
 
-/** A worker's process on this host, recognised again by when it began: numbers are reused. */
+/** A worker process on this host. Process ids are reused, so its start time (`began`) identifies it too. */
 export interface StartedProcess {
   readonly slot: number;
   readonly pid: number;
   readonly began: string;
 }
 
+/** The settings of the workers that the coordinator starts itself. */
 export interface LocalWorkers {
-  /** Of each. */
+  /** The number of threads for each worker. */
   readonly threads: number;
   readonly gpus: readonly string[];
-  /** TensorFlow's own log is shown. */
+  /** Whether TensorFlow's log is shown. */
   readonly verbose: boolean;
   /** How many of the workers run in this task, if the job has other tasks too. */
   readonly numOwn?: number;
 }
 
-/** Local workers, one for each slot: started together, ended together. */
+/** The worker processes of this host. Each has a slot, a number that it keeps across restarts, unlike its rank. */
 export interface WorkerProcesses {
-  /** Those that run now, for a successor. */
+  /** The running processes, which a coordinator adopts after a failover. */
   readonly started: readonly StartedProcess[];
   /** Resolves when all have exited. */
   ended(): Promise<void>;
-  /** Ends what is left of a slot's worker, and starts another one. */
+  /** Kills a slot's worker if it still runs, and starts another one. */
   restart(slot: number): void;
-  /** Ends them and what they started, now. */
+  /** Kills all workers and their children. */
   kill(): void;
 }
 
@@ -42,39 +43,39 @@ export interface WorkerProcessesOptions {
   readonly isSupervised?: boolean;
   readonly coordinatorAddress: string;
   readonly threads: number;
-  /** Entries for CUDA_VISIBLE_DEVICES, one worker each; empty: CPU. */
+  /** Entries for CUDA_VISIBLE_DEVICES, one for each worker. The list is empty on the CPU. */
   readonly gpus: readonly string[];
   /** The plugin files that each worker loads. */
   readonly plugins?: readonly string[] | undefined;
-  /** TensorFlow's own log. */
+  /** Whether TensorFlow's log is shown. */
   readonly verbose: boolean;
   readonly environment: NodeJS.ProcessEnv;
-  /** What a worker needs in order to join; null: nothing. */
+  /** Returns the token that a worker needs to join, or null if it needs none. */
   readonly joinToken: () => string | null;
-  /** How long a worker looks for its coordinator. */
+  /** How long a worker tries to reconnect to its coordinator. */
   readonly patienceMs: number;
   /** The run's peer timeout. A worker that is started without it has to connect a second time once it has learnt it. */
   readonly peerTimeoutMs?: number;
   readonly tree: ProcessTree;
-  /** Those of a coordinator whose place this one takes: they are watched, and none is started. Absent: all are. */
+  /** After a failover, the previous coordinator's workers. They are monitored, and no new ones are started. */
   readonly adopted?: readonly StartedProcess[];
 }
 
 export interface WorkerProcessesHandlers {
-  /** A worker ended; `how` completes the sentence "rank 1 …". Of what it printed, or what else there is to say, the last lines. */
+  /** Reports a worker's exit with its last output lines. `how` completes the sentence "rank 1 …". */
   exited(slot: number, how: string, bySignal: boolean, lastLines: readonly string[]): void;
-  /** A line that a worker printed (its log goes through the control connection; this is what libraries print). */
+  /** Receives a line that a library printed in a worker. The worker's own log uses the control connection. */
   line(slot: number, text: string): void;
 }
 
-/** How soon the end of a process that this one has not started is seen; its connection's is seen at once. */
-const LOOK_MS = 250;
+/** An adopted process is not a child of this one, so its exit is polled at this interval. */
+const POLL_MS = 250;
 
-/** By which V8, C++ and libraries in C end their own process. */
+/** V8, C++ and C libraries abort their process with these signals. */
 const CRASHES: readonly NodeJS.Signals[] = ['SIGABRT', 'SIGTRAP', 'SIGILL'];
 
-/** The kernel does not tell which ones. */
-const ENDED_BY_KERNEL =
+/** The kernel counts its out-of-memory kills, but does not name the processes. */
+const OOM_KILL_HINT =
   'this host has run out of memory since the worker started, and the kernel has killed processes. ' +
   `If this worker was one of them, ${LESS_MEMORY}`;
 
@@ -84,15 +85,15 @@ const ENDED_BY_KERNEL =
  */
 const THREADS_PER_ARENA = 4;
 
-/** A process of a slot; a child of this one or not. */
+/** A slot's process, either started or adopted. */
 interface Worker {
   readonly started: StartedProcess;
   kill(): void;
 }
 
 /**
- * Starts the workers of this host, each in a process group of its own: Ctrl-C in the terminal reaches the coordinator
- * alone, which decides. They notice by their connection when this process ends, however it ends, and look for a successor for a while.
+ * Starts the workers of this host, each in its own process group, so that Ctrl-C reaches only the coordinator. When the
+ * coordinator dies, the workers notice the closed connection and wait a while for a successor.
  */
 export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerProcessesHandlers): WorkerProcesses {
   const { numWorkers, coordinatorAddress, threads, gpus, environment, joinToken, patienceMs, tree, adopted } = options;
@@ -119,26 +120,26 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
         ...(gpu === undefined && { MALLOC_ARENA_MAX: String(Math.ceil(threads / THREADS_PER_ARENA)) }),
         ...environment,
         UV_THREADPOOL_SIZE: String(POOL_THREADS),
-        // Not an argument: every user of this host can read those.
+        // The token is not an argument, because every user of this host can read those.
         CIRCLET_TOKEN: joinToken() ?? undefined,
         ...gpuEnvironment(gpu),
         ...(options.verbose ? { TF_CPP_MIN_LOG_LEVEL: '0' } : {}),
       },
     });
-    const numBefore = tree.numEndedForMemory();
-    const printed = watchLines(child, (text) => handlers.line(slot, text));
+    const oomKillsBefore = tree.numOomKills();
+    const output = watchLines(child, (text) => handlers.line(slot, text));
     const exited = (how: string, bySignal: boolean, lines: readonly string[]): void => {
       if (workers.get(slot) === worker) handlers.exited(slot, how, bySignal, lines);
     };
-    // One that has ended itself has printed why. Of any other signal nothing printed can tell more: the others are told at once.
+    // A worker that exited or aborted has printed why, so 'close' reports it. Other signals are reported at once.
     child.on('exit', (_code, signal) => {
       if (signal === null || CRASHES.includes(signal)) return;
-      const maybeOfMemory = signal === 'SIGKILL' && tree.numEndedForMemory() > numBefore;
-      exited(`was killed by ${signal}`, true, maybeOfMemory ? [...printed.last, ENDED_BY_KERNEL] : printed.last);
+      const maybeOomKilled = signal === 'SIGKILL' && tree.numOomKills() > oomKillsBefore;
+      exited(`was killed by ${signal}`, true, maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last);
     });
     child.on('close', (code, signal) => {
-      gone(worker);
-      const { last, outOfMemory } = printed;
+      onExit(worker);
+      const { last, outOfMemory } = output;
       if (signal === null) exited(`ended with exit code ${code}`, false, last);
       else if (!CRASHES.includes(signal)) return;
       else if (outOfMemory === null) exited(`was killed by ${signal}`, true, last);
@@ -146,7 +147,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     });
     const pid = child.pid ?? 0;
     const worker: Worker = {
-      started: { slot, pid, began: tree.facts(pid)?.began ?? '' },
+      started: { slot, pid, began: tree.info(pid)?.began ?? '' },
       kill: () => (child.exitCode === null && child.signalCode === null ? killGroup(child.pid) : undefined),
     };
     running.add(worker);
@@ -156,19 +157,19 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     const isAlive = (): boolean => tree.isAlive({ ...started, name: 'worker' });
     const worker: Worker = { started, kill: () => (isAlive() ? killGroup(started.pid) : undefined) };
     running.add(worker);
-    const looking = setInterval(() => {
+    const polling = setInterval(() => {
       if (isAlive()) return;
-      clearInterval(looking);
-      gone(worker);
+      clearInterval(polling);
+      onExit(worker);
       if (workers.get(started.slot) === worker) handlers.exited(started.slot, 'has ended', false, []);
-    }, LOOK_MS);
+    }, POLL_MS);
     return worker;
   };
   const running = new Set<Worker>();
-  let allGone: () => void = () => undefined;
-  const gone = (worker: Worker): void => {
+  let onAllExited: () => void = () => undefined;
+  const onExit = (worker: Worker): void => {
     running.delete(worker);
-    if (running.size === 0) allGone();
+    if (running.size === 0) onAllExited();
   };
   const workers = new Map<number, Worker>();
   if (adopted === undefined)
@@ -178,7 +179,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     get started() {
       return [...running].map((worker) => worker.started);
     },
-    ended: () => (running.size === 0 ? Promise.resolve() : new Promise((resolve) => (allGone = resolve))),
+    ended: () => (running.size === 0 ? Promise.resolve() : new Promise((resolve) => (onAllExited = resolve))),
     restart(slot) {
       const former = workers.get(slot);
       workers.set(slot, start(slot));
@@ -193,36 +194,36 @@ function killGroup(pid: number | undefined): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // It has just ended by itself.
+    // The process has just exited.
   }
 }
 
-/** What they print before that when they get no memory. V8 prints a long stack behind it. */
+/** Matches what V8 and C++ print before they abort for lack of memory. V8 follows it with a long stack trace. */
 const OUT_OF_MEMORY = /out of memory|\bOOM\b|std::bad_alloc/i;
 
-/** So many lines further whatever ends a process is something else: TensorFlow tells of memory that it could do without, too. */
-const MOST_LINES_BEHIND = 100;
+/** An out-of-memory line explains a crash only within this many lines, because TensorFlow also logs harmless ones. */
+const OOM_WINDOW_LINES = 100;
 
-interface Printed {
-  /** Twenty lines, for the error message. */
+interface WorkerOutput {
+  /** The last twenty lines, for the error message. */
   readonly last: readonly string[];
   readonly outOfMemory: string | null;
 }
 
-function watchLines(child: ChildProcess, onLine: (text: string) => void): Printed {
+function watchLines(child: ChildProcess, onLine: (text: string) => void): WorkerOutput {
   const last: string[] = [];
-  const printed = { last, outOfMemory: null as string | null };
-  let numBehind = 0;
+  const output = { last, outOfMemory: null as string | null };
+  let linesSinceOom = 0;
   for (const stream of [child.stdout, child.stderr]) {
     if (stream !== null) {
       createInterface({ input: stream }).on('line', (text) => {
         last.push(text);
         last.splice(0, Math.max(0, last.length - 20));
-        if (OUT_OF_MEMORY.test(text)) [printed.outOfMemory, numBehind] = [text, 0];
-        else if (++numBehind > MOST_LINES_BEHIND) printed.outOfMemory = null;
+        if (OUT_OF_MEMORY.test(text)) [output.outOfMemory, linesSinceOom] = [text, 0];
+        else if (++linesSinceOom > OOM_WINDOW_LINES) output.outOfMemory = null;
         onLine(text);
       });
     }
   }
-  return printed;
+  return output;
 }

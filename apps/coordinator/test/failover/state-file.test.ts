@@ -10,7 +10,7 @@ import { readKeys, removeKeys, writeKeys } from '../../src/failover/keys-file.ts
 import { claimIncarnation, readState, stateFile } from '../../src/failover/state-file.ts';
 import { decodeState, encodeState } from '../../src/failover/state-format.ts';
 import { runDirectoryAt } from '../../src/run-folder/run-directory.ts';
-import { forget } from '../../src/job/run-files.ts';
+import { removeFailoverFiles } from '../../src/job/run-files.ts';
 import { initialState } from '../../src/membership/state.ts';
 import { settingsOf } from '../support/scenario.ts';
 
@@ -150,7 +150,7 @@ describe('what was being written by a coordinator that was killed', () => {
     }
     mkdirSync(join(folder, 'report.4711.partial'));
     writeFileSync(join(folder, 'history.json'), '');
-    forget(
+    removeFailoverFiles(
       file,
       runDirectoryAt(folder, null, () => new Date()),
     );

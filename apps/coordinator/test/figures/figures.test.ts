@@ -65,7 +65,7 @@ describe('what there is of a run', () => {
 
   it('is a training while a worker of it is there, whose coordinator may have been killed', async () => {
     const folder = await put('training', { recipe: formatRecipe(recipe), hasEnded: false });
-    const began = hostProcessTree(process.platform).facts(process.pid)?.began ?? '';
+    const began = hostProcessTree(process.platform).info(process.pid)?.began ?? '';
     const state = stateFile(folder, 1, CIRCLET_VERSION, () => undefined);
     state.write(stateWith([{ slot: 0, pid: process.pid, began }]));
     expect(standingOf(folder, recipe)).toBe('training');

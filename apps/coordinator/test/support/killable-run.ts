@@ -5,7 +5,7 @@ import type { DurableState } from '../../src/failover/durable-state.ts';
 import { decodeState, encodeState } from '../../src/failover/state-format.ts';
 import { driveMembership, type MembershipDriver } from '../../src/job/membership-driver.ts';
 import {
-  agreedBy,
+  agreedPlan,
   hasCommitted,
   initialState,
   isInGeneration,
@@ -168,7 +168,7 @@ export class KillableRun {
       account: (standing) => this.#deed(() => keeper.account(standing)),
       restart: () => undefined,
       begin: (before, after) => {
-        const agreed = agreedBy(after);
+        const agreed = agreedPlan(after);
         if (!hasCommitted(before, after) || agreed === null) return;
         const workers = after.members.filter(isInGeneration).length;
         const { generation } = after;

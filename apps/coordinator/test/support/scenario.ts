@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { ALL_CUT_MS } from '../../src/membership/away.ts';
+import { ALL_CUT_MS } from '../../src/membership/disconnected.ts';
 import { withFixedSize } from '../../src/membership/sharded-head.ts';
 import {
   andThen,

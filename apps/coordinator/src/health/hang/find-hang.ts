@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { isScoring } from '../../membership/timeouts.ts';
+import { isEvaluating } from '../../membership/timeouts.ts';
 import { FLOOR_SECONDS } from './deadline.ts';
 
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
@@ -72,7 +72,7 @@ export function sameCause(a: Hang['cause'], b: Hang['cause']): boolean {
 
 /** The event loop of a worker that says nothing while it neither scores nor traces a program stands still, whatever the phase may take. */
 function deadlineOf({ cause }: Hang, deadlineSeconds: (phase: string) => number, floorSeconds: number): number {
-  if (cause.kind === 'silent' && !isScoring(cause.phase) && cause.phase !== 'compiling') return floorSeconds;
+  if (cause.kind === 'silent' && !isEvaluating(cause.phase) && cause.phase !== 'compiling') return floorSeconds;
   return deadlineSeconds(cause.kind === 'busy' || cause.kind === 'silent' ? cause.phase : 'gradients');
 }
 

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { isScoring } from '../../membership/timeouts.ts';
+import { isEvaluating } from '../../membership/timeouts.ts';
 import { FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
 import { findHang, type Hang, isNobodyLate, sameCause } from './find-hang.ts';
 
@@ -89,6 +89,6 @@ function secondsInVain(hang: Hang): number {
   const { cause, seconds } = hang;
   if (isNobodyLate(hang)) return IN_VAIN_AFTER * seconds;
   // Whoever is silent is lost by its silence. How long scores take depends on what is scored, and the last ones come once.
-  if (cause.kind !== 'busy' || isScoring(cause.phase)) return Infinity;
+  if (cause.kind !== 'busy' || isEvaluating(cause.phase)) return Infinity;
   return Math.max(LATE_IN_VAIN_SECONDS, LATE_IN_VAIN_AFTER * seconds);
 }

@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { eventWords } from '../../src/output/event-text.ts';
+import { eventWords } from '../src/output/event-text.ts';
 
 /** Milestones that others tell better: curves, the report, the run's files. */
 const TOLD_ELSEWHERE = ['evaluation', 'flight record', 'generation formed', 'note', 'training'];
 
 function milestones(): string[] {
-  const root = join(import.meta.dirname, '../../src');
+  const root = join(import.meta.dirname, '../src');
   const files = readdirSync(root, { recursive: true, withFileTypes: true }).filter(({ name }) => name.endsWith('.ts'));
   const found = files.flatMap((file) => {
     const text = readFileSync(join(file.parentPath, file.name), 'utf8');

@@ -1,8 +1,8 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { watchForTrouble } from '../src/health/health-monitor.ts';
-import { listeningTime } from '../src/job/listening-time.ts';
+import { healthMonitor } from '../src/health/health-monitor.ts';
+import { membershipClock } from '../src/job/membership-clock.ts';
 import type { RunDirectory } from '../src/run-folder/run-directory.ts';
 import { initialState, type MembershipEvent, type MembershipState } from '../src/membership/state.ts';
 import { step } from '../src/membership/step.ts';
@@ -23,12 +23,12 @@ function watched(nowMs: () => number) {
     publish: () => undefined,
     discardIfEmpty: () => undefined,
   };
-  const trouble = watchForTrouble({
+  const trouble = healthMonitor({
     reporter: { ...jsonReporter(() => 0), note: () => undefined, warn: (text) => void warnings.push(text) },
     metrics: coordinatorMetrics(),
     directory,
-    wantFlight: (id) => void wanted.push(id),
-    inVain: (reason) => expect.fail(reason),
+    requestFlightRecord: (id) => void wanted.push(id),
+    onPermanentHang: (reason) => expect.fail(reason),
     state: () => state,
     nowMs,
   });
@@ -92,7 +92,7 @@ it('a worker that falls silent leaves one too, a worker that says why it fails d
 
 it('workers are not to blame for what the coordinator did not hear while it was stopped', () => {
   const clock = { ms: 0 };
-  const { warnings, trouble } = watched(listeningTime(0, () => clock.ms));
+  const { warnings, trouble } = watched(membershipClock(0, () => clock.ms));
   const body = { generation: 1, step: 4, phase: 'gradients', idleSeconds: 0, waiting: [] };
   const tell = (id: string): boolean => trouble.message(id, { kind: 'whereabouts', body } as ControlMessage);
   ['w0', 'w1'].forEach(tell);

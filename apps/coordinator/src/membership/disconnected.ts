@@ -1,6 +1,6 @@
 import { isInGeneration, type Loss, type MembershipState, type MemberState } from './state.ts';
 
-/** Connections that are cut at one moment end within this time of each other, because their leases are looked at every 250 ms. */
+/** Connections that are cut together close within this time of each other, because heartbeats are 250 ms apart. */
 export const ALL_CUT_MS = 300;
 
 export const CUT_OFF: Loss = {
@@ -10,25 +10,33 @@ export const CUT_OFF: Loss = {
 };
 
 /**
- * Whether a member that is away is lost. It is the one that is cut off when somebody who can go on without it was connected before and
- * still is. Else the coordinator was cut off, or stopped, or is a new one: then all come back, and whoever is first waits for the others.
+ * Decides whether a disconnected worker is lost. If a worker that can continue without it has stayed connected, the
+ * fault is this worker's. Otherwise the coordinator itself was cut off, stopped or replaced, and all workers get time
+ * to reconnect.
  */
-export function lossOfAway({ members, settings }: MembershipState, member: MemberState, nowMs: number): Loss | null {
+export function lossOfDisconnected(
+  { members, settings }: MembershipState,
+  member: MemberState,
+  nowMs: number,
+): Loss | null {
   const { silenceMs, buildingSilenceMs, coordinatorWaitMs } = settings;
   const { connectionMs, rank, standing } = member;
-  const here = members.filter((other) => !other.isAway && (holdsState(other) || !holdsState(member)));
-  const firstMs = Math.min(...here.map((other) => other.connectionMs));
+  const connected = members.filter(
+    (other) => !other.isAway && (hasCurrentWeights(other) || !hasCurrentWeights(member)),
+  );
+  const firstMs = Math.min(...connected.map((other) => other.connectionMs));
   if (firstMs < connectionMs) return nowMs - connectionMs >= ALL_CUT_MS ? CUT_OFF : null;
-  const isAlone = here.length === 0;
+  const isAlone = connected.length === 0;
   const awayMs = nowMs - (isAlone ? connectionMs : firstMs);
-  // For as long as it looks for a coordinator. Whoever builds has no time to.
+  // A lone worker gets as long as it keeps reconnecting. One that is still compiling gets longer, as it cannot
+  // reconnect.
   const patienceMs = isAlone ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
   if (awayMs <= (rank < 0 && standing === null ? buildingSilenceMs : patienceMs)) return null;
   const how = `has not come back within ${(awayMs / 1000).toFixed(0)} s`;
   return { code: 'CIRCLET_COORDINATOR_WORKER_SILENT', how, isGone: false };
 }
 
-/** Whether others could go on from its weights. */
-export function holdsState(member: MemberState): boolean {
+/** Returns whether this worker has current weights that the others could copy. */
+export function hasCurrentWeights(member: MemberState): boolean {
   return member.hasTrained && !member.isOutdated && (isInGeneration(member) || member.standing?.hasState === true);
 }

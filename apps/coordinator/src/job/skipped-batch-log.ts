@@ -5,18 +5,18 @@ import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 
 type Refusal = ControlBodies['batchRefused'];
 
-/** The evidence of batches that no worker applied: `refused.jsonl` in the run's folder, a line for what each rank says. */
-export interface RefusedBatches {
-  /** Writes it down, on the disk when this returns; what is there already, not again. @returns whether it is the first word of this batch */
-  take(refusal: Refusal): boolean;
+/** Logs skipped non-finite batches to `refused.jsonl` in the run folder, with one line for each rank. */
+export interface SkippedBatchLog {
+  /** Writes a rank's report to disk unless it is a duplicate. Returns whether it is the first report of this batch. */
+  record(refusal: Refusal): boolean;
   readonly count: number;
 }
 
 /**
- * @param warn told once when writing begins to fail: training goes on without
- * @param isTakenOver whether another coordinator may have written before
+ * @param warn - Is called once when writing starts to fail. Training continues.
+ * @param isTakenOver - Whether a previous coordinator may have written to the file.
  */
-export function refusedBatches(folder: string, warn: (text: string) => void, isTakenOver = false): RefusedBatches {
+export function skippedBatchLog(folder: string, warn: (text: string) => void, isTakenOver = false): SkippedBatchLog {
   const path = join(folder, REFUSED_FILE);
   const before = isTakenOver && existsSync(path) ? readFileSync(path, 'utf8').split(/(?<=\n)/) : [];
   const lines = new Set(before);
@@ -34,7 +34,7 @@ export function refusedBatches(folder: string, warn: (text: string) => void, isT
     }
   };
   return {
-    take(refusal) {
+    record(refusal) {
       const { step, batch, rank, loss, gradientNorm, images } = refusal;
       const notFinite = notFiniteOf(refusal);
       // JSON has no NaN.
@@ -52,7 +52,7 @@ export function refusedBatches(folder: string, warn: (text: string) => void, isT
   };
 }
 
-/** A last line that its writer did not come to the end of is told again. */
+/** Parses a line's batch number. A truncated last line gives none, because its worker will resend it. */
 function batchOf(line: string): number[] {
   try {
     const { batch } = JSON.parse(line) as { batch?: unknown };

@@ -1,17 +1,17 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
-import { type Hearers, hearing } from '../src/job/route-messages.ts';
+import { type MessageReceivers, messageRouter } from '../src/job/route-messages.ts';
 import { initialState, type MembershipEvent } from '../src/membership/state.ts';
 import { settingsOf } from './support/scenario.ts';
 
 it('tells a worker that was taken for lost, and goes on talking, from a stranger', () => {
   const heard: string[] = [];
-  const hear = hearing({
+  const hear = messageRouter({
     incarnation: 1,
     onStranger: (reason: string) => heard.push(reason),
     timeMs: () => 0,
     membership: { state: initialState(settingsOf(2)), dispatch: ({ kind }: MembershipEvent) => heard.push(kind) },
-  } as unknown as Hearers);
+  } as unknown as MessageReceivers);
   const heartbeat: ControlMessage = {
     kind: 'heartbeat',
     body: { step: 7, phase: 'gradients', residentBytes: 1, shareDone: 0 },

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { listeningTime } from '../src/job/listening-time.ts';
+import { membershipClock } from '../src/job/membership-clock.ts';
 
 it('goes on with the clock, and stands still while nobody asks', () => {
   let clockMs = 70;
-  const time = listeningTime(1_000, () => clockMs);
+  const time = membershipClock(1_000, () => clockMs);
   clockMs += 500;
   expect(time()).toBe(1_500);
   expect(time()).toBe(1_500);

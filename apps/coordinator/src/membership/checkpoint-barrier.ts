@@ -9,8 +9,9 @@ import {
 } from './state.ts';
 
 /**
- * All ranks save a checkpoint together. Before that each says that it has told everything of the batches so far; when the last
- * one has, they are recorded, and all may go on. A connection keeps its order, so nothing of these batches is still on its way.
+ * Acts as the barrier before a checkpoint. Each rank sends `settled` after its reports of all batches so far. When the
+ * last has, the ledger is flushed and all ranks may save. Connections keep their order, so no report is still in
+ * flight.
  */
 export function onSettled(
   state: MembershipState,
@@ -20,12 +21,12 @@ export function onSettled(
   if (generation !== state.generation || !isInGeneration(member)) {
     return { state, effects: [] };
   }
-  const heard = withMember(state, { ...member, hasSettled: true });
-  const ranks = heard.members.filter(isInGeneration);
+  const updated = withMember(state, { ...member, hasSettled: true });
+  const ranks = updated.members.filter(isInGeneration);
   if (ranks.some(({ hasSettled }) => !hasSettled)) {
-    return { state: heard, effects: [] };
+    return { state: updated, effects: [] };
   }
-  const members = heard.members.map((other) => ({ ...other, hasSettled: false }));
+  const members = updated.members.map((other) => ({ ...other, hasSettled: false }));
   const recorded = { batches, generation };
   const answers = ranks.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'recorded', body: recorded }));
   return { state: { ...state, members, recorded }, effects: [{ kind: 'record' }, ...answers] };

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { toldToStop } from './ending.ts';
+import { stopMessages } from './ending.ts';
 import { formIfPossible } from './forming.ts';
 import { welcome } from './joining.ts';
 import { RETURN_MS } from './losing.ts';
@@ -18,16 +18,16 @@ import {
 import { peerTimeoutMs } from './timeouts.ts';
 
 /**
- * A coordinator that takes the place of another has its state, which was on the disk before anything that follows from it was sent.
- * So what may be missing is known: of what the state says, any part may not have been sent; of what workers keep, they say
- * again what was not heard. Members are away until they come back, and are then reminded of everything that is in force.
+ * Continues from the state of a dead coordinator. That state was saved before any of its messages were sent, so some
+ * may be missing. All members count as away until they reconnect. They then resend their unacknowledged messages, and
+ * get the current orders again.
  */
 export function onTakenOver(state: MembershipState, alive: readonly number[], nowMs: number): Decision {
   const { settings, hasTrained } = state;
   const members = state.members.map((member) => ({ ...member, isAway: true, connectionMs: nowMs, lastBeatMs: nowMs }));
   const isAlive = (slot: number): boolean => alive.includes(slot);
   const hasJoined = (slot: number): boolean => members.some(({ join }) => join.slot === slot);
-  // Of processes that were started and have not joined: one that nobody wrote down may still come.
+  // A process may have been started without being recorded, so it gets time to join before its slot is restarted.
   const later = { atMs: nowMs + RETURN_MS, isStarted: false };
   const restarts = state.restarts.map((other) =>
     other.isStarted && !isAlive(other.slot) ? { ...other, ...later } : other,
@@ -56,17 +56,17 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
   };
 }
 
-/** A member has a connection again: to a new coordinator, or to this one before its loss was noticed. */
-export function onCameBack(
+/** Handles a member that reconnects, to a new coordinator or to this one before it was declared lost. */
+export function onReconnected(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
   { generation, batches, refused }: ControlBodies['comeBack'],
 ): Decision {
-  // The state is older than what followed from it: the disk was full, or is another one. Nobody can be told what is in force.
-  if (generation > state.generation) return turnedAway(state, member);
+  // The saved state is older than the worker's, for example because the disk was full. Its orders would be wrong.
+  if (generation > state.generation) return refuseNewerWorker(state, member);
   const back = { ...member, isAway: false, connectionMs: nowMs };
-  const here = withMember(state, back);
+  const updated = withMember(state, back);
   const standing = {
     generation,
     batches,
@@ -77,8 +77,8 @@ export function onCameBack(
     arithmetic: [],
     metricsAddress: '',
   };
-  const told: Decision = {
-    state: here,
+  const welcomed: Decision = {
+    state: updated,
     effects: [
       {
         kind: 'send',
@@ -86,19 +86,19 @@ export function onCameBack(
         message: 'welcomeBack',
         body: { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) },
       },
-      // What it did while nobody listened, and what a coordinator took along that was killed.
+      // The ledger gets the steps that were trained while disconnected, or that a killed coordinator had not written.
       ...(isTraining(state) && isInGeneration(back) && generation === state.generation
         ? [{ kind: 'account', standing } as const, { kind: 'record' } as const]
         : []),
-      ...inForceFor(here, back),
-      ...saidBack(member),
+      ...pendingOrders(updated, back),
+      ...logReconnect(member),
     ],
   };
-  return andThen(told, (next) => formIfPossible(next, nowMs));
+  return andThen(welcomed, (next) => formIfPossible(next, nowMs));
 }
 
-/** All that a member has been told, or was to be, and that still holds. A worker passes over what it knows. */
-function inForceFor(state: MembershipState, member: MemberState): Effect[] {
+/** Repeats the orders that still apply to a member. The worker ignores those that it has already received. */
+function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
   const { id, rank, finished } = member;
   const { generation, phase, prepared, recorded, stopping, cause: reason } = state;
   if (finished !== null) return [{ kind: 'send', to: id, message: 'goodbye', body: {} }];
@@ -117,24 +117,24 @@ function inForceFor(state: MembershipState, member: MemberState): Effect[] {
         ...(phase === 'draining'
           ? [{ kind: 'send', to: id, message: 'drain', body: { generation, reason } } as const]
           : []),
-        ...(stopping ? toldToStop({ ...state, members: [member] }) : []),
+        ...(stopping ? stopMessages({ ...state, members: [member] }) : []),
       ];
   }
 }
 
-/** Its Join was heard, and the answer was lost. */
+/** Repeats the welcome for a worker whose join was received but whose answer was lost. */
 export function onJoinedAgain(state: MembershipState, member: MemberState, nowMs: number): Decision {
   const back = { ...member, isAway: false, connectionMs: nowMs, lastBeatMs: nowMs };
-  return { state: withMember(state, back), effects: [welcome(state, member.id, member.join), ...saidBack(member)] };
+  return { state: withMember(state, back), effects: [welcome(state, member.id, member.join), ...logReconnect(member)] };
 }
 
-/** Of one whose connection broke off for a moment there is nothing to be said. */
-function saidBack({ isAway, rank, join: { host } }: MemberState): Effect[] {
+/** Logs a reconnection, unless the break was too short to be noticed. */
+function logReconnect({ isAway, rank, join: { host } }: MemberState): Effect[] {
   return isAway ? [log('worker came back', { rank, host })] : [];
 }
 
-/** Who comes back when all is over is told so. */
-export function afterTheEnd(state: MembershipState, event: MembershipEvent): Decision {
+/** Informs a worker that reconnects after the run has ended. */
+export function onEventAfterEnd(state: MembershipState, event: MembershipEvent): Decision {
   const isBack = event.kind === 'message' && (event.message.kind === 'comeBack' || event.message.kind === 'join');
   if (!isBack || state.ended === null) return { state, effects: [] };
   const { id } = event;
@@ -149,7 +149,7 @@ export function afterTheEnd(state: MembershipState, event: MembershipEvent): Dec
   };
 }
 
-function turnedAway(state: MembershipState, { id }: MemberState): Decision {
+function refuseNewerWorker(state: MembershipState, { id }: MemberState): Decision {
   const reason = "the new coordinator's state is older than this worker's";
   return { state, effects: [{ kind: 'send', to: id, message: 'leftBehind', body: { reason } }] };
 }

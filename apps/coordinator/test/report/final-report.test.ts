@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
 import type { Report } from '../../src/output/report.ts';
 import type { Reporter } from '../../src/output/reporter.ts';
-import { finalPage } from '../../src/job/final-report.ts';
+import { writeFinalReport } from '../../src/job/final-report.ts';
 import { type TrainedRun, trainedRun } from '../support/trained-run.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));
@@ -19,7 +19,11 @@ async function endOf(run: TrainedRun, changed: Partial<typeof job> = {}, stop = 
   const reporter = { note: tell('note'), warn: tell('warn') } as Partial<Reporter> as Reporter;
   const report = JSON.parse(readFileSync(join(run.folder, 'report.json'), 'utf8')) as Report;
   const workersGone = (): Promise<void> => Promise.resolve(void said.push('workers gone'));
-  const page = await finalPage(report, { ...job, ...changed }, { folder: run.folder, reporter, workersGone, stop });
+  const page = await writeFinalReport(
+    report,
+    { ...job, ...changed },
+    { folder: run.folder, reporter, waitForWorkers: workersGone, stop },
+  );
   expect(page).toBe(join(run.folder, 'report/index.html'));
   expect(existsSync(page ?? '')).toBe(true);
   return said;

@@ -1,0 +1,20 @@
+/** The clock is read at least twice a second, so a longer gap means that this process was suspended. */
+const MAX_GAP_MS = 2_000;
+
+/**
+ * Returns the clock of membership decisions, in ms. It ignores changes of the wall clock, and pauses while this process
+ * is stopped, suspended or blocked on a disk. Workers thus never time out because the coordinator was not listening.
+ *
+ * @param startMs - The first reading. After a failover, it must continue the previous coordinator's times.
+ * @param nowMs - A monotonic clock.
+ */
+export function membershipClock(startMs: number, nowMs: () => number): () => number {
+  let timeMs = startMs;
+  let lastMs = nowMs();
+  return () => {
+    const now = nowMs();
+    timeMs += Math.min(now - lastMs, MAX_GAP_MS);
+    lastMs = now;
+    return timeMs;
+  };
+}

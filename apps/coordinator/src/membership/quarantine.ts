@@ -1,0 +1,67 @@
+/** The recent failures of one place where workers run: a slot of the coordinator's host, or another host. */
+export interface FailureRecord {
+  readonly place: string;
+  readonly failuresMs: readonly number[];
+  /** The run's step at the last failure. */
+  readonly step: number;
+  /** The end of the quarantine. Until then no new worker of this place joins a generation, but running ones stay. */
+  readonly asideUntilMs: number;
+}
+
+/** By default, this many failures within ten minutes quarantine a slot or host for five minutes. */
+export const DEFAULT_MAX_FAILURES = 3;
+const WINDOW_MS = 600_000;
+export const QUARANTINE_MS = 300_000;
+/**
+ * A worker is restarted after 2 s, and the delay doubles up to a minute. An immediate restart would load TensorFlow
+ * while the other workers need the CPU to form the next generation.
+ */
+const BACK_OFF_MS = 2_000;
+const MAX_BACK_OFF_MS = 60_000;
+
+export function placeOf({ slot, host }: { readonly slot: number; readonly host: string }): string {
+  return slot >= 0 ? `slot ${slot}` : `host ${host}`;
+}
+
+export function asideUntilMs(all: readonly FailureRecord[], place: string): number {
+  return all.find((health) => health.place === place)?.asideUntilMs ?? 0;
+}
+
+/**
+ * Counts a failure, and quarantines the place if it has too many. Failures before the window or the last quarantine do
+ * not count. If the run needs the place (`isNeeded`), progress since its last failure also resets the count, because a
+ * quarantine would halt training.
+ *
+ * @param mostFailures - The number of failures that cause a quarantine. With 0, none is counted.
+ */
+export function withFailure(
+  all: readonly FailureRecord[],
+  place: string,
+  nowMs: number,
+  {
+    step,
+    isNeeded,
+    mostFailures,
+  }: { readonly step: number; readonly isNeeded: boolean; readonly mostFailures: number },
+): readonly FailureRecord[] {
+  if (mostFailures === 0) return all;
+  const known = all.find((health) => health.place === place) ?? { place, failuresMs: [], step, asideUntilMs: 0 };
+  const isForgiven = isNeeded && step > known.step;
+  // Returning to a checkpoint and failing again is no progress.
+  const furthest = Math.max(step, known.step);
+  const recent = known.failuresMs.filter((atMs) => !isForgiven && nowMs - atMs < WINDOW_MS);
+  const failuresMs = [...recent, nowMs];
+  const isQuarantined = failuresMs.length >= mostFailures;
+  const health = isQuarantined
+    ? { place, failuresMs: [], step: furthest, asideUntilMs: nowMs + QUARANTINE_MS }
+    : { place, failuresMs, step: furthest, asideUntilMs: known.asideUntilMs };
+  return [...all.filter((other) => other.place !== place), health];
+}
+
+/** Returns when a place's worker may be restarted after its last failure. */
+export function restartMs(all: readonly FailureRecord[], place: string, nowMs: number): number {
+  const health = all.find((other) => other.place === place);
+  const numFailures = Math.max(1, health?.failuresMs.length ?? 1);
+  const backOffMs = Math.min(MAX_BACK_OFF_MS, BACK_OFF_MS * 2 ** (numFailures - 1));
+  return Math.max(nowMs + backOffMs, health?.asideUntilMs ?? 0);
+}
