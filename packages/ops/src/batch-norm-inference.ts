@@ -1,12 +1,12 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { asImages, type BatchNormOptions, mustBeImagesOrRows } from './batch-norm.ts';
+import { asImages, type BatchNormOptions, assertRank2Or4 } from './batch-norm.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
- * Normalisation with given statistics, as in evaluation: y = (x − mean) / √(variance + ε) · scale + offset.
- * The statistics are constants for the gradient.
+ * Batch norm with given statistics, as in PyTorch's eval mode: y = (x − mean) / √(variance + ε) · scale + offset. No
+ * gradient flows to the statistics.
  *
- * @param x rank 2 [B, C] or rank 4 [B, H, W, C]
+ * @param x - [B, C] or [B, H, W, C].
  * @throws OpInputError for another rank
  */
 export function batchNormInference<X extends tf.Tensor>(
@@ -17,7 +17,7 @@ export function batchNormInference<X extends tf.Tensor>(
   variance: tf.Tensor1D,
   options: BatchNormOptions,
 ): X {
-  mustBeImagesOrRows('batchNormInference', x);
+  assertRank2Or4('batchNormInference', x);
   const inputs = { x: asImages(x), scale, offset, mean, variance };
   const [y] = runKernel(BATCH_NORM_INFERENCE, inputs, { epsilon: options.epsilon });
   return tf.reshape(y as tf.Tensor, x.shape) as X;

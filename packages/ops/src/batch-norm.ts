@@ -3,32 +3,32 @@ import { OpInputError } from './errors.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { synchronisedBatchNorm } from './synchronised-batch-norm.ts';
 
-// Shapes: C = channels, the last axis; statistics are over all others, N values each.
+// Shapes: C = channels, on the last axis. Each channel's statistics are taken over its N values on all other axes.
 
 export interface BatchNormOptions {
-  /** Added to the variance. */
+  /** This is added to the variance. */
   readonly epsilon: number;
 }
 
 export interface BatchNormTrainingOptions extends BatchNormOptions {
-  /** Statistics over all ranks, through urgent all-reduces. Default false. */
+  /** Whether the statistics cover the batches of all ranks, as in SyncBatchNorm. Default: false. */
   readonly synchronised?: boolean;
 }
 
 export interface BatchNormTrainingResult<X extends tf.Tensor> {
   readonly y: X;
-  /** Batch mean, [C]. No gradient flows through it. */
+  /** The batch's mean, [C]. No gradient flows through it. */
   readonly mean: tf.Tensor1D;
-  /** Batch variance with N − 1 in the denominator, [C]: what running averages take, as in PyTorch. No gradient either. */
+  /** The batch's unbiased variance, [C], which running statistics use, as in PyTorch. No gradient flows through it. */
   readonly variance: tf.Tensor1D;
 }
 
 /**
- * Batch normalisation with the batch's own statistics: y = (x − mean) / √(biased variance + ε) · scale + offset
- * (Ioffe & Szegedy 2015).
+ * Batch norm with the batch's own statistics: y = (x − mean) / √(biased variance + ε) · scale + offset (Ioffe & Szegedy
+ * 2015).
  *
- * @param x rank 2 [B, C] or rank 4 [B, H, W, C]
- * @throws OpInputError for another rank, and for one value per channel, whose y is 0 whatever x is
+ * @param x - [B, C] or [B, H, W, C].
+ * @throws OpInputError for another rank, and for a single value per channel, which would always be normalized to 0
  */
 export function batchNormTraining<X extends tf.Tensor>(
   x: X,
@@ -36,7 +36,7 @@ export function batchNormTraining<X extends tf.Tensor>(
   offset: tf.Tensor1D,
   options: BatchNormTrainingOptions,
 ): BatchNormTrainingResult<X> {
-  mustBeImagesOrRows('batchNormTraining', x);
+  assertRank2Or4('batchNormTraining', x);
   const { epsilon, synchronised = false } = options;
   const images = asImages(x);
   if (synchronised) {
@@ -57,13 +57,13 @@ export function batchNormTraining<X extends tf.Tensor>(
   };
 }
 
-export function mustBeImagesOrRows(op: string, x: tf.Tensor): void {
+export function assertRank2Or4(op: string, x: tf.Tensor): void {
   if (x.rank !== 2 && x.rank !== 4) {
     throw new OpInputError(op, `expected x of rank 2 or 4, got shape [${x.shape.join(', ')}]`);
   }
 }
 
-/** [B, C] as [B, 1, 1, C]. */
+/** Reshapes [B, C] to [B, 1, 1, C]. */
 export function asImages(x: tf.Tensor): tf.Tensor4D {
   return x.rank === 4 ? (x as tf.Tensor4D) : tf.reshape(x, [x.shape[0] ?? 0, 1, 1, x.shape[1] ?? 0]);
 }
@@ -86,8 +86,9 @@ interface GradientInputs extends tf.NamedTensorMap {
 const AXES = [0, 1, 2];
 
 /**
- * Outputs: y, mean, unbiased variance, and three reserves whose meaning belongs to the backend (TensorFlow's differ between
- * CPU and GPU): the gradient gets back exactly what the forward gave. Here they are mean, biased variance and nothing.
+ * The outputs are y, the mean, the unbiased variance, and three reserve tensors that are passed on to the gradient.
+ * Each backend defines the reserves, and TensorFlow's differ between CPU and GPU. Here they are the mean, the biased
+ * variance and a dummy.
  */
 const BATCH_NORM_TRAINING: KernelDefinition<TrainingInputs> = {
   name: 'CircletBatchNormTraining',

@@ -2,10 +2,10 @@ import * as tf from '@tensorflow/tfjs-core';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
- * x + bias, one value per channel. An op of its own because TensorFlow fuses it, and what follows it, into the convolution or
- * matrix product before it; an ordinary sum stays a pass over memory.
+ * Adds one bias to each channel. It is a separate op because TensorFlow fuses it, and the activation after it, into the
+ * preceding convolution or matrix product. `tf.add` would take another pass over memory.
  *
- * @param x rank 2 [B, C] or rank 4 [B, H, W, C]
+ * @param x - [B, C] or [B, H, W, C].
  */
 export function biasAdd<X extends tf.Tensor>(x: X, bias_C: tf.Tensor1D): X {
   const [y] = runKernel(BIAS_ADD, { x, bias: bias_C });

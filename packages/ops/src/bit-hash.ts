@@ -2,23 +2,24 @@ import * as tf from '@tensorflow/tfjs-core';
 import { type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
- * A 64-bit hash of the bits of x, for telling whether two tensors are the same: [2] int32, low word first.
+ * Returns a 64-bit hash of the bits of x as two int32 values, the low word first. Ranks use it to compare their
+ * weights.
  *
  *     h(x) = Σ_r m_r · Σ_c m_c · w(r·L + c)   mod 2⁶⁴
  *
- * w are the values' bits as 32-bit integers, in rows of L = 2048, and m fixed odd numbers that look like no pattern. Integers that
- * wrap around add up to the same bits in any order: on any device, with any number of threads. One flipped bit always
- * shows, because an odd number times 2ᵇ is never 0; any other difference does with a probability of at least 1 − 2⁻³¹
- * (multilinear hashing: Carter & Wegman 1979). Not against an adversary.
+ * w are the values' bits as 32-bit integers, in rows of L = 2048, and m are fixed pseudorandom odd numbers. Wrapping
+ * integer sums do not depend on their order, so the hash is the same on any device and with any number of threads. One
+ * flipped bit always changes it, because an odd number times 2ᵇ is never 0. Any other difference does with a
+ * probability of at least 1 − 2⁻³¹ (multilinear hashing: Carter & Wegman 1979). It is not cryptographic.
  *
- * No gradient. At most 2²² values.
+ * x may have at most 2²² values. The op has no gradient.
  */
 export function bitHash(x: tf.Tensor): tf.Tensor1D {
   const [hash] = runKernel(BIT_HASH, { x });
   return hash as tf.Tensor1D;
 }
 
-/** The same for values on the host, one after the other. */
+/** Computes the same hash as `bitHash` in JavaScript. */
 export function bitHashOf(values: Float32Array): Int32Array {
   const words = new Int32Array(values.buffer, values.byteOffset, values.length);
   const multipliers = bitHashMultipliers();
@@ -32,28 +33,24 @@ export function bitHashOf(values: Float32Array): Int32Array {
   return Int32Array.of(Number(BigInt.asIntN(32, hash)), Number(BigInt.asIntN(32, hash >> 32n)));
 }
 
-/** L. Multipliers are 8 bytes each: 16 kB, a quarter of what a program may have as one constant. */
+/** The row length L. The multipliers then take 16 kB, a quarter of the largest constant that a graph may have. */
 export const BIT_HASH_ROW = 2048;
 
-let known: BigInt64Array | undefined;
+let cachedMultipliers: BigInt64Array | undefined;
 
-/** The multipliers, L of them: SplitMix64 (Steele, Lea & Flood 2014) from 0, made odd. */
+/** Returns the L multipliers: the outputs of SplitMix64 (Steele, Lea & Flood 2014) from the seed 0, made odd. */
 export function bitHashMultipliers(): BigInt64Array {
-  known ??= BigInt64Array.from({ length: BIT_HASH_ROW }, (_, index) => {
+  cachedMultipliers ??= BigInt64Array.from({ length: BIT_HASH_ROW }, (_, index) => {
     let z = BigInt.asUintN(64, BigInt(index + 1) * 0x9e3779b97f4a7c15n);
     z = BigInt.asUintN(64, (z ^ (z >> 30n)) * 0xbf58476d1ce4e5b9n);
     z = BigInt.asUintN(64, (z ^ (z >> 27n)) * 0x94d049bb133111ebn);
     return BigInt.asIntN(64, (z ^ (z >> 31n)) | 1n);
   });
-  return known;
+  return cachedMultipliers;
 }
 
-interface One extends tf.NamedTensorMap {
-  x: tf.Tensor;
-}
-
-/** tfjs has neither 64-bit integers nor the bits of a float: without a kernel of the backend, values are read. */
-const BIT_HASH: KernelDefinition<One> = {
+/** tfjs has no 64-bit integers and cannot reinterpret a float, so this fallback reads the values. */
+const BIT_HASH: KernelDefinition<{ x: tf.Tensor }> = {
   name: 'CircletBitHash',
   composed: ({ x }) => [tf.tensor1d(bitHashOf(x.dataSync<'float32'>()), 'int32')],
 };

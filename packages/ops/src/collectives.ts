@@ -2,25 +2,28 @@ import * as tf from '@tensorflow/tfjs-core';
 import { OpInputError } from './errors.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
-/** Independent ordered stream on the wire: `urgent` never waits behind gradient buckets. */
+/**
+ * One of two independent, ordered streams of collective ops. An `urgent` op never waits behind the gradient buckets in
+ * `bulk`.
+ */
 export type Lane = 'bulk' | 'urgent';
 
 export interface AllReduceOptions {
-  /** For messages and metrics; a number is added. */
+  /** The name in messages and metrics, to which a number is appended. */
   readonly name?: string;
-  /** Default `urgent`. */
+  /** The stream on which the op travels. Default: `urgent`. */
   readonly lane?: Lane;
 }
 
-interface One extends tf.NamedTensorMap {
+interface UnaryInputs extends tf.NamedTensorMap {
   x: tf.Tensor;
 }
 
 /**
- * The sum of x over all ranks, the same on every rank. In a compiled program with ports it leaves the running program and
- * comes back; elsewhere the group has one rank and it is x.
+ * Returns the sum of x over all ranks. This needs a graph that is compiled with `ports: true`. Anywhere else there is
+ * only one rank, and the result is x.
  *
- * Gradient: the all-reduce of the gradient, because every rank's result depends on every rank's x.
+ * The gradient is all-reduced too, because every rank's result depends on every rank's x.
  */
 export function allReduce<X extends tf.Tensor>(x: X, options: AllReduceOptions = {}): X {
   const attributes = { name: options.name ?? 'allReduce', lane: options.lane ?? 'urgent' };
@@ -28,7 +31,7 @@ export function allReduce<X extends tf.Tensor>(x: X, options: AllReduceOptions =
   return sum as X;
 }
 
-const ALL_REDUCE: KernelDefinition<One> = {
+const ALL_REDUCE: KernelDefinition<UnaryInputs> = {
   name: 'CircletAllReduce',
   composed: ({ x }) => [tf.clone(x)],
   gradient: {
@@ -44,10 +47,11 @@ const ALL_REDUCE: KernelDefinition<One> = {
 };
 
 /**
- * One port for many float32 tensors: their sums over all ranks. No gradient; this is for gradients themselves.
+ * All-reduces a bucket of float32 gradients in one collective op. It cannot be differentiated.
  *
- * @param options - With `bf16`, the tensors leave the device as one bfloat16 buffer, and their sums are rounded to bfloat16.
- * @returns tensors of the shapes given, in the same order
+ * @param options - With `bf16`, the tensors leave the device as one bfloat16 buffer, and their sums are rounded to
+ * bfloat16.
+ * @returns The sums, with the same shapes and in the same order.
  */
 export function allReduceBucket(
   tensors: readonly tf.Tensor[],
@@ -63,16 +67,16 @@ const ALL_REDUCE_BUCKET: KernelDefinition<tf.NamedTensorMap> = {
 };
 
 /**
- * x itself, with a gradient that is summed over ranks: for a value that every rank has, where each computes a part of what
- * follows from it and so a part of its gradient.
+ * Returns x unchanged, and all-reduces its gradient. Use it for a replicated value of which each rank computes only a
+ * part of the gradient, such as the embeddings that enter a sharded head.
  */
 export function withSummedGradient<X extends tf.Tensor>(x: X, options: AllReduceOptions = {}): X {
   const attributes = { name: options.name ?? 'gradient', lane: options.lane ?? 'urgent' };
-  const [same] = runKernel(WITH_SUMMED_GRADIENT, { x }, attributes);
-  return same as X;
+  const [identity] = runKernel(WITH_SUMMED_GRADIENT, { x }, attributes);
+  return identity as X;
 }
 
-const WITH_SUMMED_GRADIENT: KernelDefinition<One> = {
+const WITH_SUMMED_GRADIENT: KernelDefinition<UnaryInputs> = {
   name: 'CircletWithSummedGradient',
   composed: ({ x }) => [tf.clone(x)],
   gradient: {
@@ -84,17 +88,19 @@ const WITH_SUMMED_GRADIENT: KernelDefinition<One> = {
 
 export interface AllGatherOptions {
   readonly name?: string;
-  /** Rows that each rank contributes, in rank order. */
+  /** The number of rows that each rank contributes, in rank order. */
   readonly counts: readonly number[];
   readonly rank: number;
   readonly lane?: Lane;
 }
 
 /**
- * The rows of all ranks under each other, in rank order. [counts[rank], …] → [sum of counts, …].
+ * Concatenates the rows of all ranks in rank order: [counts[rank], …] → [sum of counts, …]. x is float32, or holds
+ * integers below 2^24.
  *
- * float32, or integers below 2^24. Gradient: this rank's own rows. That is right when every rank computes the same loss from the gathered rows and parameter
- * gradients are summed over ranks; summing here as well would multiply them by the number of ranks.
+ * The gradient is this rank's slice of the result's gradient. That is right when every rank computes the same loss from
+ * the gathered rows, and parameter gradients are summed over ranks. Summing here as well would multiply them by the
+ * world size.
  */
 export function allGather<X extends tf.Tensor>(x: X, options: AllGatherOptions): X {
   const { name = 'allGather', lane = 'urgent', counts, rank } = options;
@@ -104,12 +110,15 @@ export function allGather<X extends tf.Tensor>(x: X, options: AllGatherOptions):
       `expected the ${counts[rank]} rows that counts names for rank ${rank}, got shape [${x.shape.join(', ')}]`,
     );
   }
-  // Ports carry float32; class indices fit exactly up to 2^24.
+  // Collective ops carry float32, which holds class indices exactly up to 2^24.
   const [rows] = runKernel(ALL_GATHER, { x: tf.cast(x, 'float32') }, { name, lane, counts: [...counts], rank });
   return tf.cast(rows as X, x.dtype);
 }
 
-/** Says what every backend without ports must say before it treats a gather as the identity. */
+/**
+ * Asserts that an all-gather has only one rank. A backend without collective ops calls it before it returns the input
+ * unchanged.
+ */
 export function mustBeGroupOfOne(counts: readonly number[]): void {
   if (counts.length !== 1) {
     throw new OpInputError(
@@ -119,7 +128,7 @@ export function mustBeGroupOfOne(counts: readonly number[]): void {
   }
 }
 
-const ALL_GATHER: KernelDefinition<One> = {
+const ALL_GATHER: KernelDefinition<UnaryInputs> = {
   name: 'CircletAllGather',
   composed: ({ x }, attributes) => {
     mustBeGroupOfOne(attributes['counts'] as number[]);

@@ -1,29 +1,27 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { OpInputError } from './errors.ts';
-import { filterGradient } from './filter-gradient.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 export interface Conv2dOptions {
   readonly stride: number;
-  /** Cells of zeros on every side, as in PyTorch, or TensorFlow's rule. */
+  /** The zeros on every side, as in PyTorch, or one of TensorFlow's two rules. */
   readonly padding: number | 'same' | 'valid';
   /** As in PyTorch: the filter is [H, W, C / groups, O], and `groups` = C is a depthwise convolution. Default 1. */
   readonly groups?: number;
 }
 
 /**
- * Two-dimensional convolution without bias.
+ * A two-dimensional convolution without bias, with channels last.
  *
- * Numeric padding becomes SAME where that is the same thing (stride 1, half the filter) and an explicit pad before VALID
- * elsewhere: TensorFlow's EXPLICIT padding leaves oneDNN's fast path (10 times slower in bf16), and tfjs cannot train it.
+ * Numeric padding becomes SAME where the two are equal (stride 1 and half the filter), and otherwise a separate pad
+ * before VALID. TensorFlow's EXPLICIT padding leaves oneDNN's fast path (10 times slower in bf16), and tfjs cannot
+ * differentiate it.
  *
- * @param x_BHWC input
- * @param filter_HWIO filter
- * @throws OpInputError for negative or fractional padding and stride
+ * @throws OpInputError for a negative or fractional padding or stride
  */
 export function conv2d(x_BHWC: tf.Tensor4D, filter_HWIO: tf.Tensor4D, options: Conv2dOptions): tf.Tensor4D {
   const { stride, padding, groups = 1 } = options;
-  if (groups !== 1) mustFitGroups(x_BHWC, filter_HWIO, groups);
+  if (groups !== 1) assertGroupsFit(x_BHWC, filter_HWIO, groups);
   const convolve = groups === 1 ? convolveDense : convolveGroups;
   if (!Number.isInteger(stride) || stride < 1) {
     throw new OpInputError('conv2d', `expected a stride of 1 or more, got ${stride}`);
@@ -41,10 +39,10 @@ export function conv2d(x_BHWC: tf.Tensor4D, filter_HWIO: tf.Tensor4D, options: C
   return convolve(padded(x_BHWC, padding), filter_HWIO, stride, 'valid');
 }
 
-/** Zeros on every side of each image. */
-function padded(x_BHWC: tf.Tensor4D, cells: number): tf.Tensor4D {
-  const sides: [number, number] = [cells, cells];
-  return cells === 0 ? x_BHWC : tf.pad4d(x_BHWC, [[0, 0], sides, sides, [0, 0]]);
+/** Pads every side of each image with zeros. */
+function padded(x_BHWC: tf.Tensor4D, padding: number): tf.Tensor4D {
+  const sides: [number, number] = [padding, padding];
+  return padding === 0 ? x_BHWC : tf.pad4d(x_BHWC, [[0, 0], sides, sides, [0, 0]]);
 }
 
 function convolveDense(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, padding: 'same' | 'valid'): tf.Tensor4D {
@@ -52,7 +50,7 @@ function convolveDense(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, padd
   return y as tf.Tensor4D;
 }
 
-function mustFitGroups(x_BHWC: tf.Tensor4D, { shape }: tf.Tensor4D, groups: number): void {
+function assertGroupsFit(x_BHWC: tf.Tensor4D, { shape }: tf.Tensor4D, groups: number): void {
   if (Number.isInteger(groups) && shape[2] * groups === x_BHWC.shape[3] && shape[3] % groups === 0) return;
   throw new OpInputError(
     'conv2d',
@@ -122,3 +120,34 @@ const CONV2D: KernelDefinition<ConvolutionInputs> = {
     },
   },
 };
+
+/**
+ * Computes the gradient of a convolution's filter on backends that have no kernel for it, such as wasm:
+ *
+ *     dW[h, w, i, o] = Σ_{b,y,x} X[b, y·s + h, x·s + w, i] · dY[b, y, x, o]
+ *
+ * This is a convolution of X, with its batch and channel axes swapped, by the filter dY, dilated by the stride s.
+ */
+function filterGradient(
+  x_BHWC: tf.Tensor4D,
+  dy_BHWC: tf.Tensor4D,
+  filterShape: readonly [number, number, number, number],
+  stride: number,
+  padding: 'same' | 'valid',
+): tf.Tensor4D {
+  const [height, width, numIn, numOut] = filterShape;
+  const { top, bottom, left, right } = tf.backend_util.computeConv2DInfo(
+    x_BHWC.shape,
+    [...filterShape],
+    stride,
+    1,
+    padding,
+  ).padInfo;
+  const padded_BHWC = tf.pad4d(x_BHWC, [[0, 0], [top, bottom], [left, right], [0, 0]]); // prettier-ignore
+  const input_IHWB = tf.transpose(padded_BHWC, [3, 1, 2, 0]);
+  const filter_HWBO = tf.transpose(dy_BHWC, [1, 2, 0, 3]);
+  const output_IHWO = tf.conv2d(input_IHWB, filter_HWBO, 1, 'valid', 'NHWC', stride);
+  // If the stride does not divide the input's size, the rows that no window reached make the result larger than the filter.
+  const cropped_IHWO = tf.slice4d(output_IHWO, [0, 0, 0, 0], [numIn, height, width, numOut]);
+  return tf.transpose(cropped_IHWO, [1, 2, 0, 3]);
+}

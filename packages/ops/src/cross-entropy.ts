@@ -5,17 +5,18 @@ import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 // Shapes: B = samples, C = classes.
 
 export interface CrossEntropyOptions {
-  /** Share of the target spread evenly over all classes, as in PyTorch; 0 ≤ value < 1. Default 0. */
+  /**
+   * The fraction of the target that is spread evenly over all classes, as in PyTorch. It is at least 0 and below 1.
+   * Default: 0.
+   */
   readonly labelSmoothing?: number;
 }
 
 /**
- * −Σ_c target_c · log softmax(logits)_c for each sample, by log-sum-exp.
+ * Returns each sample's cross-entropy, −Σ_c target_c · log softmax(logits)_c, like `F.cross_entropy` with
+ * `reduction='none'`.
  *
- * @param logits_BC unnormalised scores
- * @param labels_B class indices
- * @returns [B]
- * @throws OpInputError for a smoothing outside its range and shapes that do not match
+ * @throws OpInputError for a label smoothing outside its range, and for shapes that do not match
  */
 export function softmaxCrossEntropy(
   logits_BC: tf.Tensor2D,
@@ -34,9 +35,9 @@ export function softmaxCrossEntropy(
   }
   const numClasses = logits_BC.shape[1];
   // tfjs's wasm backend returns int32 whatever it is asked for.
-  const own_BC = tf.cast(tf.oneHot(tf.cast(labels_B, 'int32'), numClasses), 'float32');
+  const oneHot_BC = tf.cast(tf.oneHot(tf.cast(labels_B, 'int32'), numClasses), 'float32');
   const targets =
-    labelSmoothing === 0 ? own_BC : tf.add(tf.mul(own_BC, 1 - labelSmoothing), labelSmoothing / numClasses);
+    labelSmoothing === 0 ? oneHot_BC : tf.add(tf.mul(oneHot_BC, 1 - labelSmoothing), labelSmoothing / numClasses);
   const [losses_B] = runKernel(SOFTMAX_CROSS_ENTROPY, { logits: logits_BC, targets });
   return losses_B as tf.Tensor1D;
 }
@@ -46,13 +47,16 @@ interface CrossEntropyInputs extends tf.NamedTensorMap {
   targets: tf.Tensor;
 }
 
-/** Outputs: losses [B]; softmax(logits) − targets [B, C], the gradient of their sum. Targets add up to 1 in each row. */
+/**
+ * The outputs are the losses [B] and the gradient of their sum, softmax(logits) − targets [B, C]. Each row of targets
+ * sums to 1.
+ */
 const SOFTMAX_CROSS_ENTROPY: KernelDefinition<CrossEntropyInputs> = {
   name: 'CircletSoftmaxCrossEntropy',
   composed: ({ logits, targets }) => {
     const shifted = tf.sub(logits, tf.max(logits, 1, true));
-    const total_B1 = tf.log(tf.sum(tf.exp(shifted), 1, true));
-    const logProbabilities = tf.sub(shifted, total_B1);
+    const logSumExp_B1 = tf.log(tf.sum(tf.exp(shifted), 1, true));
+    const logProbabilities = tf.sub(shifted, logSumExp_B1);
     return [tf.neg(tf.sum(tf.mul(targets, logProbabilities), 1)), tf.sub(tf.exp(logProbabilities), targets)];
   },
   gradient: {

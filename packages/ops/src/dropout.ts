@@ -4,9 +4,9 @@ import { runKernel, type KernelDefinition } from './kernel.ts';
 import { statelessUniform } from './philox.ts';
 
 export interface DropoutOptions {
-  /** Share of values set to zero, 0 ≤ rate < 1. */
+  /** The probability that a value is set to zero. It is at least 0 and below 1. */
   readonly rate: number;
-  /** int32 [2]: the same seed gives the same mask, on any backend. A program takes it as an input. */
+  /** Two int32 values. The same seed gives the same mask on any backend. A compiled graph must take it as an input. */
   readonly seed: tf.Tensor;
 }
 
@@ -28,7 +28,7 @@ export function dropout<X extends tf.Tensor>(x: X, options: DropoutOptions): X {
   return tf.mul(x, tf.mul(kept, 1 / (1 - rate)));
 }
 
-/** Uniform numbers in [0, 1) that depend on the seed alone. */
+/** Draws uniform numbers in [0, 1) that depend only on the seed. */
 const STATELESS_UNIFORM: KernelDefinition<MaskInputs> = {
   name: 'CircletStatelessUniform',
   composed: ({ seed }, attributes) => {

@@ -1,4 +1,4 @@
-/** An op got inputs it cannot work on. */
+/** An op's arguments are invalid. */
 export class OpInputError extends Error {
   readonly code = 'CIRCLET_OPS_INPUT';
   readonly op: string;

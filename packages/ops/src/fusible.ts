@@ -6,8 +6,9 @@ interface FusingBackend {
 }
 
 /**
- * Marks the ops of `body` as a group that XLA may fuse. It has an effect only in a graph that is compiled with `xla: true`. A
- * gradient that is taken outside of `body` is not marked.
+ * Marks the ops of `body` as a group that XLA may fuse into a few kernels. It has an effect only in a graph that is
+ * compiled with `xla: true`, as training steps on a GPU are by default. A gradient that is taken outside of `body` is
+ * not marked.
  */
 export function fusible<T>(body: () => T): T {
   const backend = tf.backend() as Partial<FusingBackend>;

@@ -1,32 +1,32 @@
 import * as tf from '@tensorflow/tfjs-core';
 
-/** Computes a kernel's outputs from ordinary tfjs ops, on a backend that has no kernel of its own for it. */
+/** Computes a kernel's outputs from ordinary tfjs ops, on a backend that has no kernel of that name. */
 export type ComposedKernel<I extends tf.NamedTensorMap> = (inputs: I, attributes: tf.NamedAttrMap) => tf.Tensor[];
 
 /**
- * A named kernel with a composed fallback: a backend may register a faster one under the same name, which then is used
- * instead, value and gradient alike.
+ * A custom op, like a `torch.autograd.Function`: a forward pass that is composed of tfjs ops, and a gradient. A backend
+ * may register a faster kernel under the same name, which then replaces the composed one.
  */
 export interface KernelDefinition<I extends tf.NamedTensorMap> {
   readonly name: string;
   readonly composed: ComposedKernel<I>;
   /**
-   * Absent: tfjs refuses to differentiate through the kernel.
+   * Without it, tfjs refuses to differentiate through the kernel.
    *
-   * Several outputs of one computation must be computed in `gradFunc` itself: tfjs calls each function it returns in a tidy
-   * of its own, which would dispose the others.
+   * Gradients that share intermediate results must be computed in `gradFunc` itself. tfjs calls each returned function
+   * in a separate `tf.tidy`, which would dispose those results.
    */
   readonly gradient?: Omit<tf.GradConfig, 'kernelName'>;
 }
 
-/** Runs a kernel on the current backend, registering fallback and gradient where they are not registered yet. */
+/** Runs a kernel on the current backend. On first use it registers the composed fallback and the gradient. */
 export function runKernel<I extends tf.NamedTensorMap>(
   definition: KernelDefinition<I>,
   inputs: I,
   attributes: tf.NamedAttrMap = {},
 ): tf.Tensor[] {
   const { name, composed, gradient } = definition;
-  // Starts the best backend where none runs yet; only then has it a name.
+  // This starts the default backend if none is running, so that it has a name.
   tf.backend();
   const backendName = tf.getBackend();
   if (tf.getKernel(name, backendName) === undefined) {
@@ -44,14 +44,14 @@ export function runKernel<I extends tf.NamedTensorMap>(
   return Array.isArray(result) ? result : [result];
 }
 
-/** The gradient of the first output, which tfjs passes alone or in a list. */
+/** Returns the gradient of the first output, which tfjs passes either alone or in a list. */
 export function firstGradient(dys: tf.Tensor | tf.Tensor[]): tf.Tensor {
   return Array.isArray(dys) ? (dys[0] as tf.Tensor) : dys;
 }
 
 /**
- * Runs `body`, which tfjs differentiates op by op. A backend that has a kernel of this name gets the whole op instead, as the
- * recorder of exports does, whose graph must hold for any batch size.
+ * Runs `body`, which tfjs differentiates op by op. A backend that has a kernel of this name runs that kernel instead.
+ * The model exporter uses this to record one op that works for any batch size.
  */
 export function composite<X extends tf.Tensor>(
   name: string,

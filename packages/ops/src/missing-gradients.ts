@@ -1,10 +1,11 @@
 import * as tf from '@tensorflow/tfjs-core';
 
 /**
- * Gradients of tfjs ops that tfjs-core itself has none for: topk, gatherND, scatterND, flipLeftRight, and einsum of one or
- * two operands. Registered once for all backends; call it before differentiating through one of them.
+ * Registers the gradients that tfjs-core lacks for topk, gatherND, scatterND, flipLeftRight, and einsum of one or two
+ * operands. Call it once, for all backends, before differentiating through one of these ops.
  *
- * Still without: stridedSlice (use slice), einsum with a repeated or summed-alone label, everything integer.
+ * There is still no gradient for stridedSlice (use slice), for an einsum with a label that is repeated or summed alone,
+ * or for integer ops.
  */
 export function registerMissingGradients(): void {
   for (const [kernelName, config] of Object.entries(GRADIENTS)) {
@@ -15,7 +16,7 @@ export function registerMissingGradients(): void {
 }
 
 const GRADIENTS: Readonly<Record<string, Omit<tf.GradConfig, 'kernelName'>>> = {
-  // Values [..., k] were picked at indices [..., k] of [..., n]: each row's gradient goes back to where it came from.
+  // The values [..., k] were picked from [..., n], so each one's gradient is scattered back to its index.
   [tf.TopK]: {
     inputsToSave: ['x'],
     outputsToSave: [false, true],
@@ -23,8 +24,8 @@ const GRADIENTS: Readonly<Record<string, Omit<tf.GradConfig, 'kernelName'>>> = {
       const [x, indices] = saved as [tf.Tensor, tf.Tensor];
       const [dy] = dys as tf.Tensor[];
       const width = x.shape[x.rank - 1] ?? 0;
-      const places = () => tf.cast(tf.oneHot(tf.cast(indices, 'int32'), width), 'float32');
-      return { x: () => tf.sum(tf.mul(places(), tf.expandDims(dy as tf.Tensor, -1)), x.rank - 1) };
+      const oneHot = () => tf.cast(tf.oneHot(tf.cast(indices, 'int32'), width), 'float32');
+      return { x: () => tf.sum(tf.mul(oneHot(), tf.expandDims(dy as tf.Tensor, -1)), x.rank - 1) };
     },
   },
   [tf.GatherNd]: {
@@ -50,7 +51,7 @@ const GRADIENTS: Readonly<Record<string, Omit<tf.GradConfig, 'kernelName'>>> = {
   [tf.FlipLeftRight]: {
     gradFunc: (dy) => ({ image: () => tf.image.flipLeftRight(dy as tf.Tensor4D) }),
   },
-  // 'ab,bc->ac': an operand's gradient is the einsum of dy and the other operand back to its own labels.
+  // For 'ab,bc->ac', the gradient of the first operand is the einsum 'ac,bc->ab' of dy and the second one.
   [tf.Einsum]: {
     saveAllInputs: true,
     gradFunc: (dy, saved, attributes) => {
@@ -61,7 +62,7 @@ const GRADIENTS: Readonly<Record<string, Omit<tf.GradConfig, 'kernelName'>>> = {
           String(index),
           () => {
             const others = operands.filter((_, other) => other !== index);
-            mustBeDerivable(labels, [output, ...others], attributes['equation'] as string);
+            assertDifferentiable(labels, [output, ...others], attributes['equation'] as string);
             const tensors = [dy as tf.Tensor, ...saved.filter((_, other) => other !== index)];
             return tf.einsum(`${[output, ...others].join(',')}->${labels}`, ...tensors);
           },
@@ -71,12 +72,12 @@ const GRADIENTS: Readonly<Record<string, Omit<tf.GradConfig, 'kernelName'>>> = {
   },
 };
 
-function mustBeDerivable(labels: string, elsewhere: readonly string[], equation: string): void {
-  const derivable =
-    elsewhere.length <= 2 &&
+function assertDifferentiable(labels: string, otherLabels: readonly string[], equation: string): void {
+  const isDifferentiable =
+    otherLabels.length <= 2 &&
     new Set(labels).size === labels.length &&
-    [...labels].every((label) => elsewhere.some((other) => other.includes(label)));
-  if (!derivable) {
+    [...labels].every((label) => otherLabels.some((other) => other.includes(label)));
+  if (!isDifferentiable) {
     throw new Error(
       `Cannot compute gradient: gradient function not found for Einsum of '${equation}', which repeats a label or sums one alone.`,
     );

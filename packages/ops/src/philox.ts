@@ -1,20 +1,24 @@
 /**
- * Uniform numbers in [0, 1) that depend on the seed alone: TensorFlow's StatelessRandomUniform bit for bit, so that a mask is
- * the same on every backend.
+ * Returns uniform numbers in [0, 1) that depend only on the seed. They equal those of TensorFlow's
+ * StatelessRandomUniform bit for bit, so a dropout mask is the same on every backend.
  *
- * The generator is Philox 4×32 with ten rounds (Salmon et al., SC 2011, section 3.3): a bijection of a 128-bit counter under
- * a 64-bit key. As TensorFlow does (core/kernels/stateless_random_ops.cc, GenerateKey), the seed is scrambled by one block
- * into key and upper half of the counter; the lower half counts blocks of four numbers.
+ * The generator is Philox 4×32 with ten rounds (Salmon et al., SC 2011, section 3.3): a bijection of a 128-bit counter
+ * under a 64-bit key. As in TensorFlow (core/kernels/stateless_random_ops.cc, GenerateKey), one block scrambles the
+ * seed into the key and the counter's upper half. The lower half counts blocks of four numbers.
  *
- * @param seed two int32
+ * @param seed - Two int32 values.
  */
 export function statelessUniform(seed: readonly [number, number], length: number): Float32Array<ArrayBuffer> {
-  const [key0, key1, upper0, upper1] = philox([...wide(seed[0]), ...wide(seed[1])], 0x3ec8f720, 0x02461e29);
+  const [key0, key1, upper0, upper1] = philox(
+    [...toInt64Words(seed[0]), ...toInt64Words(seed[1])],
+    0x3ec8f720,
+    0x02461e29,
+  );
   const values = new Float32Array(length);
   for (let begin = 0; begin < length; begin += 4) {
     const block = philox([begin / 4, 0, upper0, upper1], key0, key1);
     for (let offset = 0; offset < Math.min(4, length - begin); offset++) {
-      // 23 random bits of mantissa give [1, 2).
+      // TensorFlow puts 23 random bits into the mantissa of a number in [1, 2), and subtracts 1.
       values[begin + offset] = ((block[offset] as number) & 0x7fffff) / 0x800000;
     }
   }
@@ -23,8 +27,8 @@ export function statelessUniform(seed: readonly [number, number], length: number
 
 type Block = readonly [number, number, number, number];
 
-/** An int32 as the low and high word of the int64 of the same value. */
-function wide(value: number): [number, number] {
+/** Sign-extends an int32, and returns the low and the high word. */
+function toInt64Words(value: number): [number, number] {
   return [value >>> 0, value < 0 ? 0xffffffff : 0];
 }
 
@@ -42,7 +46,9 @@ function philox(counter: Block, key0: number, key1: number): Block {
   return block;
 }
 
-/** The 64 bits of a product of two 32-bit numbers, high word first, by halves that doubles hold exactly. */
+/**
+ * Returns the 64-bit product of two 32-bit numbers. It multiplies 16-bit halves, whose products doubles hold exactly.
+ */
 function product(a: number, b: number): [high: number, low: number] {
   const [aHigh, aLow, bHigh, bLow] = [a >>> 16, a & 0xffff, b >>> 16, b & 0xffff];
   const middle = aHigh * bLow + ((aLow * bLow) >>> 16);

@@ -4,14 +4,17 @@ import { OpInputError } from './errors.ts';
 export interface MaxPoolOptions {
   readonly size: number;
   readonly stride: number;
-  /** Cells on every side that never win; less than half the size, so that no window holds nothing else. */
+  /**
+   * The padding on every side, which is never the maximum. It is at most half of `size`, so that every window contains
+   * a real value.
+   */
   readonly padding: number;
 }
 
 /**
- * Maximum over size × size windows.
+ * Takes the maximum over size × size windows, like `F.max_pool2d` with channels last.
  *
- * @throws OpInputError for sizes that make no sense
+ * @throws OpInputError for an invalid size, stride or padding
  */
 export function maxPool(x_BHWC: tf.Tensor4D, options: MaxPoolOptions): tf.Tensor4D {
   const { size, stride, padding } = options;

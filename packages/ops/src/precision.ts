@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 
-/** What a backend that computes in lower precision adds to tfjs's interface. */
+/** A backend with mixed precision adds this method to tfjs's interface. */
 export interface PrecisionBackend {
   /** Runs the body with every op in float32. */
   fp32Scope<T>(body: () => T): T;
@@ -11,15 +11,17 @@ interface TapeNode {
 }
 
 /**
- * Keeps what is computed inside in float32, whatever the program's precision, and so the gradients of it: class heads and
- * losses, where bf16's three digits are not enough. On backends without mixed precision it changes nothing.
+ * Computes `body` and its gradients in float32 whatever the graph's precision, like `torch.autocast(enabled=False)`.
+ * Class heads and losses need it, because bf16 has only three digits. It changes nothing on a backend without mixed
+ * precision.
  */
 export function fp32<T>(body: () => T): T {
   const scope = (tf.backend() as Partial<PrecisionBackend>).fp32Scope?.bind(tf.backend());
   if (scope === undefined) {
     return body();
   }
-  // The gradient functions of these ops run later, outside the scope: they are wrapped where tfjs records them.
+  // The gradients of these ops are computed later, outside the scope, so their functions on tfjs's tape are wrapped to
+  // enter it again.
   const tape = () => (tf.engine().state as { activeTape?: TapeNode[] | null }).activeTape ?? [];
   const first = tape().length;
   const result = scope(body);

@@ -1,18 +1,17 @@
 import * as tf from '@tensorflow/tfjs-core';
 
-/** What a backend that traces programs adds to tfjs's interface. */
+/** A backend that compiles graphs adds this method to tfjs's interface. */
 export interface RecomputingBackend {
   /**
-   * Runs the body. Once `begin` was called with the gradient of its result, what was computed inside is computed again for
-   * those who take it.
+   * Runs `body`. After `begin` is called with the gradient of the result, ops that need an activation of `body` get a
+   * recomputed one.
    */
   recomputedScope<X extends tf.Tensor>(body: () => X): { readonly result: X; begin(gradient: tf.Tensor): void };
 }
 
 /**
- * Keeps nothing that is computed inside for the backward pass but what came in: the backward pass computes the rest once more, from
- * the same values by the same ops. Less memory, for another forward pass of this part. Elsewhere than in a traced program it changes
- * nothing.
+ * Activation checkpointing, like `torch.utils.checkpoint`. The backward pass computes the activations of `body` again
+ * instead of keeping them, which saves memory and gives the same bits. It changes nothing outside a compiled graph.
  */
 export function recomputed<X extends tf.Tensor>(body: () => X): X {
   const backend = tf.backend() as Partial<RecomputingBackend>;

@@ -2,12 +2,12 @@ import * as tf from '@tensorflow/tfjs-core';
 import { type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
- * x, as a constant for the gradient: the path from the result to x is cut, as by PyTorch's `detach`. Where the loss depends
- * on a parameter through such results only, tfjs reports that it has no gradient.
+ * Returns x without its gradient, like PyTorch's `detach`. If the loss depends on a parameter only through such
+ * results, tfjs reports that the parameter has no gradient.
  */
 export function stopGradient<X extends tf.Tensor>(x: X): X {
-  // tfjs records no op that runs inside a forward function, and an op without inputs passes no gradient on. `customGrad`
-  // would add zeros to the other paths instead. The method is private to the compiler only.
+  // tfjs records no op that runs inside a forward function, and an op without inputs passes no gradient on.
+  // `customGrad` would instead add zeros to the other paths. The method is private only in tfjs's type declarations.
   const engine = tf.engine() as unknown as { runKernelFunc(parameters: ForwardOnly): tf.Tensor };
   return engine.runKernelFunc({
     forwardFunc: () => runKernel(STOP_GRADIENT, { x })[0] as tf.Tensor,

@@ -1,17 +1,13 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
-/** Σ x² over all elements, as a scalar: the squared norm of a gradient. Where the backend has a kernel, in one pass. */
+/** Returns Σ x² over all elements, the squared norm. TensorFlow's kernel computes it in one pass. */
 export function sumOfSquares(x: tf.Tensor): tf.Scalar {
   const [sum] = runKernel(SUM_OF_SQUARES, { x });
   return sum as tf.Scalar;
 }
 
-interface SumOfSquaresInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-}
-
-const SUM_OF_SQUARES: KernelDefinition<SumOfSquaresInputs> = {
+const SUM_OF_SQUARES: KernelDefinition<{ x: tf.Tensor }> = {
   name: 'CircletSumOfSquares',
   composed: ({ x }) => [tf.sum(tf.square(x))],
   gradient: {

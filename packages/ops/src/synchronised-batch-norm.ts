@@ -12,11 +12,12 @@ interface SynchronisedResult {
 }
 
 /**
- * Batch normalisation with the statistics of all ranks together. Two urgent ports forward (sums and count, then squared
- * deviations), one backward (the two sums of the gradient). Mean first: E[x²] − mean² in one pass would lose the variance's
- * digits in fp32.
+ * SyncBatchNorm: batch norm with the statistics of all ranks' batches. The forward pass has two all-reduces (the sums
+ * with the count, then the squared deviations), and the backward pass has one. The mean comes first, because E[x²] −
+ * mean² would lose the variance's digits in fp32.
  *
- * The gradients of scale and offset are this rank's share, like those of all parameters; they are summed over ranks with them.
+ * The gradients of scale and offset cover only this rank's batch. They are all-reduced later, with those of all other
+ * parameters.
  */
 export function synchronisedBatchNorm(
   x_BHWC: tf.Tensor4D,
@@ -38,13 +39,13 @@ interface Inputs extends tf.NamedTensorMap {
 
 const AXES = [0, 1, 2];
 
-/** Outputs: y, mean, unbiased variance, 1/√(biased variance + ε), N. */
+/** The outputs are y, the mean, the unbiased variance, 1/√(biased variance + ε), and N. */
 const SYNCHRONISED_BATCH_NORM: KernelDefinition<Inputs> = {
   name: 'CircletSynchronisedBatchNorm',
   composed: ({ x, scale, offset }, attributes) => {
     const channels = x.shape[3] ?? 0;
-    const own = tf.concat([tf.sum(x, AXES), tf.fill([1], x.size / channels)]);
-    const sums = allReduce(own, { name: 'batchNorm/sums', lane: 'urgent' });
+    const localSums = tf.concat([tf.sum(x, AXES), tf.fill([1], x.size / channels)]);
+    const sums = allReduce(localSums, { name: 'batchNorm/sums', lane: 'urgent' });
     const count = tf.slice(sums, channels, 1);
     const mean = tf.div(tf.slice(sums, 0, channels), count);
     const centred = tf.sub(x, mean);
@@ -56,7 +57,7 @@ const SYNCHRONISED_BATCH_NORM: KernelDefinition<Inputs> = {
   gradient: {
     inputsToSave: ['x', 'scale'],
     outputsToSave: [false, true, false, true, true],
-    // As for one rank (batch-norm.ts), with both means over all ranks.
+    // This is the formula of batch-norm.ts, with both means taken over all ranks.
     gradFunc: (dys, saved) => {
       const [x, scale, mean, inverse, count] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);

@@ -104,13 +104,13 @@ describe.each(['cpu', 'wasm'] as const)('on tfjs %s', (backend) => {
     }
   });
 
-  it('pools the maximum; padding never wins, not even over negative values', () => {
+  it('max-pools without ever picking the padding, even among negative values', () => {
     const x = tf.tensor4d([-4, -3, -2, -1], [1, 2, 2, 1]);
     expectClose(ops.maxPool(x, { size: 3, stride: 2, padding: 1 }), [-1], 0);
     expectClose(ops.maxPool(x, { size: 2, stride: 1, padding: 0 }), [-1], 0);
   });
 
-  it('has cross-entropies as the definition gives them, also for large logits', () => {
+  it('computes cross-entropy by its definition, also for large logits', () => {
     const logits = tf.tensor2d([
       [1, 2, 3],
       [1000, 0, -1000],
@@ -126,7 +126,7 @@ describe.each(['cpu', 'wasm'] as const)('on tfjs %s', (backend) => {
     );
   });
 
-  it('drops the same cells for the same seed and keeps the expectation', () => {
+  it('dropout gives the same mask for the same seed, and keeps the expected value', () => {
     const x = tf.ones([100, 100]);
     const drop = (low: number, high: number) =>
       ops.dropout(x, { rate: 0.4, seed: tf.tensor1d([low, high], 'int32') }).dataSync();
@@ -141,7 +141,7 @@ describe.each(['cpu', 'wasm'] as const)('on tfjs %s', (backend) => {
     expect(ops.dropout(x, { rate: 0, seed: tf.tensor1d([0, 0], 'int32') })).toBe(x);
   });
 
-  it('draws what TensorFlow draws', () => {
+  it('generates the same random numbers as TensorFlow', () => {
     // tf.random.stateless_uniform([5], seed) of TensorFlow 2.21; dropout keeps what is at least the rate.
     const recorded = [
       [
@@ -174,7 +174,7 @@ describe.each(['cpu', 'wasm'] as const)('on tfjs %s', (backend) => {
     expect(() => tf.grad((value) => tf.sum(ops.stopGradient(value)))(x)).toThrow(/Cannot compute gradient/);
   });
 
-  it('leaves a group of one as it is', () => {
+  it('collective ops return their inputs when there is one rank', () => {
     const [a, b] = [numbers([2, 3], 1), numbers([4], 2)];
     const reduced = ops.allReduceBucket([a, b], { name: 'bucket0' });
     expectClose(reduced[0] as tf.Tensor, a, 0);
@@ -187,7 +187,7 @@ describe.each(['cpu', 'wasm'] as const)('on tfjs %s', (backend) => {
     );
   });
 
-  it('leaves no tensor behind', () => {
+  it('leaks no tensor', () => {
     tf.tidy(() => {
       const images = t4([2, 4, 4, 2], 2);
       const { y } = ops.batchNormTraining(images, t1(2, 3), t1(2, 4), { epsilon: 1e-3, synchronised: true });
@@ -201,7 +201,7 @@ describe.each(['cpu', 'wasm'] as const)('on tfjs %s', (backend) => {
   });
 });
 
-describe('refuses', () => {
+describe('rejects', () => {
   beforeEach(() => useBackend('cpu'));
 
   it.each([
@@ -247,7 +247,7 @@ describe('refuses', () => {
       failure({ code: 'CIRCLET_OPS_INPUT', op: 'softmaxCrossEntropy' }, '[2, 3]', '[1]'),
     ],
     [
-      'gathering from others without them',
+      'an all-gather over several ranks in a graph without collective ops',
       () => ops.allGather(numbers([2, 3], 1), { counts: [2, 2], rank: 0 }),
       failure({ code: 'CIRCLET_OPS_INPUT', op: 'allGather' }, 'counts', 2),
     ],

@@ -3,14 +3,14 @@ import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import { recomputed, type RecomputingBackend } from '../src/index.ts';
 
-it('is the body itself where no program is traced', async () => {
+it('just runs the body outside a compiled graph', async () => {
   await tf.setBackend('cpu');
   const x = tf.tensor1d([1, 2]);
   const gradient = tf.grad((y) => recomputed(() => tf.square(y)))(x);
   expect(await gradient.data()).toEqual(Float32Array.of(2, 4));
 });
 
-it('tells the backend the gradient of its result before the gradient of anything inside is computed', async () => {
+it("passes the result's gradient to the backend before any gradient inside the section is computed", async () => {
   await tf.setBackend('cpu');
   const backend = tf.backend() as Partial<RecomputingBackend>;
   const told: string[] = [];

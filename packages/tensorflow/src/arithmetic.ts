@@ -2,21 +2,22 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { cudaFacts } from './cuda.ts';
-import { processorFlags } from './processor-flags.ts';
+import { processorFlags } from './hardware/cpu-flags.ts';
 import { gpusOf, type Runtime } from './runtime.ts';
 
-/** Instruction sets by which oneDNN and Eigen choose their kernels, by the kernel's names. */
+/** oneDNN and Eigen choose their kernels by these flags of /proc/cpuinfo. */
 const VECTOR_INSTRUCTIONS = /^(sse4|ssse3|avx|fma|f16c|amx|asimd|sve|bf16|i8mm)/;
 
-/** Variables that have TensorFlow's libraries compute otherwise. */
+/** These environment variables can change the results of TensorFlow's libraries. */
 const SETTINGS = /^(TF_(ENABLE_ONEDNN|ONEDNN|XLA|CUDNN|USE_CUDNN|DETERMINISTIC)|ONEDNN_|DNNL_|NVIDIA_TF32)/;
 
-/** Where compiled loops are kept (loop-cache.ts): no matter of arithmetic, and another path on every host. */
+/** The folder of XLA's cache (xla-cache.ts) does not affect results, and differs between hosts. */
 const CACHE_FOLDER = / *--tf_xla_persistent_cache_(?:directory|device_types)=\S*/g;
 
 /**
- * All but the program that the bits of a result depend on, as lines `what: value`: two processes whose lines are equal compute the
- * same. Cache sizes are among them, because kernels cut sums into blocks that fit.
+ * Describes the hardware and settings that decide the bits of a result, as lines of `name: value`. Two processes with
+ * equal lines compute the same bits from the same graph. Cache sizes are included, because kernels split sums into
+ * blocks that fit the caches.
  */
 export function arithmeticOf(runtime: Runtime): string[] {
   const { version, emulatesBf16, options } = runtime;
@@ -25,8 +26,8 @@ export function arithmeticOf(runtime: Runtime): string[] {
     .filter(([name]) => SETTINGS.test(name) && !name.endsWith('_VERBOSE'))
     .map(([name, value = '']) => [name, value.replace(CACHE_FOLDER, '')] as const)
     .filter(([, value]) => value !== '');
-  const facts = {
-    processor: processor(),
+  const properties = {
+    processor: cpuModel(),
     instructions: [...(processorFlags() ?? [])]
       .filter((flag) => VECTOR_INSTRUCTIONS.test(flag))
       .sort()
@@ -43,12 +44,12 @@ export function arithmeticOf(runtime: Runtime): string[] {
     // Lines are compared by position, also with stored checkpoints, so new ones go last.
     ...(gpus.length === 0 ? {} : { cuDNN: cudaFacts().cudnn }),
   };
-  return Object.entries(facts).map(([what, value]) => `${what}: ${value === '' ? 'not known' : value}`);
+  return Object.entries(properties).map(([name, value]) => `${name}: ${value === '' ? 'not known' : value}`);
 }
 
-/** Architecture, and what tells generations of processors apart that have the same instructions. */
-function processor(): string {
-  const cpuinfo = textOf('/proc/cpuinfo');
+/** Describes the CPU, with the numbers that distinguish generations that have the same instruction sets. */
+function cpuModel(): string {
+  const cpuinfo = readTextOrEmpty('/proc/cpuinfo');
   const field = (name: string): string => new RegExp(`^${name}\\s*: *(.*)$`, 'm').exec(cpuinfo)?.[1] ?? '';
   const numbers = ['cpu family', 'model', 'stepping', 'CPU implementer', 'CPU part'].flatMap((name) => {
     const value = field(name);
@@ -57,23 +58,23 @@ function processor(): string {
   return [process.arch, field('model name') || (cpus()[0]?.model ?? ''), ...numbers].filter(Boolean).join(', ');
 }
 
-/** Of the first processor, the smallest first; empty where the system does not say. */
+/** Returns the first CPU's cache sizes from L1 up, or nothing if the system does not report them. */
 function cacheSizes(): string[] {
   const folder = '/sys/devices/system/cpu/cpu0/cache';
-  return namesIn(folder)
+  return listFolderOrEmpty(folder)
     .filter((name) => name.startsWith('index'))
     .sort()
-    .map((index) => textOf(join(folder, index, 'size')).trim());
+    .map((index) => readTextOrEmpty(join(folder, index, 'size')).trim());
 }
 
 function gpuModels(): string[] {
   const folder = '/proc/driver/nvidia/gpus';
-  return namesIn(folder)
-    .map((gpu) => /^Model:\s*(.*)$/m.exec(textOf(join(folder, gpu, 'information')))?.[1] ?? '')
+  return listFolderOrEmpty(folder)
+    .map((gpu) => /^Model:\s*(.*)$/m.exec(readTextOrEmpty(join(folder, gpu, 'information')))?.[1] ?? '')
     .sort();
 }
 
-function namesIn(folder: string): string[] {
+function listFolderOrEmpty(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {
@@ -81,7 +82,7 @@ function namesIn(folder: string): string[] {
   }
 }
 
-function textOf(path: string): string {
+function readTextOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

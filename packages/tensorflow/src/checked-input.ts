@@ -1,18 +1,19 @@
+import { numElements } from './dtypes.ts';
 import type { DeviceTensor, HostArray, ProgramDefinition, TensorSpec } from './engine.ts';
 import { ProgramDefinitionError } from './errors.ts';
 
 /**
- * A program's input, if it is what the definition says: as many values, or a device tensor of that shape and type.
+ * Returns an input of a compiled graph, after checking it against the graph's definition.
  *
- * @param value undefined, or of another engine, where the caller made a mistake
- * @param own the engine's device tensors
- * @throws ProgramDefinitionError naming the input, what was expected and what came
+ * @param value - A typed array must have the right length, and a device tensor the right shape and type.
+ * @param tensorClass - The class of this engine's device tensors.
+ * @throws ProgramDefinitionError naming the input, the expected value and the actual one
  */
 export function checkedInput<D extends DeviceTensor>(
   definition: ProgramDefinition,
   name: string,
   value: HostArray | DeviceTensor | undefined,
-  own: new (...args: never[]) => D,
+  tensorClass: new (...args: never[]) => D,
 ): HostArray | D {
   const spec = definition.inputs[name] as TensorSpec;
   const expected = `${spec.dtype} [${spec.shape.join(', ')}]`;
@@ -23,14 +24,14 @@ export function checkedInput<D extends DeviceTensor>(
     return fail(`${expected}, got nothing`);
   }
   if (ArrayBuffer.isView(value)) {
-    const count = spec.shape.reduce((product, dimension) => product * dimension, 1);
+    const count = numElements(spec.shape);
     return value.length === count ? value : fail(`${count} values for ${expected}, got ${value.length}`);
   }
-  if (!(value instanceof own)) {
+  if (!(value instanceof tensorClass)) {
     return fail('a typed array or a device tensor of this engine, got something else');
   }
-  const given = value.spec;
-  return given.dtype === spec.dtype && given.shape.join() === spec.shape.join()
+  const actual = value.spec;
+  return actual.dtype === spec.dtype && actual.shape.join() === spec.shape.join()
     ? value
-    : fail(`${expected}, got ${given.dtype} [${given.shape.join(', ')}]`);
+    : fail(`${expected}, got ${actual.dtype} [${actual.shape.join(', ')}]`);
 }

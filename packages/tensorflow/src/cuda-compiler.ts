@@ -4,8 +4,9 @@ import { join, resolve } from 'node:path';
 const DATA_DIR_FLAG = '--xla_gpu_cuda_data_dir';
 
 /**
- * Makes XLA use the ptxas and libdevice that were installed with TensorFlow. By itself it prefers those on PATH and in /usr/local/cuda,
- * which may be too old for its code or too new for the GPU: CUDA 13 has dropped the V100. A folder that the user has named stands.
+ * Makes XLA use the ptxas and libdevice that were installed with TensorFlow, unless the user has named a folder. By
+ * itself XLA prefers those on PATH and in /usr/local/cuda, which may be too old for its code or too new for the GPU:
+ * CUDA 13 has dropped the V100.
  *
  * @param directory - The folder with TensorFlow's libraries.
  */
@@ -18,7 +19,7 @@ export function preferBundledCompiler(directory: string, env: NodeJS.ProcessEnv 
   env['XLA_FLAGS'] = `${flags} ${DATA_DIR_FLAG}=${JSON.stringify(root)}`.trim();
 }
 
-/** Returns the way out if TensorFlow's message says that code could not be compiled at run time, or else null. */
+/** Returns a remedy if TensorFlow's message says that code could not be compiled at run time, or else null. */
 export function compilerRemedy(message: string): string | null {
   const nameToolkit = `name a CUDA 12 toolkit with XLA_FLAGS=${DATA_DIR_FLAG}=FOLDER`;
   // TensorFlow compiles some of its own GPU kernels with libdevice too, so turning XLA off does not help here.

@@ -1,4 +1,4 @@
-/** TensorFlow's TF_DataType values (tensorflow/c/tf_datatype.h) that Circlet meets. */
+/** The values of TensorFlow's TF_DataType (tensorflow/c/tf_datatype.h) that Circlet uses. */
 export const DT: {
   readonly FLOAT: 1;
   readonly DOUBLE: 2;
@@ -37,7 +37,7 @@ const BYTES_PER_ELEMENT: Readonly<Record<number, number>> = {
   [DT.HALF]: 2,
 };
 
-/** Bytes of one element; strings and resources have no fixed size. */
+/** Returns the size of one element. It throws for strings and resources, which have no fixed size. */
 export function bytesPerElement(dtype: number): number {
   const bytes = BYTES_PER_ELEMENT[dtype];
   if (bytes === undefined) {

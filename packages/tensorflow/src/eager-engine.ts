@@ -15,26 +15,26 @@ import type {
 import { BackendMissingError, ProgramDefinitionError, RunAbandonedError } from './errors.ts';
 
 /**
- * The engine contract in its plainest form: a program's body runs op by op, on every run, on any tfjs backend (`cpu`,
- * `wasm`, …). What the compiled engine is held to, and what runs where TensorFlow cannot be had. It shares nothing with the
- * compiled one but the contract: that the two agree says something.
+ * Returns an engine that runs a function op by op on every call, like PyTorch's eager mode, on any tfjs backend (`cpu`,
+ * `wasm`, …). It is the reference for the compiled engine, with which it shares no arithmetic, and it works without
+ * TensorFlow.
  *
- * In float32 whatever the precision asked for, and for one worker: a body that runs from top to bottom cannot wait for peers.
+ * It always computes in float32, and serves only one worker, because a synchronous function cannot wait for peers.
  *
- * @param backendName a backend that is registered and ready (`await tf.setBackend(name)` makes it so)
- * @throws BackendMissingError where it is not
+ * @param backendName - A backend that is registered and ready, as it is after `await tf.setBackend(name)`.
+ * @throws BackendMissingError if the backend is not ready
  */
 export function eagerEngine(backendName: string): Engine {
   if ((tf.findBackend(backendName) as tf.KernelBackend | null) === null) {
     throw new BackendMissingError(backendName);
   }
   registerMissingGradients();
-  const here = <T>(body: () => T): T => onBackend(backendName, body);
+  const withBackend = <T>(body: () => T): T => onBackend(backendName, body);
   return {
     description: `tfjs ${backendName}, op by op`,
-    createVariable: (name, spec, initial) => new EagerVariable(name, spec, initial, here),
-    upload: (spec, value) => here(() => new EagerTensor(spec, tensorOf(spec, value))),
-    compile: (definition) => eagerProgram(definition, here),
+    createVariable: (name, spec, initial) => new EagerVariable(name, spec, initial, withBackend),
+    upload: (spec, value) => withBackend(() => new EagerTensor(spec, tensorOf(spec, value))),
+    compile: (definition) => eagerProgram(definition, withBackend),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
 }
@@ -42,25 +42,25 @@ export function eagerEngine(backendName: string): Engine {
 type OnBackend = <T>(body: () => T) => T;
 
 function onBackend<T>(name: string, body: () => T): T {
-  // Undefined until some backend was used.
-  const before = tf.getBackend() as string | undefined;
-  // Synchronous for a backend that is ready.
+  // This is undefined until a backend has been used.
+  const previousBackend = tf.getBackend() as string | undefined;
+  // This is synchronous, because the backend is ready.
   void tf.setBackend(name);
   try {
     return body();
   } finally {
-    if (before !== undefined) {
-      void tf.setBackend(before);
+    if (previousBackend !== undefined) {
+      void tf.setBackend(previousBackend);
     }
   }
 }
 
-/** tfjs has no uint8: such a tensor is float32, as a body gets it. */
+/** Creates a tfjs tensor. tfjs has no uint8, so such values become float32. */
 function tensorOf(spec: TensorSpec, value: HostArray): tf.Tensor {
   const dtype = spec.dtype === 'uint8' ? 'float32' : spec.dtype;
-  // A copy: tfjs keeps the array it is given.
-  const own = dtype === 'float32' ? Float32Array.from(value) : value.slice();
-  return tf.keep(tf.tensor(own, [...spec.shape], dtype));
+  // tfjs keeps the array that it is given, so it gets a copy.
+  const copy = dtype === 'float32' ? Float32Array.from(value) : value.slice();
+  return tf.keep(tf.tensor(copy, [...spec.shape], dtype));
 }
 
 class EagerTensor implements DeviceTensor {
@@ -85,22 +85,22 @@ class EagerTensor implements DeviceTensor {
 class EagerVariable implements Variable {
   readonly name: string;
   readonly spec: TensorSpec;
-  readonly #here: OnBackend;
+  readonly #withBackend: OnBackend;
   tensor: tf.Tensor;
 
-  constructor(name: string, spec: TensorSpec, initial: HostArray, here: OnBackend) {
+  constructor(name: string, spec: TensorSpec, initial: HostArray, withBackend: OnBackend) {
     this.name = name;
     this.spec = spec;
-    this.#here = here;
-    this.tensor = here(() => tensorOf(spec, initial));
+    this.#withBackend = withBackend;
+    this.tensor = withBackend(() => tensorOf(spec, initial));
   }
 
   snapshot(): DeviceTensor {
-    return this.#here(() => new EagerTensor(this.spec, tf.keep(tf.clone(this.tensor))));
+    return this.#withBackend(() => new EagerTensor(this.spec, tf.keep(tf.clone(this.tensor))));
   }
 
   write(value: HostArray): void {
-    this.replace(this.#here(() => tensorOf(this.spec, value)));
+    this.replace(this.#withBackend(() => tensorOf(this.spec, value)));
   }
 
   replace(tensor: tf.Tensor): void {
@@ -113,7 +113,7 @@ class EagerVariable implements Variable {
   }
 }
 
-function eagerProgram(definition: ProgramDefinition, here: OnBackend): Program {
+function eagerProgram(definition: ProgramDefinition, withBackend: OnBackend): Program {
   const { name } = definition;
   return {
     name,
@@ -129,7 +129,7 @@ function eagerProgram(definition: ProgramDefinition, here: OnBackend): Program {
       if (options.collectives !== undefined) {
         throw new ProgramDefinitionError(name, 'it runs op by op, for one worker; collectives need a compiling engine');
       }
-      return here(() => runBody(definition, inputs));
+      return withBackend(() => runBody(definition, inputs));
     },
     [Symbol.dispose]: () => undefined,
   };
@@ -137,11 +137,11 @@ function eagerProgram(definition: ProgramDefinition, here: OnBackend): Program {
 
 function runBody(
   definition: ProgramDefinition,
-  given: Readonly<Record<string, HostArray | DeviceTensor>>,
+  inputValues: Readonly<Record<string, HostArray | DeviceTensor>>,
 ): Record<string, DeviceTensor> {
   const variables = definition.variables as Readonly<Record<string, EagerVariable>>;
   const inputs = Object.entries(definition.inputs).map(([name, spec]) => {
-    const value = checkedInput(definition, name, given[name], EagerTensor);
+    const value = checkedInput(definition, name, inputValues[name], EagerTensor);
     return [name, value instanceof EagerTensor ? tf.keep(tf.clone(value.tensor)) : tensorOf(spec, value)] as const;
   });
   const updates = new Map<string, tf.Tensor>();
@@ -195,7 +195,7 @@ function scopeOf(
     assign,
     rowsOf: (name, rows_K) => tf.gather(value(name), rows_K),
     assignRows: (name, rows_K, rows) =>
-      // Into a copy: tfjs's cpu backend writes into the tensor it is given.
+      // Adding 0 makes a copy, because tfjs's cpu backend scatters into the tensor that it is given.
       assign(name, tf.tensorScatterUpdate(tf.add(value(name), 0), tf.expandDims(rows_K, 1), rows)),
     applyMomentum({ variable, accumulator, gradient, learningRate, momentum, nesterov }) {
       const sum = tf.add(tf.mul(value(accumulator), momentum), gradient);
@@ -217,7 +217,7 @@ function scopeOf(
     }) {
       const first = tf.add(tf.mul(value(firstMoment), beta1), tf.mul(gradient, 1 - beta1));
       const second = tf.add(tf.mul(value(secondMoment), beta2), tf.mul(tf.square(gradient), 1 - beta2));
-      // 1 − βᵗ, in float32 without loss of digits.
+      // This computes 1 − βᵗ without cancellation in float32.
       const correction = (beta: number): tf.Tensor => tf.neg(tf.expm1(tf.mul(step, Math.log(beta))));
       const denominator = tf.add(tf.sqrt(tf.div(second, correction(beta2))), epsilon);
       const shrunk = tf.mul(value(variable), tf.sub(1, tf.mul(learningRate, weightDecay)));

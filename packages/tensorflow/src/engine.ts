@@ -1,55 +1,66 @@
 import type { Tensor, Tensor1D } from '@tensorflow/tfjs-core';
 
 /**
- * The engine contract: what runs a training program. Two implementations: TensorFlow (compiled, tensorflow-engine.ts) and any
- * tfjs backend (eager, eager-engine.ts: the reference in tests, and what runs where TensorFlow cannot be had).
+ * An engine holds variables on a device, and turns tfjs functions into compiled graphs, which are called programs here.
+ * tensorflow-engine.ts compiles them with TensorFlow. eager-engine.ts runs them op by op on any tfjs backend, as the
+ * reference in tests.
  */
 
 export type ElementType = 'float32' | 'int32' | 'uint8' | 'bool';
 export type HostArray = Float32Array | Int32Array | Uint8Array;
 
-/** Static shape and element type of a program's input, output or variable. */
+/** The static shape and element type of an input, an output or a variable. */
 export interface TensorSpec {
   readonly shape: readonly number[];
   readonly dtype: ElementType;
 }
 
-/** A value that lives on the device between programs. Dispose it once; a program's outputs belong to the caller. */
+/** A tensor that stays on the device between runs. The caller owns a program's outputs, and must dispose them. */
 export interface DeviceTensor extends Disposable {
   readonly spec: TensorSpec;
   /** Copies the value to the host without blocking the event loop. */
   read(): Promise<HostArray>;
 }
 
-/** State that lives on the device and changes only through `assign`, `applyMomentum`, … of a program, or `write`. */
+/**
+ * State on the device, such as a weight. It changes only through `write`, or through a program's `assign`,
+ * `applyMomentum` and the like.
+ */
 export interface Variable extends Disposable {
   readonly name: string;
   readonly spec: TensorSpec;
-  /** A snapshot: later updates do not change it (TensorFlow copies on write). */
+  /** Returns the current value. Later updates do not change it, because TensorFlow copies on write. */
   snapshot(): DeviceTensor;
   write(value: HostArray): void;
 }
 
-/** Of convolutions and matrix products. fp16 has no values above 65,504: gradients through it want a scaled loss. */
+/**
+ * The precision of convolutions and matrix products. fp16 has no values above 65,504, so its gradients need loss
+ * scaling.
+ */
 export type Precision = 'fp32' | 'bf16' | 'fp16';
 
-/** What a program's body sees. Tensors are ordinary tfjs tensors; uint8 inputs arrive cast to float32, bool stays bool. */
+/** The argument of a program's function. Its tensors are ordinary tfjs tensors, and uint8 inputs arrive as float32. */
 export interface ProgramScope {
   readonly inputs: Readonly<Record<string, Tensor>>;
   /** The variables' values at the start of the run. */
   readonly variables: Readonly<Record<string, Tensor>>;
-  /** Replaces a variable's value when the run succeeds; `variables` keeps showing the old one. */
+  /** Replaces a variable's value when the run succeeds. `variables` keeps showing the old value. */
   assign(variable: string, value: Tensor): void;
   /**
-   * Some rows of a variable at the start of the run, [K, …], without touching the others: for tables of which a step uses a part.
-   * @param rows_K int32, indices along the first axis
+   * Reads K rows of a variable as they were at the start of the run, without touching the other rows.
+   *
+   * @param rows_K - int32 indices along the first axis.
    */
   rowsOf(variable: string, rows_K: Tensor1D): Tensor;
-  /** Replaces these rows in place. @param rows_K int32, each at most once */
+  /** Replaces rows of a variable in place. `rows_K` holds int32 indices, each at most once. */
   assignRows(variable: string, rows_K: Tensor1D, value: Tensor): void;
-  /** a ← µ·a + g; w ← w − lr·a, or with Nesterov w ← w − lr·(g + µ·a): PyTorch's SGD with dampening 0. In place. */
+  /**
+   * Takes one step of PyTorch's SGD without dampening, in place: a ← µ·a + g, then w ← w − lr·a, or with Nesterov w ← w
+   * − lr·(g + µ·a).
+   */
   applyMomentum(update: MomentumUpdate): void;
-  /** One in-place Adam step in PyTorch's form: w ← w − lr·m̂ / (√v̂ + ε) with bias corrections from `step` (1, 2, …). */
+  /** Takes one step of PyTorch's Adam in place: w ← w − lr·m̂ / (√v̂ + ε), with the bias corrections for `step`. */
   applyAdam(update: AdamUpdate): void;
 }
 
@@ -57,7 +68,7 @@ export interface MomentumUpdate {
   readonly variable: string;
   readonly accumulator: string;
   readonly gradient: Tensor;
-  /** Scalar tensors, so that a schedule does not retrace. */
+  /** This and `momentum` are scalar tensors, so that a schedule needs no new graph. */
   readonly learningRate: Tensor;
   readonly momentum: Tensor;
   readonly nesterov: boolean;
@@ -69,7 +80,7 @@ export interface AdamUpdate {
   readonly secondMoment: string;
   readonly gradient: Tensor;
   readonly learningRate: Tensor;
-  /** Scalar float32: 1 on the first step. */
+  /** The number of this step as a float32 scalar, starting at 1. */
   readonly step: Tensor;
   readonly beta1: number;
   readonly beta2: number;
@@ -78,18 +89,22 @@ export interface AdamUpdate {
   readonly weightDecay?: number;
 }
 
+/** A tfjs function with the shapes of its inputs and the variables that it uses. `Engine.compile` turns it into a graph. */
 export interface ProgramDefinition {
-  /** Unique among the engine's live programs. */
+  /** The name must be unique among the engine's live programs. */
   readonly name: string;
   readonly inputs: Readonly<Record<string, TensorSpec>>;
-  /** The variables the body may read or change, by the name used in the body. */
+  /** The variables that `body` may read or update, by the names that it uses. */
   readonly variables: Readonly<Record<string, Variable>>;
   readonly precision: Precision;
-  /** Whether collective ops (`@circlet/ops`: allReduce, allGather) become ports; false makes them the identity of a group of one. */
+  /**
+   * Whether `allReduce` and `allGather` of `@circlet/ops` communicate with other ranks. With false they return their
+   * inputs.
+   */
   readonly ports: boolean;
   /**
-   * Whether TensorFlow can leave a run in the middle. Default true. False is for short programs: an abandoned run then winds down
-   * to its end, but convolutions and products are fused with what follows them, which a point between them prevents.
+   * Whether an abandoned run stops early. Default: true. Short programs set it to false, because the checks for
+   * cancellation keep TensorFlow from fusing convolutions and matrix products with the ops that follow them.
    */
   readonly cancellable?: boolean;
   /** Whether XLA compiles the ops that the body marks with `fusible()` of `@circlet/ops`. Default: false. */
@@ -97,75 +112,82 @@ export interface ProgramDefinition {
   /** These variables are cast to the 16-bit type as one vector, which takes two launches on a GPU instead of one for each. */
   readonly castTogether?: readonly string[];
   /**
-   * An ordinary synchronous tfjs function (run once or twice, symbolically, by a compiling engine). Returns the named outputs.
-   * Reading a value, drawing random numbers in JavaScript or tf.train.* inside it is an error that names the op.
+   * An ordinary synchronous tfjs function that returns the named outputs. A compiling engine runs it once or twice on
+   * symbolic tensors. Reading a value, drawing random numbers in JavaScript or using `tf.train` in it is an error that
+   * names the op.
    */
   readonly body: (scope: ProgramScope) => Readonly<Record<string, Tensor>>;
 }
 
-/** A place where the running program waits for its peers, in start order. */
+/** A collective op in a compiled graph. Its tensors leave the running graph, and the results return to it. */
 export interface Port {
   readonly name: string;
   readonly kind: 'allReduce' | 'allGather';
-  /** Lane for the wire; `urgent` ones never wait behind gradient buckets. */
+  /** The stream on which it travels. An `urgent` op never waits behind the gradient buckets in `bulk`. */
   readonly lane: 'bulk' | 'urgent';
-  /** Position in the start order that all ranks share. */
+  /** Its position in the order in which all ranks start their collective ops. */
   readonly index: number;
-  /** Number of values that this rank contributes, in all. */
+  /** The total number of values that this rank contributes. */
   readonly numElements: number;
   /** Whether each float32 word of an all-reduce's buffers holds two bfloat16 values. Default: false. */
   readonly bf16Pairs?: boolean;
-  /** For allGather: elements contributed by each rank, in rank order. */
+  /** The number of elements that each rank contributes to an all-gather, in rank order. */
   readonly counts?: readonly number[];
 }
 
-/** Supplied by the caller of a program with ports; `packages/training` connects it to a collective Group. */
+/** Performs a program's collective ops. `packages/training` implements it with a process group. */
 export interface Collectives {
   /**
-   * Sums over ranks, in place. A bucket's values lie in several places; how many and how long is the same on all ranks. When it
-   * resolves they belong to the engine again.
+   * Sums the buffers over all ranks, in place. Their number and lengths are the same on all ranks. The engine takes
+   * them back when the promise resolves.
    */
   allReduce(port: Port, buffers: readonly Float32Array[], signal: AbortSignal): Promise<void>;
-  /** Concatenates in rank order. */
+  /** Concatenates the values of all ranks in rank order. */
   allGather(port: Port, local: Float32Array, signal: AbortSignal): Promise<Float32Array>;
 }
 
-/** When a port was served, on the clock of `performance.now()`. */
+/** The timing of one collective op, on the clock of `performance.now()`. */
 export interface PortTimes {
   readonly port: Port;
-  /** The program had made the tensor. */
+  /** When the graph had computed the op's input. */
   readonly leftMs: number;
-  /** The exchange with the peers began: later where an earlier port was still busy. */
+  /** When communication began, which is later if an earlier op was still under way. */
   readonly beginMs: number;
   readonly endMs: number;
 }
 
 export interface RunOptions {
   readonly collectives?: Collectives;
-  /** Told of each port once its result is back in the program. */
+  /** Called for each collective op once its result is back in the graph. */
   readonly onPort?: (times: PortTimes) => void;
   /**
-   * Abandons the run: it rejects within milliseconds and leaves engine and programs usable, and all variables as they were
-   * unless the program itself updates some.
+   * Abandons the run, which then rejects within milliseconds. The engine and its programs stay usable, and no variable
+   * changes unless this program updates variables.
    */
   readonly signal?: AbortSignal;
 }
 
-/** A compiled program. `run` may not overlap with itself. */
+/** A compiled graph. A call of `run` must end before the next one starts. */
 export interface Program extends Disposable {
   readonly name: string;
-  /** In start order. */
+  /** The collective ops, in the order in which they start. */
   readonly ports: readonly Port[];
-  /** Hash of inputs, outputs, ports and their order: equal on all ranks, compared before the first step. */
+  /** A hash of the inputs, outputs, ops and collective ops. Ranks compare it before the first step. */
   readonly hash: string;
-  /** Floating-point operations of the convolutions and matrix products of one run, without what is recomputed; null where no graph is known. */
+  /**
+   * The floating-point operations of one run's convolutions and matrix products, without recomputed ones. It is null
+   * without a graph.
+   */
   readonly flops: number | null;
   /**
-   * Begins what the first run would otherwise begin with, optimising the graph and choosing kernels, beside whatever else runs. A run
-   * that follows waits for it.
+   * Starts to optimize the graph and choose its kernels in the background, which the first run would otherwise do. A
+   * run waits for it.
    */
   prepare(): void;
-  /** Host arrays are uploaded; device tensors are used as they are and stay the caller's. */
+  /**
+   * Executes the graph once. Typed arrays are uploaded. Device tensors are used in place, and the caller still owns
+   * them.
+   */
   run(
     inputs: Readonly<Record<string, HostArray | DeviceTensor>>,
     options?: RunOptions,
@@ -173,7 +195,7 @@ export interface Program extends Disposable {
 }
 
 export interface Engine extends AsyncDisposable {
-  /** For logs and reports, for example `TensorFlow 2.21.0 on CPU, 2 threads`. */
+  /** A line for logs and reports, such as `TensorFlow 2.21.0 on CPU, 2 threads`. */
   readonly description: string;
   /** Whether programs run on a GPU, where launching an op can take longer than computing it. Default: false. */
   readonly usesGpu?: boolean;

@@ -1,7 +1,7 @@
 import { CircletError, commandLine, readable } from '@circlet/common';
 import { compilerRemedy } from './cuda-compiler.ts';
 
-/** What every failure of this package has: a stable code to match on (docs/reference/errors.md has what to do for each). */
+/** The base class of this package's errors. docs/reference/errors.md has the remedy for each code. */
 export abstract class TensorFlowError extends CircletError {
   abstract override readonly code: `CIRCLET_TENSORFLOW_${string}`;
 }

@@ -1,6 +1,9 @@
 import { DT } from './dtypes.ts';
 
-/** Attribute kinds of the binding that `@tensorflow/tfjs-node-gpu`'s backend calls (its own numbering). */
+/**
+ * The types of op attributes, numbered as in the native add-on of `@tensorflow/tfjs-node-gpu`, which this package
+ * replaces.
+ */
 export const ATTRIBUTE: {
   readonly STRING: 0;
   readonly INT: 1;
@@ -9,7 +12,7 @@ export const ATTRIBUTE: {
   readonly TYPE: 4;
   readonly SHAPE: 5;
   readonly RESOURCE: 6;
-  /** Ours: the name of a function, in graphs only. */
+  /** Circlet adds this type for the name of a function. It works only in graphs. */
   readonly FUNCTION: 7;
 } = { STRING: 0, INT: 1, FLOAT: 2, BOOL: 3, TYPE: 4, SHAPE: 5, RESOURCE: 6, FUNCTION: 7 };
 
@@ -25,13 +28,13 @@ export interface TensorMetadata {
   readonly dtype: number;
 }
 
-/** Values as tfjs hands them over: strings arrive as arrays of UTF-8 bytes. */
+/** Tensor values as tfjs passes them. Strings arrive as arrays of UTF-8 bytes. */
 export type TensorValues =
   Float32Array | Int32Array | Uint8Array | BigInt64Array | readonly Uint8Array[] | readonly number[];
 
 /**
- * The four operations on tensors that the tfjs backend needs. The eager binding runs them; the tracer writes them into a
- * graph. Ids are small non-negative integers, because the backend treats them as int32.
+ * The four operations that tfjs's backend needs from native code. `EagerBinding` runs them at once, and `Trace` records
+ * them in a graph. Tensor ids are small non-negative integers, because the backend treats them as int32.
  */
 export interface TensorBinding {
   createTensor(shape: readonly number[], dtype: number, values: TensorValues): number;
@@ -45,7 +48,7 @@ export interface TensorBinding {
   ): TensorMetadata[];
 }
 
-/** Constants that the backend reads from its binding. */
+/** The backend reads these constants from its binding. */
 export const BINDING_CONSTANTS: Readonly<Record<string, number>> = {
   TF_FLOAT: DT.FLOAT,
   TF_INT32: DT.INT32,
@@ -64,7 +67,7 @@ export const BINDING_CONSTANTS: Readonly<Record<string, number>> = {
   TF_ATTR_RESOURCE: ATTRIBUTE.RESOURCE,
 };
 
-/** Ops whose inputs form one list; which of them are outside the list is said here. */
+/** Returns the range [start, end) of the inputs that form an op's list argument, or null if the op takes no list. */
 export function inputGroups(name: string, numInputs: number): { readonly list: readonly [number, number] } | null {
   switch (name) {
     case 'Pack':

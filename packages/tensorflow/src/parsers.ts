@@ -1,4 +1,4 @@
-// What reads bytes of others, for those who feed it hostile ones (tools/campaign). Not for use: the public list is index.ts.
+// These parsers of untrusted input are exported only for the fuzzer in tools/campaign. The public API is in index.ts.
 export { InstallError } from './errors.ts';
 export { cudaRequirements } from './install/install.ts';
 export { unpackWheel } from './install/unpack.ts';

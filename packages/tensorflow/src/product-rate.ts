@@ -1,28 +1,29 @@
 import * as tf from '@tensorflow/tfjs-core';
+import { numElements } from './dtypes.ts';
 import type { Engine, ProgramDefinition } from './engine.ts';
 
-/** A product with itself as input, several times one behind the other. */
+/** A benchmark that applies one matrix product or convolution repeatedly to its own output. */
 export interface ProductChain {
   readonly name: string;
   readonly precision: ProgramDefinition['precision'];
-  /** Products in a run: so many that what a run costs beside them does not count. */
+  /** The number of products in one run. It should be large enough to hide the overhead of a run. */
   readonly chain: number;
-  /** Shape of the input, and of each product. */
+  /** The shape of the input, and of each product. */
   readonly x: readonly number[];
-  /** Shape and values of what it is multiplied with. Values by which ones stay ones keep a chain of any length finite. */
+  /** The shape of the weights. Their values should map ones to ones, so that a chain of any length stays finite. */
   readonly weight: readonly number[];
   readonly weights: Float32Array;
   readonly product: (x: tf.Tensor, weight: tf.Tensor) => tf.Tensor;
-  /** Timed runs. One before them plans the graph and compiles oneDNN's primitives. */
+  /** The number of timed runs. One more run before them optimizes the graph and compiles oneDNN's primitives. */
   readonly runs: number;
-  /** Told the largest value of each run's last product, whose inputs are ones. */
+  /** Called with the largest value of each run's result. The input is all ones. */
   readonly onValue?: (largest: number | undefined) => void;
 }
 
-/** The best of several runs on this engine, in floating-point operations a second: it is a limit that is looked for. */
+/** Measures an engine's peak speed in floating-point operations per second, from the fastest of several runs. */
 export async function productRate(engine: Engine, definition: ProductChain): Promise<number> {
   const { name, precision, chain, x, weight, product, runs, onValue = () => undefined } = definition;
-  const ones = new Float32Array(x.reduce((a, b) => a * b, 1)).fill(1);
+  const ones = new Float32Array(numElements(x)).fill(1);
   using input = engine.upload({ shape: x, dtype: 'float32' }, ones);
   using weights = engine.upload({ shape: weight, dtype: 'float32' }, definition.weights);
   using program = engine.compile({

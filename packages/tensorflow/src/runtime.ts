@@ -8,7 +8,7 @@ import { preferBundledCompiler } from './cuda-compiler.ts';
 import { DeviceError, RuntimeStartedError } from './errors.ts';
 import { processorHasBf16 } from './hardware/bf16.ts';
 import { locateRuntime } from './install/location.ts';
-import { keepCompiledLoops } from './loop-cache.ts';
+import { enableXlaCache } from './xla-cache.ts';
 import { checked } from './status.ts';
 
 export interface RuntimeOptions extends SessionOptions {
@@ -94,7 +94,7 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   // Only NVIDIA's libraries read NVIDIA_TF32_OVERRIDE. The matrix products that XLA generates obey TensorFlow's own switch.
   const wantsTf32 = options.tf32 === true && process.env['NVIDIA_TF32_OVERRIDE'] !== '0';
   const hasTf32Switch = allowTf32(wantsTf32);
-  keepCompiledLoops(version);
+  enableXlaCache(version);
   const blockingThreads = threadBudget(maxBlockedThreads(process.env['UV_THREADPOOL_SIZE']));
   const configProto = encodeConfigProto(options);
   const contextOptions = api.TFE_NewContextOptions();

@@ -2,26 +2,26 @@ import type { CApi, Pointer } from './c-api/declarations.ts';
 import { OperationError } from './errors.ts';
 
 /**
- * Runs one call that reports through a TF_Status. A status belongs to one call: asynchronous calls on a shared one would
- * read each other's outcome.
+ * Makes a call of the C API that reports errors through a TF_Status. Each call gets a new status, because asynchronous
+ * calls would otherwise read each other's results.
  *
- * @param what names the operation in the error
+ * @param operation - The name of the operation, for the error message.
  * @throws OperationError with TensorFlow's code and message
  */
-export function checked<T>(api: CApi, what: string, call: (status: Pointer) => T): T {
+export function checked<T>(api: CApi, operation: string, call: (status: Pointer) => T): T {
   const status = api.TF_NewStatus();
   try {
     const result = call(status);
-    throwIfFailed(api, what, status);
+    throwIfFailed(api, operation, status);
     return result;
   } finally {
     api.TF_DeleteStatus(status);
   }
 }
 
-export function throwIfFailed(api: CApi, what: string, status: Pointer): void {
+export function throwIfFailed(api: CApi, operation: string, status: Pointer): void {
   const code = api.TF_GetCode(status);
   if (code !== 0) {
-    throw new OperationError(what, code, api.TF_Message(status));
+    throw new OperationError(operation, code, api.TF_Message(status));
   }
 }

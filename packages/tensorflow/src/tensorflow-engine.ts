@@ -4,22 +4,25 @@ import { NativeVariable, placeTensor } from './compile/device-values.ts';
 import type { Engine } from './engine.ts';
 import { gpusOf, type Runtime } from './runtime.ts';
 
-let engines = 0;
+let numEngines = 0;
 
-/** The engine that compiles programs to TensorFlow functions. */
+/**
+ * Returns the engine that compiles tfjs functions into TensorFlow graphs, and runs them on the runtime's GPU or CPU.
+ */
 export function tensorflowEngine(runtime: Runtime): Engine {
   const tfjs = registerTfjsBackend(runtime);
-  // Functions, variables and queues are named in one context that all engines of the process share.
-  const prefix = `circlet${engines++}`;
-  let names = 0;
+  // All engines of a process share one eager context, so the names of their functions, variables and queues need a
+  // prefix.
+  const prefix = `circlet${numEngines++}`;
+  let numNames = 0;
   return {
     description: describe(runtime),
     usesGpu: gpusOf(runtime).length > 0,
     createVariable: (name, spec, initial) =>
-      new NativeVariable(runtime, name, `${prefix}/variable${names++}`, spec, initial),
+      new NativeVariable(runtime, name, `${prefix}/variable${numNames++}`, spec, initial),
     upload: (spec, value) => placeTensor(runtime, spec, value),
     compile: (definition) =>
-      compileProgram(runtime, tfjs, definition, `${prefix}_${definition.name.replaceAll(/\W/g, '_')}_${names++}`),
+      compileProgram(runtime, tfjs, definition, `${prefix}_${definition.name.replaceAll(/\W/g, '_')}_${numNames++}`),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
 }

@@ -54,7 +54,7 @@ describe('a run that waits for its peers', () => {
   });
   const x = Float32Array.of(1, 2, 3);
 
-  it('ends by its signal with an error that says so, and leaves program, variables and queues usable', async () => {
+  it('rejects when its signal is aborted, and leaves the graph, variables and queues usable', async () => {
     using program = engine.compile(definition('waiting'));
     for (let repetition = 0; repetition < 10; repetition++) {
       const peer = silence();
@@ -72,7 +72,7 @@ describe('a run that waits for its peers', () => {
     }
   });
 
-  it('runs as ever once it was prepared, or is being prepared', async () => {
+  it('runs normally during and after prepare()', async () => {
     const counter = engine.createVariable('prepared-counter', { shape: [], dtype: 'float32' }, Float32Array.of(1));
     using program = engine.compile({
       ...definition('prepared'),
@@ -96,7 +96,7 @@ describe('a run that waits for its peers', () => {
     counter[Symbol.dispose]();
   });
 
-  it('may be disposed of while it is prepared', async () => {
+  it('can be disposed during prepare()', async () => {
     for (let repetition = 0; repetition < 5; repetition++) {
       using program = engine.compile(definition('prepared in vain'));
       program.prepare();
@@ -104,7 +104,7 @@ describe('a run that waits for its peers', () => {
     await allWound();
   });
 
-  it('ends with the error of a collective, native side included', async () => {
+  it("rejects with a collective op's error, and cancels the native call", async () => {
     using program = engine.compile(definition('failing'));
     const failing: Collectives = { ...alone, allReduce: () => Promise.reject(new Error('rank 1 is lost')) };
     for (let repetition = 0; repetition < 10; repetition++) {
@@ -113,7 +113,7 @@ describe('a run that waits for its peers', () => {
     }
   });
 
-  it('keeps the memory of a collective that goes on for a while', async () => {
+  it("keeps a collective op's buffers valid until that op ends", async () => {
     using program = engine.compile(definition('late'));
     let late: Float32Array | undefined;
     let finish = (): void => undefined;
@@ -141,7 +141,7 @@ describe('a run that waits for its peers', () => {
     expect(await valuesOf(program, { x }, alone)).toEqual([2, 4, 6]);
   });
 
-  it('is refused at once where the signal has fired before, also while the last run winds down', async () => {
+  it('rejects at once for a signal that is already aborted, even while the previous run is still stopping', async () => {
     using program = engine.compile(definition('early'));
     const peer = silence();
     const controller = new AbortController();
@@ -159,7 +159,7 @@ describe('a run that waits for its peers', () => {
     expect(await valuesOf(program, { x }, alone)).toEqual([2, 4, 6]);
   });
 
-  it('is disposed of while it winds down', async () => {
+  it('can be disposed while an abandoned run is still stopping', async () => {
     const program = engine.compile(definition('disposed'));
     const peer = silence();
     const controller = new AbortController();
@@ -223,7 +223,7 @@ describe('a run that computes', () => {
     await allWound();
   }
 
-  it('stops at a point in its middle, not at its end', async () => {
+  it('stops at the next cancellation point', async () => {
     const { reached, value } = variable();
     using _reached = reached;
     // Long, so that an abort that a busy machine delays still comes before the end; it costs nothing as long as runs stop.
@@ -237,7 +237,7 @@ describe('a run that computes', () => {
     expect(corner).not.toEqual(BEFORE);
   });
 
-  it('winds down to its end where it has no points', async () => {
+  it('runs to its end without cancellation points', async () => {
     const { reached, value } = variable();
     using _reached = reached;
     using program = engine.compile(chain(32, false, reached));
@@ -248,7 +248,7 @@ describe('a run that computes', () => {
   });
 });
 
-it('tokens that a cancelled run left are removed', () => {
+it('removes the tokens that a cancelled run left in the queue', () => {
   using queue = hostQueue(runtime, 'tokens', [DT.INT32], -1);
   using token = engine.upload({ shape: [], dtype: 'int32' }, Int32Array.of(0));
   for (let index = 0; index < 3; index++) queue.enqueue([(token as NativeTensor).handle]);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { arithmeticOf, locateRuntime, startRuntime } from '../src/index.ts';
 
 describe('arithmeticOf', () => {
-  it('says what bits depend on, the same every time, and other than with other settings of oneDNN', () => {
+  it("describes the host reproducibly, and changes with oneDNN's settings", () => {
     const runtime = startRuntime({ directory: locateRuntime().directory, intraOpThreads: 1, logLevel: 3 });
     const lines = arithmeticOf(runtime);
     expect(lines.map((line) => line.slice(0, line.indexOf(':')))).toEqual([

@@ -20,14 +20,14 @@ function withBits(values: Float32Array, ...flips: readonly (readonly [index: num
 
 describe('bitHash', () => {
   it.each([1, 2, 2047, 2048, 2049, 3 * 2048, 400_001])(
-    'of %i values, with two threads, is that of the host',
+    'matches the JavaScript hash for %i values on two threads',
     async (size) => {
       const values = numbers(size, size);
       expect(await compiled(values)).toEqual(bitHashOf(values));
     },
   );
 
-  it('is of bits: zeros, infinities, denormals and every NaN count as what they are', async () => {
+  it('hashes the exact bits of signed zeros, infinities, denormals and NaNs', async () => {
     const values = new Float32Array(
       Int32Array.of(0, 1 << 31, 0x7f800000, 0x7fc00000, 0x7fc00001, 0xffc00000 | 0, 1, 0x807fffff | 0).buffer,
     );
@@ -58,7 +58,7 @@ describe('bitHash', () => {
     }
   });
 
-  it('has multipliers that are odd, different, and as SplitMix64 says', () => {
+  it('has distinct odd multipliers that match SplitMix64', () => {
     const multipliers = bitHashMultipliers();
     expect(multipliers.every((multiplier) => (multiplier & 1n) === 1n)).toBe(true);
     expect(new Set(multipliers).size).toBe(BIT_HASH_ROW);

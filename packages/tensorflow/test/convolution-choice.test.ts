@@ -82,14 +82,14 @@ describe('the choice between Winograd and direct convolutions', () => {
     expect(isDirect).toEqual([false, true]);
   });
 
-  it('makes no trial for a small graph', () => {
+  it('does not benchmark a small graph', () => {
     const cache = temporaryFolder();
     vi.stubEnv('XDG_CACHE_HOME', cache);
     engine.compile(TWO_PORTS)[Symbol.dispose]();
     expect(readdirSync(cache)).toEqual([]);
   });
 
-  it('removes a trial’s functions, so that it can be repeated', () => {
+  it("removes a benchmark's functions, so that it can be repeated", () => {
     const trial = () => isDirectFaster(runtime, tfjs, { size: [2, 3, 3, 64, 65], hasGradients: false });
     expect([trial(), trial()]).toEqual([expect.any(Boolean), expect.any(Boolean)]);
   });

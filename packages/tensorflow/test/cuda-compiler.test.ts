@@ -31,7 +31,7 @@ it.each([
   ['libdevice not found at ./libdevice.10.bc\n\t [[{{node cluster_0_1/xla_compile}}]]', false, true],
   ['JIT compilation failed.\n\t [[{{node Sqrt_2}}]]', false, true],
   ['Incompatible shapes', false, false],
-])('offers only a way out that works for %j', (reported, offersNoXla, offersToolkit) => {
+])('offers only a remedy that works for %j', (reported, offersNoXla, offersToolkit) => {
   const { message } = new OperationError('apply', 13, reported);
   expect(message).toContain(reported);
   expect([message.includes('xla=false'), message.includes('XLA_FLAGS')]).toEqual([offersNoXla, offersToolkit]);

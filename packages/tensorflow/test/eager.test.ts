@@ -16,7 +16,7 @@ beforeAll(async () => {
 });
 
 describe('HandleTable', () => {
-  it('gives freed numbers again, so that they stay small', () => {
+  it('reuses freed ids, so that they stay small', () => {
     const table = new HandleTable();
     for (let step = 0; step < 10_000; step++) {
       const ids = [table.add(1n), table.add(2n), table.add(3n)];
@@ -26,7 +26,7 @@ describe('HandleTable', () => {
     expect(table.size).toBe(0);
   });
 
-  it('refuses a number twice', () => {
+  it('rejects an id that was already freed', () => {
     const table = new HandleTable();
     const id = table.add(1n);
     table.take(id);
@@ -39,20 +39,20 @@ describe('values', () => {
   // Longer strings than a TF_TString holds inside itself (22 bytes) take another path.
   const texts = ['', 'a', 'ä€𝄞', 'x'.repeat(22), 'y'.repeat(23), 'z'.repeat(100_000)];
 
-  it('carries strings of every length there and back', async () => {
+  it('round-trips strings of every length', async () => {
     const both = tf.concat([tf.tensor1d(texts), tf.tensor1d(['after'])]);
     expect(both.dataSync()).toEqual([...texts, 'after']);
     expect(await both.data()).toEqual([...texts, 'after']);
   });
 
-  it('carries bytes that are no UTF-8', async () => {
+  it('round-trips bytes that are not UTF-8', async () => {
     const bytes = Uint8Array.of(0xff, 0x00, 0xfe);
     const scalar = tf.tensor(bytes, [], 'string' as 'float32');
     const copy = tf.clone(tf.reshape(scalar, [1]));
     expect(await copy.bytes()).toEqual([bytes]);
   });
 
-  it('carries complex numbers', async () => {
+  it('round-trips complex numbers', async () => {
     const product = tf.mul(tf.complex([1, 2], [3, 4]), tf.complex([5, 6], [7, 8]));
     // (1+3i)(5+7i) = −16+22i, (2+4i)(6+8i) = −20+40i
     expect(Array.from(await product.data())).toEqual([-16, 22, -20, 40]);
@@ -69,7 +69,7 @@ describe('values', () => {
     expect(Array.from(await tensor.data())).toEqual(values.toReversed());
   });
 
-  it('carries empty tensors', async () => {
+  it('round-trips empty tensors', async () => {
     expect(await tf.concat([tf.zeros([0, 3]), tf.zeros([0, 3])]).data()).toEqual(new Float32Array(0));
   });
 
@@ -124,7 +124,7 @@ describe('data()', () => {
   });
 });
 
-it('keeps no handle of 20,000 ops, gradients among them, and hands out no growing ids', () => {
+it('leaks no handle and reuses ids over 20,000 ops, including gradients', () => {
   const numHandles = () => tfjs.eager.numTensors;
   const weights = tf.variable(tf.randomNormal([8, 8], 0, 1, 'float32', 1));
   const input = tf.randomNormal<tf.Rank.R2>([4, 8], 0, 1, 'float32', 2);

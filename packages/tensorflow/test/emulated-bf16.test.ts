@@ -39,7 +39,7 @@ async function run(body: (a: tf.Tensor2D, b: tf.Tensor2D) => tf.Tensor): Promise
   return y!;
 }
 
-describe('bf16 where the hardware has none', () => {
+describe('emulated bf16', () => {
   it('rounds the operands of a product and sums in fp32', async () => {
     const values = await run(tf.matMul);
     // Sums of 32 numbers around 1 in float32.
@@ -52,7 +52,7 @@ describe('bf16 where the hardware has none', () => {
     ).toBeGreaterThan(1e-3);
   });
 
-  it('does so in a gradient', async () => {
+  it('rounds the operands of a gradient', async () => {
     // ∂/∂u Σ (u · bᵀ) ∘ a is a · b.
     const values = await run((a, b) => {
       const f = (u: tf.Tensor) => tf.sum<tf.Scalar>(tf.mul(tf.matMul(u as tf.Tensor2D, b, false, true), a));
@@ -61,7 +61,7 @@ describe('bf16 where the hardware has none', () => {
     expect(worst(values, product(rounded))).toBeLessThan(1e-5);
   });
 
-  it('does so in a convolution in tiles', async () => {
+  it('rounds the operands of a Winograd convolution', async () => {
     const [shape, filterShape] = [[1, 8, 8, SIDE] as const, [3, 3, SIDE, SIDE] as const];
     const [values, weights] = [numbers(64 * SIDE, 3), numbers(9 * SIDE * SIDE, 4)];
     const convolution = (image: tf.Tensor, filter: tf.Tensor) =>
@@ -80,7 +80,7 @@ describe('bf16 where the hardware has none', () => {
     expect(worst(y!, await expected((value) => value))).toBeGreaterThan(3e-3);
   });
 
-  it('leaves alone what is inside fp32() and what is no product', async () => {
+  it('does not round inside fp32() or in elementwise ops', async () => {
     expect(
       worst(
         await run((a, b) => ops.fp32(() => tf.matMul(a, b))),

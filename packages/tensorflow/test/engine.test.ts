@@ -32,10 +32,10 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
     engine = make();
   });
 
-  describe('effects', () => {
+  describe('variable updates', () => {
     const spec = { shape: [2], dtype: 'float32' } as const;
 
-    it('gradients have none: every variable keeps its bits', async () => {
+    it('computing gradients changes no variable', async () => {
       using weights = engine.createVariable('weights', { shape: [4, 4], dtype: 'float32' }, numbers(16, 2));
       using program = engine.compile({
         ...definition('gradients', ({ inputs, variables }) => {
@@ -54,7 +54,7 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
       }
     });
 
-    it('come after every read: the scope shows the values at the start, snapshots keep theirs', async () => {
+    it('the body and snapshots see the values from before the update', async () => {
       using a = engine.createVariable('a', spec, Float32Array.of(1, 2));
       using b = engine.createVariable('b', spec, Float32Array.of(10, 20));
       using program = engine.compile({
@@ -75,7 +75,7 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
       expect([...(await before.read())]).toEqual([1, 2]);
     });
 
-    it('on some rows leave the others, come after every read of them, and are seen by the next run', async () => {
+    it('a row update follows all reads, leaves other rows alone, and is visible in the next run', async () => {
       using table = engine.createVariable('table', { shape: [5, 2], dtype: 'float32' }, numbers(10, 3));
       using program = engine.compile({
         ...definition('rows', ({ inputs, rowsOf, assignRows }) => {
@@ -104,7 +104,7 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
       }
     });
 
-    it('of Adam are PyTorch’s, from the first step to a late one', async () => {
+    it('Adam matches PyTorch, from the first step to a late one', async () => {
       const [beta1, beta2, epsilon, rate] = [0.9, 0.999, 1e-8, 0.01];
       const names = ['w', 'm', 'v'] as const;
       const variables = Object.fromEntries(
@@ -137,7 +137,7 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
       Object.values(variables).forEach((variable) => variable[Symbol.dispose]());
     });
 
-    it('twice on one variable, or on one the program does not have, are refused', async () => {
+    it('updating a variable twice, or an unknown variable, is rejected', async () => {
       using a = engine.createVariable('a', spec, Float32Array.of(1, 2));
       const update = async (names: readonly string[], rows = false): Promise<void> => {
         using program = engine.compile({
@@ -157,7 +157,7 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
   });
 
   describe('inputs and outputs', () => {
-    it('are checked: missing ones, wrong lengths, wrong types, another engine', async () => {
+    it("rejects missing inputs, wrong lengths, wrong types and another engine's tensors", async () => {
       using program = engine.compile(definition('checked', ({ inputs }) => ({ y: tf.relu(inputs['x']!) })));
       await expect(program.run({})).rejects.toThrow(failure('CIRCLET_TENSORFLOW_PROGRAM', 'x', 'float32', '[4, 4]'));
       await expect(program.run({ x: new Float32Array(3) })).rejects.toThrow(
@@ -184,7 +184,7 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
     });
   });
 
-  it('the same seed drops the same cells on every engine', async () => {
+  it('the same seed gives the same dropout mask on every engine', async () => {
     using program = engine.compile({
       ...definition('dropout', ({ inputs }) => ({
         y: ops.dropout(inputs['x']!, { rate: 0.5, seed: inputs['seed']! }),
@@ -195,7 +195,7 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
     expect([...(await y!.read())]).toEqual([0, 2, 0, 0, 2, 2, 2, 0, 0, 2, 2, 2, 0, 0, 0, 0]);
   });
 
-  it('leaves another backend the current one, and no tensor behind', async () => {
+  it('restores the previous backend, and leaks no tensor', async () => {
     await tf.setBackend('cpu');
     using weights = engine.createVariable('weights', { shape: [4, 4], dtype: 'float32' }, numbers(16, 2));
     using program = engine.compile({
@@ -217,12 +217,12 @@ describe.each(Object.entries(ENGINES))('%s', (name, make) => {
     expect(tf.getBackend()).toBe('cpu');
   });
 
-  it('says what it is', () => {
+  it('describes itself', () => {
     expect(engine.description).toMatch(/^(?:TensorFlow 2\.\d+\S* on |tfjs (?:cpu|wasm|tensorflow), op by op$)/);
   });
 });
 
-it('op by op needs a backend that is ready, and serves no peers', async () => {
+it('the eager engine needs a ready backend, and rejects collective ops', async () => {
   expect(() => eagerEngine('abacus')).toThrow(expect.objectContaining({ code: 'CIRCLET_TENSORFLOW_BACKEND' }));
   await tf.setBackend('cpu');
   using program = eagerEngine('cpu').compile(definition('peers', ({ inputs }) => ({ y: ops.allReduce(inputs['x']!) })));

@@ -255,7 +255,7 @@ describe('value and gradient agree', () => {
     }
   });
 
-  it('the average over a padded window is over the cells inside the image, in the gradient too', async () => {
+  it('average pooling leaves out the padding, in the gradient too', async () => {
     // Left out of the table: the gradient of tfjs's JavaScript kernel divides by the whole window. Here every window of 3 × 3
     // holds the whole image of 2 × 2, so that each cell's gradient is the quarter of what arrives.
     const body = (x: tf.Tensor) =>

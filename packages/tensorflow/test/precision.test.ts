@@ -33,14 +33,14 @@ async function errorOf(body: (x: tf.Tensor2D, w: tf.Tensor2D) => tf.Tensor, prec
 
 describe('bf16', () => {
   // Eight bits of mantissa: each operand is off by up to 2⁻⁹; a sum of 32 products by about that.
-  it('is what products of a bf16 program compute in, and what they do inside fp32() is fp32', async () => {
+  it('matrix products compute in bf16, except inside fp32()', async () => {
     expect(await errorOf(tf.matMul, 'fp32')).toBeLessThan(1e-6);
     expect(await errorOf(tf.matMul, 'bf16')).toBeGreaterThan(5e-4);
     expect(await errorOf(tf.matMul, 'bf16')).toBeLessThan(1e-2);
     expect(await errorOf((a, b) => ops.fp32(() => tf.matMul(a, b)), 'bf16')).toBeLessThan(1e-6);
   });
 
-  it('the gradient inherits the scope of its forward pass, not the place where it is computed', async () => {
+  it('a gradient has the precision of its forward op, wherever it is computed', async () => {
     // ∂/∂x Σ (x·v) · w with v = 1: x's gradient is w's product with the weights, here through one matMul each way.
     const gradient = (forward: (a: tf.Tensor2D, b: tf.Tensor2D) => tf.Tensor) => (a: tf.Tensor2D, b: tf.Tensor2D) => {
       // f(u) = Σ (u · bᵀ) ∘ a has the gradient a · b.
@@ -71,7 +71,7 @@ describe('bf16', () => {
     expect(Math.abs(read['sum']![0]! - exact)).toBeLessThan(0.02);
   });
 
-  it('is decided by the tracer: convolutions and products get casts, heads and losses do not', () => {
+  it('the tracer casts convolutions and matrix products, but not heads and losses', () => {
     const types = vi.spyOn(testRuntime().api, 'TF_NewOperation');
     const casts = (body: (a: tf.Tensor2D, b: tf.Tensor2D) => tf.Tensor): number => {
       types.mockClear();
@@ -99,7 +99,7 @@ describe('bf16', () => {
 });
 
 describe('fp16', () => {
-  it('has eleven bits of mantissa and nothing above 65,504, but for what is fp32', async () => {
+  it('has an 11-bit mantissa and overflows above 65,504, except inside fp32()', async () => {
     expect(await errorOf(tf.matMul, 'fp16')).toBeGreaterThan(5e-5);
     expect(await errorOf(tf.matMul, 'fp16')).toBeLessThan(1e-3);
     expect(await errorOf((a, b) => ops.fp32(() => tf.matMul(a, b)), 'fp16')).toBeLessThan(1e-6);

@@ -60,7 +60,7 @@ beforeAll(async () => {
 });
 afterAll(() => trainer[Symbol.dispose]());
 
-it('two programs blocked in their ports leave a thread of libuv’s four for fs, dns and reads', async () => {
+it("two graphs that wait in collective ops leave one of libuv's four threads free", async () => {
   const { code, stdout, stderr } = await trainer.start([], { UV_THREADPOOL_SIZE: '4' }).ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
   expect(JSON.parse(stdout)).toEqual({
@@ -77,7 +77,7 @@ it.each(
     ['an error is thrown', ['throw'], 1],
     ['process.exit is called', ['exit'], 3],
   ]),
-)('a process with TensorFlow in it ends when %s, with its own exit code', async (_when, args, expected) => {
+)('a process that has loaded TensorFlow exits when %s, with its own exit code', async (_when, args, expected) => {
   const { code, stderr } = await trainer.start(args).ended;
   expect(code).toBe(expected);
   expect(stderr).not.toMatch(/Segmentation|terminate called|core dumped/);

@@ -51,7 +51,7 @@ it.each([
   expect(productFlops(op, inputs, output)).toBe(expected);
 });
 
-it('of a traced step counts forward and backward, but not the gradient of the images', () => {
+it("counts a traced step's forward and backward passes, without the images' gradient", () => {
   const engine = tensorflowEngine(testRuntime());
   const filter = (name: string, shape: number[]) =>
     engine.createVariable(name, { shape, dtype: 'float32' }, new Float32Array(shape.reduce((a, b) => a * b, 1)));

@@ -15,7 +15,7 @@ function definition(name: string, body: (scope: ProgramScope) => Record<string, 
 
 const x = numbers(16, 1);
 
-describe('ports', () => {
+describe('collective ops', () => {
   /** Notes who came when; sums of one. */
   function noting(): { readonly seen: string[]; readonly collectives: Collectives } {
     const seen: string[] = [];
@@ -40,7 +40,7 @@ describe('ports', () => {
     return { y: tf.addN([bucket0!, bucket1!, late, early]) };
   };
 
-  it('start by their depth in the data flow, lane by lane, whatever the order they were written in', async () => {
+  it('start in the order of their depth within each stream, whatever the order of tracing', async () => {
     using program = engine.compile(definition('lanes', twoLanes));
     expect(program.ports.map(({ name }) => name.replace(/#\d+$/, ''))).toEqual(['early', 'bucket0', 'bucket1', 'late']);
     expect(program.ports.map(({ index }) => index)).toEqual([0, 1, 2, 3]);
@@ -54,7 +54,7 @@ describe('ports', () => {
     }
   });
 
-  it('an urgent port does not wait for a bucket that hangs', async () => {
+  it('an urgent op does not wait for a bucket that hangs', async () => {
     using program = engine.compile(definition('urgent', twoLanes));
     const { collectives } = noting();
     let reached = (): void => undefined;
@@ -78,7 +78,7 @@ describe('ports', () => {
   });
 
   // The product of the shallow branch waits, for cancellation, for products behind the port of the deep one.
-  it('start in an order in which all of them can, cancellation points included', async () => {
+  it('start in an order that cannot deadlock, even with cancellation points', async () => {
     const body = ({ inputs }: ProgramScope): Record<string, tf.Tensor> => {
       const a = inputs['x'] as tf.Tensor2D;
       let deep = ops.allReduce(tf.relu(tf.relu(tf.relu(tf.relu(a)))), { name: 'deep' });
@@ -92,7 +92,7 @@ describe('ports', () => {
     expect((await y!.read()).every(Number.isFinite)).toBe(true);
   });
 
-  it('are in the hash that ranks compare: order, kind and size, but not what one rank alone has', () => {
+  it("enter the graph's hash with their order, kind and size, but not with rank-local sizes", () => {
     const hash = (body: (scope: ProgramScope) => Record<string, tf.Tensor>): string => {
       using program = engine.compile(definition('hashed', body));
       return program.hash;
@@ -111,7 +111,7 @@ describe('ports', () => {
   });
 });
 
-it('two runs of a program at once are refused', async () => {
+it('overlapping runs of one graph are rejected', async () => {
   using program = engine.compile(definition('overlapping', ({ inputs }) => ({ y: tf.relu(inputs['x']!) })));
   const running = program.run({ x });
   await expect(program.run({ x })).rejects.toThrow(failure('CIRCLET_TENSORFLOW_PROGRAM'));
@@ -158,7 +158,7 @@ describe('tracing', () => {
     expect(counts()).toEqual(before);
   });
 
-  it('takes the value of an eager tensor it captures, which lives on', async () => {
+  it('captures an eager tensor as a constant, and leaves it usable', async () => {
     await tf.setBackend('tensorflow');
     const captured = tf.tensor2d(numbers(16, 5), [4, 4]);
     using program = engine.compile(definition('capture', ({ inputs }) => ({ y: tf.add(inputs['x']!, captured) })));

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { program } from './support/program.ts';
 
-it('the example of the README does what it says', async () => {
+it("the README's example converges to the weights that it states", async () => {
   const readme = readFileSync(join(import.meta.dirname, '../README.md'), 'utf8');
   const example = /```js\n(.*?)```/s.exec(readme)?.[1] ?? '';
   using trainer = await program(example.replace("'@circlet/tensorflow'", "'./src/index.ts'"));

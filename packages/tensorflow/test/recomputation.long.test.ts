@@ -5,7 +5,7 @@ import { program } from './support/program.ts';
 const MEGABYTES = 16;
 
 // In a process of its own: the peak of memory is a process's, and never falls.
-it('what is recomputed is not kept, and TensorFlow does not merge it with what was computed first', async () => {
+it('checkpointed activations are freed, and TensorFlow does not merge their recomputation with the forward pass', async () => {
   using chain = await program(`
     import '@tensorflow/tfjs';
     import * as tf from '@tensorflow/tfjs-core';

@@ -9,7 +9,7 @@ it.each([
   ['bf16', 4],
   ['fp32', 32],
 ] as const)(
-  'what is recomputed has the same bits, statistics and gradients too, in %s with %i channels',
+  'activation checkpointing keeps the bits of outputs, statistics and gradients in %s with %i channels',
   async (precision, channels) => {
     const engine = testEngine();
     const inputs = {

@@ -4,7 +4,7 @@ import { program } from './support/program.ts';
 const MEGABYTES = 128;
 
 // In a process of its own: the peak of memory is a process's, and never falls.
-it('rows of a large table are read and written where they lie: nothing of its size is allocated', async () => {
+it('reads and writes rows of a large variable in place, without copying the variable', async () => {
   using inPlace = await program(`
     import '@tensorflow/tfjs';
     import * as tf from '@tensorflow/tfjs-core';

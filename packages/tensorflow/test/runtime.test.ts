@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import { firstInTest } from '../../../vitest.cases.ts';
 import { findSymbol } from '../src/c-api/log-level.ts';
-import { withoutChatter } from '../src/c-api/quiet-stderr.ts';
+import { filterLogLines } from '../src/c-api/quiet-stderr.ts';
 import { checkSessionOptions, encodeConfigProto } from '../src/config-proto.ts';
 import { program, type Program } from './support/program.ts';
 
@@ -36,7 +36,7 @@ describe('encodeConfigProto', () => {
   });
 });
 
-describe('withoutChatter', () => {
+describe('filterLogLines', () => {
   const log = [
     'WARNING: All log messages before absl::InitializeLog() is called are written to STDERR\n',
     'I0000 00:00:1795464123.756620   10311 port.cc:153] oneDNN custom operations are on.\n',
@@ -50,7 +50,7 @@ describe('withoutChatter', () => {
     [2, [3, 4, 5]],
     [3, [4, 5]],
   ] as const)('keeps at level %d what is above it, and what is not a log line', (level, kept) => {
-    expect(withoutChatter(log.join(''), level)).toBe(kept.map((index) => log[index]).join(''));
+    expect(filterLogLines(log.join(''), level)).toBe(kept.map((index) => log[index]).join(''));
   });
 });
 
@@ -136,14 +136,14 @@ describe('startRuntime', () => {
     expect(stderr.includes('Compiled cluster using XLA')).toBe(xla);
   });
 
-  it('says where there is no TensorFlow', async () => {
+  it('reports a folder without TensorFlow', async () => {
     const { code, stderr } = await starter.start(['{"directory":"/nowhere"}']).ended;
     expect(code).toBe(1);
     expect(stderr).toContain("directory: '/nowhere'");
     expect(stderr).toContain("code: 'CIRCLET_TENSORFLOW_LOAD'");
   });
 
-  it('finds a symbol by its end in a file larger than its reading buffer', () => {
+  it('finds a symbol by its suffix in a file that is larger than the read buffer', () => {
     const folder = mkdtempSync(join(tmpdir(), 'circlet-test-'));
     const file = join(folder, 'library');
     const name = '_ZN4absl12lts_2023080214SetMinLogLevelE';

@@ -7,7 +7,7 @@ import { testEngine } from './support/engine.ts';
 
 const HELD_SECONDS = 0.05;
 
-it('a program knows when a value was there: after what it follows from, before the run has ended', async () => {
+it('times a value after its inputs and before the end of the run', async () => {
   using program = testEngine().compile({
     name: 'timed',
     variables: {},
@@ -36,6 +36,6 @@ it('a program knows when a value was there: after what it follows from, before t
   await expect.poll(secondsBetween).toBeGreaterThan(HELD_SECONDS / 2);
 });
 
-it('outside of a program nobody knows', () => {
+it('is NaN outside a compiled graph', () => {
   expect(secondsUntil(tf.scalar(1)).dataSync()[0]).toBeNaN();
 });

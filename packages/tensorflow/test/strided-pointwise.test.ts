@@ -10,7 +10,7 @@ it.each([
   [8, 16, 56, 2],
   [12, 24, 55, 2],
   [5, 7, 31, 3],
-])('the gradient of a strided 1 × 1 filter is sound: %d channels to %d, side %d, stride %d', async (...sizes) => {
+])('the gradient of a strided 1 × 1 filter is correct: %d channels to %d, side %d, stride %d', async (...sizes) => {
   const [channels, outputs, side, stride] = sizes;
   const values = (count: number, factor: number) =>
     Float32Array.from({ length: count }, (_, i) => Math.sin(i * factor));
@@ -34,7 +34,7 @@ it.each([
   expect(Math.max(...gradients!.map((value, at) => Math.abs(value - expected![at]!))) / largest).toBeLessThan(1e-5);
 });
 
-it('takes a stride of one number, as tfjs passes it on', () => {
+it('accepts a stride that is a single number', () => {
   const images = tf.range(0, 75).reshape([1, 5, 5, 3]) as tf.Tensor4D;
   const loss = (filter: tf.Tensor) => tf.sum(tf.conv2d(images, filter as tf.Tensor4D, 2, 'same')) as tf.Scalar;
   // Over the pixels in even rows and columns: 9 of each channel, around the middle one, whose first value is 36.

@@ -33,7 +33,7 @@ describe('threadBudget', () => {
   }
   const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-  it('gives in the order of asking: a small request does not overtake a large one', async () => {
+  it('serves requests in order, so a small one does not overtake a large one', async () => {
     const { given, take } = taker(3);
     const first = await take('first', 2);
     const large = take('large', 3);
@@ -46,7 +46,7 @@ describe('threadBudget', () => {
     expect(given).toEqual(['first', 'large', 'small']);
   });
 
-  it('gives all there is to who asks for more', async () => {
+  it('caps a request at the total', async () => {
     const { given, take } = taker(3);
     const all = await take('all', 5);
     const next = take('next', 1);
@@ -56,7 +56,7 @@ describe('threadBudget', () => {
     await next;
   });
 
-  it('takes back once, however often it is released', async () => {
+  it('ignores a second release', async () => {
     const { given, take } = taker(2);
     const first = await take('first', 1);
     await take('second', 1);
@@ -68,7 +68,7 @@ describe('threadBudget', () => {
     expect(given).toEqual(['first', 'second', 'third']);
   });
 
-  it('lets who gives up leave the queue, and the next one move up', async () => {
+  it('removes an aborted request from the queue, and serves the next one', async () => {
     const { given, take } = taker(2);
     const first = await take('first', 1);
     const controller = new AbortController();

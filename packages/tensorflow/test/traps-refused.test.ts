@@ -123,7 +123,7 @@ it.each(REFUSED)('refuses %s', (_what, code, named, body) => {
   }
 });
 
-it('leaves tfjs as it was', () => {
+it('restores tfjs after a rejected trace', () => {
   const before = [Math.random, tf.getBackend()];
   REFUSED.forEach(([, , , body]) => attempt(body));
   expect(tf.randomNormal([2]).size).toBe(2);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { program } from './support/program.ts';
 
 // In a process of its own: the peak of memory is a process's, and never falls.
-it('tiled convolutions transform a filter when it is needed and keep nothing of it, however deep the network', async () => {
+it('Winograd convolutions transform each filter on demand, so their memory does not grow with depth', async () => {
   // A filter has 2.25 MB, transformed 9.
   const layers = 24;
   using chain = await program(`

@@ -53,7 +53,7 @@ describe('convolutions of 3 × 3 in a program', () => {
       // Tiles of 25 MB: two images at first, then one.
       { images: 3, height: 64, width: 64, channels: 96, outputs: 64 },
     ]),
-  )('are TensorFlow’s convolutions, and so are their gradients: %o', async (size) => {
+  )('match direct convolutions in value and gradients: %o', async (size) => {
     const inputs = operands(size);
     const inTiles = await runOnce(engine, inputs, (program) => convolved(program.inputs));
     const direct = tf.tidy(() =>
@@ -71,7 +71,7 @@ describe('convolutions of 3 × 3 in a program', () => {
     tf.dispose(direct);
   });
 
-  it('count as what a direct convolution takes', () => {
+  it('count the FLOPs of a direct convolution', () => {
     const inputs = operands({ images: 2, height: 8, width: 8, channels: 64, outputs: 96 });
     using program = engine.compile({
       name: 'counted',

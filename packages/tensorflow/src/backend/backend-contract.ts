@@ -20,7 +20,7 @@ export interface KernelBackend extends tf.KernelBackend {
   ): tf.Tensor[];
 }
 
-/** What the backend knows of a tensor. Values that no op has used yet are still JavaScript's (`values`, id −1). */
+/** The backend's record of a tensor. Until an op uses it, its values stay in `values` and its id is −1. */
 interface TensorEntry {
   id: number;
   shape: number[];
@@ -28,19 +28,21 @@ interface TensorEntry {
   values: tf.BackendValues | null;
 }
 
-/** What is traced now; without ports, collectives are those of a group of one. */
+/**
+ * The graph that is being traced. Without `ports`, collective ops return their inputs, as in a process group of one.
+ */
 export interface ActiveProgram {
   readonly trace: Trace;
   readonly ports?: PortGraph;
 }
 
-/** The tfjs backend `tensorflow`, and the switch by which the tracer takes its place for a while. */
+/** The tfjs backend `tensorflow`. It runs ops at once, except during `tracing`, when it records them in a graph. */
 export interface TfjsBackend {
   readonly backend: KernelBackend;
   readonly eager: EagerBinding;
   /**
-   * Runs `body` with every op going to the program's trace instead of the eager context. A tensor's id says on which side
-   * it lives, so an eager tensor may be captured, read or disposed meanwhile, and a traced one disposed afterwards.
+   * Runs `body` with every op recorded in the program's trace. An id shows whether a tensor is eager or symbolic, so
+   * eager tensors may be captured, read or disposed meanwhile, and symbolic ones disposed afterwards.
    */
   tracing<T>(program: ActiveProgram, body: () => T): T;
   activeProgram(): ActiveProgram | undefined;

@@ -11,8 +11,8 @@ import { loadTfjsNode } from './tfjs-node.ts';
 let registered: { runtime: Runtime; backend: TfjsBackend } | undefined;
 
 /**
- * Registers tfjs-node-gpu's kernels over our binding as the tfjs backend `tensorflow`, without its native add-on.
- * Ops run when they are called; `data()` waits for them off the event loop.
+ * Registers the tfjs backend `tensorflow`: tfjs-node-gpu's kernels on our binding of the C API, in place of its native
+ * add-on. Ops run when they are called, and `data()` waits for them without blocking the event loop.
  */
 export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
   if (registered?.runtime === runtime) {
@@ -22,12 +22,12 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
   const eager = createEagerBinding(runtime);
   const savedModels = createSavedModels(runtime, eager);
   let active: ActiveProgram | undefined;
-  const owner = (id: number) => (active !== undefined && isTracedId(id) ? active.trace : eager);
+  const bindingOf = (id: number) => (active !== undefined && isTracedId(id) ? active.trace : eager);
   const binding = {
     ...BINDING_CONSTANTS,
     TF_Version: runtime.version,
-    // Also while tracing: tfjs uploads a tensor's values at its first use and then forgets them, and a tensor made before
-    // the trace must be usable after it. The trace captures what it meets as a constant.
+    // This stays eager while tracing. tfjs uploads a tensor at its first use and then drops its values, and a tensor
+    // from before the trace must stay usable after it. The trace captures eager tensors as constants.
     createTensor: (shape: number[], dtype: number, values: TensorValues) => eager.createTensor(shape, dtype, values),
     deleteTensor(id: number) {
       active?.trace.deleteTensor(id);
@@ -35,7 +35,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
         eager.deleteTensor(id);
       }
     },
-    tensorDataSync: (id: number) => owner(id).tensorDataSync(id),
+    tensorDataSync: (id: number) => bindingOf(id).tensorDataSync(id),
     executeOp: (name: string, attributes: OpAttribute[], inputIds: number[], numOutputs: number) =>
       (active?.trace ?? eager).executeOp(name, attributes, inputIds, numOutputs),
     isUsingGpuDevice: () => gpusOf(runtime).length > 0,
@@ -47,34 +47,35 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
   };
 
   class TensorFlowBackend extends NodeJSKernelBackend {
-    /** tfjs-node's own `read` is `readSync`. A traced tensor has no value: the tracer's error says so. */
+    /** Reads without blocking, whereas tfjs-node's `read` calls `readSync`. */
     override async read(dataId: object): Promise<tf.BackendValues> {
       const { id, values } = this.tensorMap.get(dataId);
       if (values !== null) {
         return values;
       }
-      if (owner(id) === eager) {
+      if (bindingOf(id) === eager) {
         return (await eager.tensorData(id)) as tf.BackendValues;
       }
       try {
-        return owner(id).tensorDataSync(id) as tf.BackendValues;
+        return bindingOf(id).tensorDataSync(id) as tf.BackendValues;
       } catch {
-        // The trace reports it when the body returns; a rejection here would find nobody awaiting it.
+        // A symbolic tensor has no values. The trace throws that error when the body returns, because a rejection here
+        // would go unhandled.
         return new Promise(() => undefined);
       }
     }
 
-    /** Called by `fp32()` of @circlet/ops; eager ops are float32 anyway. */
+    /** `fp32()` of @circlet/ops calls this. Eager ops always compute in float32. */
     fp32Scope<T>(body: () => T): T {
       return active === undefined ? body() : active.trace.fp32Scope(body);
     }
 
-    /** Called by `fusible()` of @circlet/ops; eager ops run one by one. */
+    /** `fusible()` of @circlet/ops calls this. Eager ops are never fused. */
     fusibleScope<T>(body: () => T): T {
       return active === undefined ? body() : active.trace.xla.scope(body);
     }
 
-    /** Called by `recomputed()` of @circlet/ops; eager ops keep what they need. */
+    /** `recomputed()` of @circlet/ops calls this. Eager ops always keep their activations. */
     recomputedScope<X extends tf.Tensor>(body: () => X): { result: X; begin(gradient: tf.Tensor): void } {
       if (active === undefined) return { result: body(), begin: () => undefined };
       const { trace } = active;
@@ -84,19 +85,20 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     }
   }
 
-  // One instance: tfjs calls the factory again where it picks the best backend itself, and tensors belong to one.
+  // tfjs may call the factory again when it picks a backend, and must get the same instance, because tensors belong to
+  // one.
   const instance = new TensorFlowBackend(binding, '@tensorflow/tfjs-node-gpu');
   tf.registerBackend(BACKEND_NAME, () => instance, 3);
   const backend: TfjsBackend = {
     backend: tf.findBackend(BACKEND_NAME) as KernelBackend,
     eager,
     tracing(program, body) {
-      const before = active;
+      const previous = active;
       active = program;
       try {
         return body();
       } finally {
-        active = before;
+        active = previous;
       }
     },
     activeProgram: () => active,

@@ -1,12 +1,12 @@
 import { createRequire } from 'node:module';
 import type { KernelBackend } from './backend-contract.ts';
 
-/** tfjs-node's backend class: it takes its native binding as an argument, which is how ours gets in. */
+/** tfjs-node's backend class. It takes its native binding as an argument, so it can be given ours. */
 export type KernelBackendClass = new (binding: object, packageName: string) => KernelBackend;
 
 /**
- * Registers tfjs-node-gpu's kernels for the backend name `tensorflow` and returns its backend class. Only these two files
- * are loaded: the package's index would look for its native add-on, which is not there.
+ * Registers tfjs-node-gpu's kernels under the backend name `tensorflow`, and returns its backend class. It loads only
+ * two files of that package, because the index would look for the native add-on, which is not built.
  */
 export function loadTfjsNode(): KernelBackendClass {
   restoreRemovedUtilFunctions();
@@ -19,8 +19,8 @@ export function loadTfjsNode(): KernelBackendClass {
 }
 
 /**
- * Replaces three functions of `node:util` that the kernels of tfjs-node 4.22.0 (its last release) call: Node 22 warns of them
- * on the user's terminal, Node 23 removed them. The same in meaning. Must run before those kernels load.
+ * Restores three functions of `node:util` that the kernels of tfjs-node 4.22.0, its last release, call. Node 22 warns
+ * about them, and Node 23 has removed them. This must run before those kernels load.
  */
 function restoreRemovedUtilFunctions(): void {
   const util = createRequire(import.meta.url)('node:util') as Record<string, unknown>;

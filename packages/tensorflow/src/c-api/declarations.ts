@@ -1,6 +1,6 @@
 import koffi from 'koffi';
 
-/** What koffi takes as the type of a parameter or a result. */
+/** The type of a C parameter or result, in koffi's notation. */
 export type TypeSpec = Parameters<typeof koffi.sizeof>[0];
 
 /** A C function bound by koffi. */
@@ -16,18 +16,19 @@ export interface GraphOutput {
 }
 
 type Call<A extends readonly unknown[], R> = ((...args: A) => R) & {
-  /** Runs on a libuv pool thread; `done` gets the result on the JavaScript thread. */
+  /** Makes the call on a libuv pool thread, and then calls `done` on the JavaScript thread. */
   async(...args: [...A, (error: Error | null, result: R) => void]): void;
 };
 
-/** A pointer argument that the callee fills; the array's elements are replaced. */
+/** An output parameter. The C function replaces the array's elements. */
 type OutPointers = (Pointer | null)[];
 type Dims = BigInt64Array | readonly bigint[];
 type Bytes = Uint8Array | string;
 
 /**
- * The part of TensorFlow's C API that Circlet calls (tensorflow/c/c_api.h, c/eager/c_api.h, c/eager/c_api_experimental.h).
- * Ownership follows the headers: what `New…`, `Allocate…`, `Resolve` and `Execute` return is deleted by the caller.
+ * The part of TensorFlow's C API that Circlet calls (tensorflow/c/c_api.h, c/eager/c_api.h,
+ * c/eager/c_api_experimental.h). As in those headers, the caller deletes the results of `New…`, `Allocate…`, `Resolve`
+ * and `Execute`.
  */
 export interface CApi {
   TF_Version: Call<[], string>;

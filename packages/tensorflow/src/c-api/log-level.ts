@@ -1,21 +1,21 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import type { LibraryHandle } from 'koffi';
 
-/** What TensorFlow's C++ code may print: 0 everything, 1 no information, 2 no warnings, 3 nothing but its last words. */
+/** The lowest severity that TensorFlow's C++ code prints: 0 is information, 1 warnings, 2 errors and 3 fatal errors. */
 export type LogLevel = 0 | 1 | 2 | 3;
 
-/** absl::SetMinLogLevel as TensorFlow 2.21 exports it; the namespace carries Abseil's release. */
+/** The mangled name of absl::SetMinLogLevel in TensorFlow 2.21. Its namespace contains Abseil's release. */
 const SYMBOL = '_ZN4absl12lts_2025081414SetMinLogLevelENS0_18LogSeverityAtLeastE';
-const SYMBOL_TAIL = '14SetMinLogLevelENS0_18LogSeverityAtLeastE';
+const SYMBOL_SUFFIX = '14SetMinLogLevelENS0_18LogSeverityAtLeastE';
 const CHUNK_BYTES = 4 * 2 ** 20;
 
 /**
- * Limits what the C++ code prints, "oneDNN custom operations are on" among it. TensorFlow logs through Abseil, and Abseil
- * reads no environment: TF_CPP_MIN_LOG_LEVEL works in Python only because the Python module passes it on like this.
+ * Sets the log level of TensorFlow's C++ code. It logs through Abseil, which reads no environment variable:
+ * TF_CPP_MIN_LOG_LEVEL works in Python only because the Python module makes this same call. A library without the
+ * symbol keeps printing, which is no reason to fail.
  *
- * A library without the symbol goes on printing; that is no reason to fail.
- *
- * @param framework the open libtensorflow_framework, before libtensorflow_cc is opened (its constructors may log)
+ * @param framework - The open libtensorflow_framework. Call this before opening libtensorflow_cc, whose constructors
+ * may log.
  */
 export function limitLog(framework: LibraryHandle, path: string, level: LogLevel): void {
   for (const symbol of symbolCandidates(path)) {
@@ -23,40 +23,40 @@ export function limitLog(framework: LibraryHandle, path: string, level: LogLevel
       framework.func(symbol, 'void', ['int'])(level); // absl::LogSeverityAtLeast: kInfo = 0 … kFatal = 3
       return;
     } catch {
-      // Another release of Abseil: the next candidate has its name.
+      // This library has another release of Abseil, so the next candidate is searched for in the file.
     }
   }
 }
 
 function* symbolCandidates(path: string): Generator<string> {
   yield SYMBOL;
-  const found = findSymbol(path, SYMBOL_TAIL);
+  const found = findSymbol(path, SYMBOL_SUFFIX);
   if (found !== null) {
     yield found;
   }
 }
 
-/** The symbol name in a library's string table that ends in `tail`; reads the file once, in pieces. */
-export function findSymbol(path: string, tail: string): string | null {
+/** Returns the name in a library's string table that ends with `suffix`, or null. It reads the file once, in chunks. */
+export function findSymbol(path: string, suffix: string): string | null {
   const file = openSync(path, 'r');
   try {
-    // Each piece starts with the end of the one before, so that a name across the border is seen whole.
+    // Chunks overlap, so that a name which crosses a boundary is found too.
     const overlap = 256;
     const buffer = Buffer.alloc(CHUNK_BYTES + overlap);
-    let kept = 0;
+    let numCarried = 0;
     for (;;) {
-      const length = kept + readSync(file, buffer, kept, CHUNK_BYTES, null);
-      const piece = buffer.subarray(0, length);
-      const at = piece.indexOf(`${tail}\0`, 0, 'latin1');
-      if (at >= 0) {
-        const start = piece.lastIndexOf(0, at) + 1;
-        return piece.toString('latin1', start, at + tail.length).replace(/^_+Z/, '_Z');
+      const length = numCarried + readSync(file, buffer, numCarried, CHUNK_BYTES, null);
+      const chunk = buffer.subarray(0, length);
+      const position = chunk.indexOf(`${suffix}\0`, 0, 'latin1');
+      if (position >= 0) {
+        const start = chunk.lastIndexOf(0, position) + 1;
+        return chunk.toString('latin1', start, position + suffix.length).replace(/^_+Z/, '_Z');
       }
-      if (length === kept) {
+      if (length === numCarried) {
         return null;
       }
-      kept = Math.min(overlap, length);
-      buffer.copyWithin(0, length - kept, length);
+      numCarried = Math.min(overlap, length);
+      buffer.copyWithin(0, length - numCarried, length);
     }
   } finally {
     closeSync(file);

@@ -8,10 +8,11 @@ const STDERR = 2;
 const SEVERITIES = 'IWEF';
 
 /**
- * Runs `body` with the process's stderr in a file, then writes on what was not TensorFlow's chatter.
+ * Runs `body` with stderr redirected to a file, and then prints that output without TensorFlow's log lines below
+ * `level`.
  *
- * libtensorflow_framework logs from a constructor ("oneDNN custom operations are on"), before anybody can set Abseil's log
- * level; only the file descriptor is under our control by then. `body` must be synchronous and short.
+ * libtensorflow_framework logs from a constructor ("oneDNN custom operations are on") before Abseil's log level can be
+ * set, so only the file descriptor can silence it. `body` must be synchronous and short.
  */
 export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
   const folder = level === 0 ? null : maybeTemporaryFolder();
@@ -22,7 +23,7 @@ export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
   const dup = libc.func('dup', 'int', ['int']);
   const dup2 = libc.func('dup2', 'int', ['int', 'int']);
   const capture = openSync(join(folder, 'stderr'), 'w+');
-  // The open file outlives its name.
+  // The file stays usable after it is unlinked.
   rmSync(folder, { recursive: true });
   const saved = Number(dup(STDERR));
   try {
@@ -31,7 +32,7 @@ export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
   } finally {
     dup2(saved, STDERR);
     closeSync(saved);
-    const kept = withoutChatter(readAll(capture), level);
+    const kept = filterLogLines(readAll(capture), level);
     closeSync(capture);
     if (kept !== '') {
       writeSync(STDERR, kept);
@@ -40,10 +41,10 @@ export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
 }
 
 /**
- * Drops the log lines below `level`: `I0000 00:00:1795.12 42 port.cc:153] …`, the glog format of Abseil and TensorFlow, and
- * Abseil's remark about them.
+ * Removes the log lines below `level`, which look like `I0000 00:00:1795.12 42 port.cc:153] …`, and Abseil's warning
+ * about early logging.
  */
-export function withoutChatter(text: string, level: LogLevel): string {
+export function filterLogLines(text: string, level: LogLevel): string {
   return text
     .split(/(?<=\n)/)
     .filter((line) => {
@@ -60,7 +61,7 @@ function maybeTemporaryFolder(): string | null {
   try {
     return mkdtempSync(join(tmpdir(), 'circlet-'));
   } catch {
-    // No writable temporary folder: chatter is the lesser evil.
+    // Without a writable temporary folder, the log lines are simply printed.
     return null;
   }
 }

@@ -5,14 +5,17 @@ import type { Graph, GraphNode } from './graph.ts';
 
 interface FunctionBody {
   readonly graph: Graph;
-  /** Placeholders of the graph, in the order of the function's arguments. */
+  /** The graph's placeholders, in the order of the function's arguments. */
   readonly inputs: readonly GraphNode[];
   readonly outputs: readonly GraphNode[];
-  /** Ops that run for their effect. */
+  /** The ops that must run for their side effects, such as variable updates. */
   readonly effects: readonly Pointer[];
 }
 
-/** Makes a graph a function of the eager context. The graph may be deleted afterwards. */
+/**
+ * Registers a graph as a function of TensorFlow's eager context, which can then be called by name. The graph may be
+ * deleted afterwards.
+ */
 export function addFunction({ api, context }: Runtime, name: string, body: FunctionBody): void {
   const inputs = body.inputs.map(({ output }) => output);
   const outputs = body.outputs.map(({ output }) => output);

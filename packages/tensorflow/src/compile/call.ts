@@ -8,14 +8,16 @@ export interface CallOptions {
   /** The device that runs the op. By default TensorFlow takes the GPU if the op has a kernel for it. */
   readonly device?: string;
   readonly attributes?: readonly OpAttribute[];
-  /** Serialised ConfigProto, for function calls. */
+  /** The serialized ConfigProto for a function call. */
   readonly configProto?: Uint8Array;
   readonly cancellation?: Pointer;
-  /** For ops whose last argument is a list (QueueEnqueueV2): how many leading inputs are single. */
+  /** The position from which the inputs form one list argument, as they do for QueueEnqueueV2. */
   readonly listFrom?: number;
 }
 
-/** Runs an op or a function of the eager context on a libuv pool thread. The results belong to the caller. */
+/**
+ * Runs an op or a function of the eager context on a libuv pool thread. The caller owns the returned tensor handles.
+ */
 export async function callAsync(
   runtime: Runtime,
   name: string,
@@ -25,9 +27,9 @@ export async function callAsync(
 ): Promise<Pointer[]> {
   const { api } = runtime;
   const status = api.TF_NewStatus();
-  const op = prepare(runtime, name, inputs, options);
+  const op = createOp(runtime, name, inputs, options);
   try {
-    // koffi fills the arrays; a function without results still needs room for the pointer it passes.
+    // koffi writes the results into these arrays, and needs one slot even for a function without results.
     const results: (Pointer | null)[] = new Array<Pointer | null>(Math.max(numOutputs, 1)).fill(null);
     const count: [number] = [numOutputs];
     await new Promise<void>((resolve, reject) => {
@@ -41,6 +43,7 @@ export async function callAsync(
   }
 }
 
+/** Like `callAsync`, but blocks the event loop. */
 export function call(
   runtime: Runtime,
   name: string,
@@ -49,7 +52,7 @@ export function call(
   options: CallOptions = {},
 ): Pointer[] {
   const { api } = runtime;
-  const op = prepare(runtime, name, inputs, options);
+  const op = createOp(runtime, name, inputs, options);
   try {
     return checked(api, name, (status) => {
       const results: (Pointer | null)[] = new Array<Pointer | null>(Math.max(numOutputs, 1)).fill(null);
@@ -63,7 +66,7 @@ export function call(
   }
 }
 
-function prepare(runtime: Runtime, name: string, inputs: readonly Pointer[], options: CallOptions): Pointer {
+function createOp(runtime: Runtime, name: string, inputs: readonly Pointer[], options: CallOptions): Pointer {
   const { api, context } = runtime;
   const op = checked(api, name, (status) => api.TFE_NewOp(context, name, status));
   try {
@@ -82,14 +85,14 @@ function prepare(runtime: Runtime, name: string, inputs: readonly Pointer[], opt
         api.TFE_OpSetCancellationManager(op, options.cancellation, status);
         throwIfFailed(api, name, status);
       }
-      const single = inputs.slice(0, options.listFrom ?? inputs.length);
-      for (const input of single) {
+      const singleInputs = inputs.slice(0, options.listFrom ?? inputs.length);
+      for (const input of singleInputs) {
         api.TFE_OpAddInput(op, input, status);
         throwIfFailed(api, name, status);
       }
       if (options.listFrom !== undefined) {
-        const listed = inputs.slice(options.listFrom);
-        api.TFE_OpAddInputList(op, listed, listed.length, status);
+        const listInputs = inputs.slice(options.listFrom);
+        api.TFE_OpAddInputList(op, listInputs, listInputs.length, status);
       }
     });
     return op;

@@ -2,77 +2,71 @@ import type { Pointer } from '../c-api/declarations.ts';
 import { DT } from '../dtypes.ts';
 import { type Graph, type GraphNode, operationOf, type Predecessor } from './graph.ts';
 import { queueAttributes } from './host-queue.ts';
+import { PRODUCT_OPS } from './precision.ts';
 
-const HEAVY_OPS: ReadonlySet<string> = new Set([
-  'BatchMatMulV2',
-  'Conv2D',
-  'Conv2DBackpropFilter',
-  'Conv2DBackpropInput',
-  'MatMul',
-]);
-
-/** A point behind every second heavy op: a step of IResNet100 on two cores passes one every 20 ms. */
-const HEAVY_OPS_BETWEEN = 2;
+/** With a point after every second heavy op, a step of IResNet100 on two cores passes one every 20 ms. */
+const HEAVY_OPS_PER_POINT = 2;
 
 /**
- * TensorFlow's executor looks at cancellation only in ops that wait: a step of convolutions would run on for seconds after it.
- * So behind every other heavy op (convolution, matrix product) the graph puts a token into a queue and takes one out again,
- * ops that fail at once when the run was cancelled, and the heavy op four places on waits for that.
+ * Lets a running CPU graph be cancelled promptly. TensorFlow checks for cancellation only in ops that block, so a step
+ * of convolutions would otherwise run on for seconds.
  *
- * The order of creation, by which heavy ops now wait for earlier ones, is one in which they can run; four at a time is more
- * than run at once anyway. Depths count these edges too, so that the start order of ports stays one in which all can run.
+ * After every second heavy op (a convolution or matrix product), the graph enqueues a token and dequeues it again.
+ * Those two ops fail at once in a cancelled execution, and the fourth heavy op after them waits for them. Heavy ops
+ * thus wait only for ones that were traced earlier, and four may still run at once. Node depths count these control
+ * edges, so the order of the collective ops stays free of deadlocks.
  */
 export class CancellationPoints {
   readonly #graph: Graph;
   readonly #enabled: boolean;
   #queue: GraphNode | null = null;
   #numHeavy = 0;
-  /** Behind the last and the second last point. */
-  #passed: Predecessor[] = [];
+  /** The dequeue ops of the last two points, the earlier one first. */
+  #lastPoints: Predecessor[] = [];
 
-  /** @param enabled false: no op gets a point */
+  /** @param enabled - With false, no point is added. */
   constructor(graph: Graph, enabled: boolean = true) {
     this.#graph = graph;
     this.#enabled = enabled;
   }
 
-  /** Placeholder for the queue's resource; null where the program has no point. */
+  /** The placeholder for the token queue, or null if the graph has no point. */
   get queue(): GraphNode | null {
     return this.#queue;
   }
 
-  /** What an op about to be added must wait for. */
+  /** Returns the ops for which a new op of this type must wait. */
   before(op: string): readonly Predecessor[] {
-    return HEAVY_OPS.has(op) && this.#numHeavy % HEAVY_OPS_BETWEEN === 0 ? this.#passed.slice(0, 1) : [];
+    return PRODUCT_OPS.has(op) && this.#numHeavy % HEAVY_OPS_PER_POINT === 0 ? this.#lastPoints.slice(0, 1) : [];
   }
 
-  /** Called with every op that was added and its first output. */
+  /** Adds a point after a new op if one is due. `output` is the op's first output. */
   after(op: string, output: GraphNode | undefined): void {
-    if (!this.#enabled || output === undefined || !HEAVY_OPS.has(op)) {
+    if (!this.#enabled || output === undefined || !PRODUCT_OPS.has(op)) {
       return;
     }
-    if (this.#numHeavy % HEAVY_OPS_BETWEEN === 0) {
+    if (this.#numHeavy % HEAVY_OPS_PER_POINT === 0) {
       this.#queue ??= this.#graph.placeholder('cancellation', [], DT.RESOURCE);
       const token = this.#graph.constant([], DT.INT32, Int32Array.of(0));
-      const put = this.#graph.addOperation(
+      const enqueue = this.#graph.addOperation(
         'QueueEnqueueV2',
         [this.#queue, [token]],
         queueAttributes('Tcomponents', [DT.INT32]),
         [operationOf(output)],
       );
-      const taken = this.#graph.addOperation(
+      const dequeue = this.#graph.addOperation(
         'QueueDequeueV2',
         [this.#queue],
         queueAttributes('component_types', [DT.INT32]),
-        [{ operation: put, depth: output.depth + 1 }],
+        [{ operation: enqueue, depth: output.depth + 1 }],
       );
-      this.#passed = [...this.#passed.slice(-1), { operation: taken, depth: output.depth + 2 }];
+      this.#lastPoints = [...this.#lastPoints.slice(-1), { operation: dequeue, depth: output.depth + 2 }];
     }
     this.#numHeavy++;
   }
 
-  /** The last points, behind which nothing waits: they must run too, or tokens would stay. */
+  /** The last points, for which no op waits. They must still run, or their tokens would stay in the queue. */
   get last(): readonly Pointer[] {
-    return this.#passed.map(({ operation }) => operation);
+    return this.#lastPoints.map(({ operation }) => operation);
   }
 }

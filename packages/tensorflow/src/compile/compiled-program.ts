@@ -16,13 +16,16 @@ import { hostQueue } from './host-queue.ts';
 import { createPortServer, unlessAborted } from './port-server.ts';
 import type { TracedProgram } from './traced-program.ts';
 
-/** Sums of one: for programs whose ports are served without a group. */
-const ALONE: Collectives = {
+/** The collective ops of a process group with one rank, which return their inputs. */
+const SINGLE_RANK: Collectives = {
   allReduce: () => Promise.resolve(),
   allGather: (_port, local) => Promise.resolve(local.slice()),
 };
 
-/** Traces a definition, makes it a function of the eager context, and runs it. */
+/**
+ * Traces a tfjs function into a TensorFlow graph, and returns it as a `Program`: a compiled graph that can be run many
+ * times. While it runs on a pool thread, JavaScript serves its collective ops (ports).
+ */
 export function compileProgram(
   runtime: Runtime,
   tfjs: TfjsBackend,
@@ -44,12 +47,15 @@ export function compileProgram(
     ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], -1)
     : null;
   const queues = [...server.queues, ...(tokens === null ? [] : [tokens.resource])];
-  // The run itself and one waiting call for each lane.
+  // A run blocks one pool thread for the graph, and one for each stream (lane) of collective ops.
   const threads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
   const variables = Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
   let running = false;
-  /** Until the last call's native side has ended, which an abandoned run does not wait for; null while there is none. */
-  let winding: Promise<void> | null = null;
+  /**
+   * This settles when TensorFlow returns from the last call, which may be long after an abandoned run has rejected. It
+   * is null when idle.
+   */
+  let pendingCall: Promise<void> | null = null;
 
   return {
     name: definition.name,
@@ -62,7 +68,7 @@ export function compileProgram(
         throw new ProgramDefinitionError(definition.name, 'a run has not ended yet; await it before the next one');
       }
       if (options.signal?.aborted === true) {
-        throw abandoned(options.signal);
+        throw abandonedError(options.signal);
       }
       running = true;
       const uploads: NativeTensor[] = [];
@@ -92,8 +98,8 @@ export function compileProgram(
     },
 
     prepare() {
-      // Whatever runs does it too.
-      if (winding === null) holdBackWith(instantiate());
+      // A call that is under way already optimizes the graph.
+      if (pendingCall === null) delayNextRunUntil(instantiate());
     },
 
     [Symbol.dispose]() {
@@ -102,49 +108,55 @@ export function compileProgram(
         tokens?.[Symbol.dispose]();
         checked(api, definition.name, (status) => api.TFE_ContextRemoveFunction(context, functionName, status));
       };
-      if (winding === null) {
+      if (pendingCall === null) {
         remove();
       } else {
-        void winding.then(remove);
+        void pendingCall.then(remove);
       }
     },
   };
 
-  /** Calls the function as cancelled: TensorFlow optimises its graph and makes its kernels, then finds that nobody wants it to run. */
+  /**
+   * Calls the function already cancelled, so that TensorFlow optimizes the graph and creates its kernels without
+   * running them.
+   */
   async function instantiate(): Promise<void> {
-    const anything = Object.values(definition.inputs).map((spec) => uploadTensor(runtime, spec, zerosOf(spec)));
+    const dummyInputs = Object.values(definition.inputs).map((spec) => uploadTensor(runtime, spec, zerosOf(spec)));
     const release = await runtime.threadBudget.take(1, new AbortController().signal);
     const cancellation = api.TFE_NewCancellationManager();
     api.TFE_CancellationManagerStartCancel(cancellation);
     try {
-      const inputs = [...anything.map(({ handle }) => handle), ...variables, ...queues];
+      const inputs = [...dummyInputs.map(({ handle }) => handle), ...variables, ...queues];
       await callAsync(runtime, functionName, inputs, traced.outputs.length, { configProto, cancellation });
     } finally {
-      anything.forEach((tensor) => tensor[Symbol.dispose]());
+      dummyInputs.forEach((tensor) => tensor[Symbol.dispose]());
       api.TFE_DeleteCancellationManager(cancellation);
       release();
     }
   }
 
-  function abandoned(signal: AbortSignal | undefined): RunAbandonedError {
+  function abandonedError(signal: AbortSignal | undefined): RunAbandonedError {
     return new RunAbandonedError(definition.name, traced.updatesVariables, { cause: signal?.reason });
   }
 
-  /** Ends with the run, or as soon as it fails or is abandoned; what then winds down holds back only the next run. */
+  /**
+   * Starts a run. The promise rejects as soon as the run fails or is abandoned, and only the next run waits for
+   * TensorFlow to return.
+   */
   function start(inputs: readonly Pointer[], options: RunOptions): Promise<Pointer[]> {
     const cancellation = api.TFE_NewCancellationManager();
     const stop = new AbortController();
-    // The first failure, of the run or of a port, ends the other.
+    // The first failure, of the graph or of a collective op, cancels all the others.
     const fail = (error: unknown): void => {
       if (!stop.signal.aborted) {
         stop.abort(error);
         api.TFE_CancellationManagerStartCancel(cancellation);
       }
     };
-    const abandon = (): void => fail(abandoned(options.signal));
+    const abandon = (): void => fail(abandonedError(options.signal));
     options.signal?.addEventListener('abort', abandon, { once: true });
     runtime.blocking.add(cancellation);
-    const previous = winding;
+    const previous = pendingCall;
     const ended = (async () => {
       let release = (): void => undefined;
       try {
@@ -158,24 +170,24 @@ export function compileProgram(
         api.TFE_DeleteCancellationManager(cancellation);
       }
     })();
-    holdBackWith(ended);
+    delayNextRunUntil(ended);
     return unlessAborted(ended, stop.signal);
   }
 
-  /** The next run waits until a call has ended, however it does. */
-  function holdBackWith(call: Promise<unknown>): void {
+  /** Makes the next run wait until this call has succeeded or failed. */
+  function delayNextRunUntil(call: Promise<unknown>): void {
     const ended = call.then(noop, noop).then(() => {
-      if (winding === ended) {
-        winding = null;
+      if (pendingCall === ended) {
+        pendingCall = null;
       }
     });
-    winding = ended;
+    pendingCall = ended;
   }
 
   async function execute(
     inputs: readonly Pointer[],
-    { collectives = ALONE, onPort }: RunOptions,
-    { stop, cancellation, fail }: Controls,
+    { collectives = SINGLE_RANK, onPort }: RunOptions,
+    { stop, cancellation, fail }: RunControls,
   ): Promise<Pointer[]> {
     const body = callAsync(runtime, functionName, inputs, traced.outputs.length, { configProto, cancellation });
     const lanes = server.serve(collectives, stop, cancellation, onPort);
@@ -193,8 +205,8 @@ export function compileProgram(
   }
 }
 
-interface Controls {
-  /** Fires with the error that ends the run. */
+interface RunControls {
+  /** This is aborted with the error that ends the run. */
   readonly stop: AbortSignal;
   readonly cancellation: Pointer;
   readonly fail: (error: unknown) => void;
@@ -209,7 +221,7 @@ function zerosOf({ shape, dtype }: TensorSpec): HostArray {
 }
 
 function programHash(definition: ProgramDefinition, traced: TracedProgram): string {
-  const face = {
+  const signature = {
     precision: definition.precision,
     inputs: definition.inputs,
     variables: Object.entries(definition.variables).map(([name, { spec }]) => [name, spec]),
@@ -218,10 +230,10 @@ function programHash(definition: ProgramDefinition, traced: TracedProgram): stri
       name,
       kind,
       lane,
-      // A gather's own rows differ between ranks; what all contribute does not.
+      // An all-gather's local length differs between ranks, but the list of all ranks' counts does not.
       counts ?? lengths,
     ]),
     body: traced.hash,
   };
-  return createHash('sha256').update(JSON.stringify(face)).digest('hex');
+  return createHash('sha256').update(JSON.stringify(signature)).digest('hex');
 }

@@ -8,7 +8,7 @@ import { ATTRIBUTE } from '../native-binding.ts';
 import { checked } from '../status.ts';
 import { dtypeOf } from './traced-program.ts';
 
-/** A tensor handle of the eager context, owned. */
+/** A device tensor that owns a tensor handle of TensorFlow's eager context. */
 export class NativeTensor implements DeviceTensor {
   readonly spec: TensorSpec;
   readonly #runtime: Runtime;
@@ -39,13 +39,14 @@ export class NativeTensor implements DeviceTensor {
   }
 }
 
+/** Copies values into a TensorFlow tensor in host memory. */
 export function uploadTensor(runtime: Runtime, spec: TensorSpec, value: HostArray): NativeTensor {
   return new NativeTensor(runtime, spec, newHandle(runtime, spec.shape, dtypeOf(spec.dtype), value));
 }
 
 /**
- * A tensor where programs compute: on the first GPU where there is one. Whole numbers stay on the host, where TensorFlow's
- * GPU kernels want them.
+ * Copies values to the first GPU, if there is one. int32 and bool tensors stay on the host, where TensorFlow's GPU
+ * kernels expect them.
  */
 export function placeTensor(runtime: Runtime, spec: TensorSpec, value: HostArray): NativeTensor {
   const { api, context } = runtime;
@@ -59,7 +60,7 @@ export function placeTensor(runtime: Runtime, spec: TensorSpec, value: HostArray
   return new NativeTensor(runtime, spec, handle);
 }
 
-/** A resource variable of the eager context. */
+/** A weight or another piece of state, held in a TensorFlow resource variable. */
 export class NativeVariable implements Variable {
   readonly name: string;
   readonly spec: TensorSpec;

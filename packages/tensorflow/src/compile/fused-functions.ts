@@ -7,14 +7,14 @@ import { type FusedFunction, Trace } from './trace.ts';
 import { readEager } from './traced-program.ts';
 
 /**
- * Functions of elementwise ops that programs call. XLA compiles each into loops of its own when it first runs, so that a chain of slices,
- * products and sums is one pass over memory. They are the eager context's, like programs, and serve all programs of the process: there
- * are as many as there are shapes.
+ * Caches the small elementwise functions that Winograd convolutions call. XLA compiles each one when it first runs, so
+ * that a chain of slices, products and sums takes one pass over memory. There is one function for each name and input
+ * shape, and all graphs of the process share it.
  */
 export class FusedFunctions {
   readonly #runtime: Runtime;
   readonly #tfjs: TfjsBackend;
-  readonly #known = new Map<string, FusedFunction>();
+  readonly #cache = new Map<string, FusedFunction>();
 
   constructor(runtime: Runtime, tfjs: TfjsBackend) {
     this.#runtime = runtime;
@@ -22,17 +22,18 @@ export class FusedFunctions {
   }
 
   /**
-   * The function of this name for a float32 input of this shape.
-   * @param name says with the shape all that the body depends on
+   * Returns the function for a float32 input of this shape, and traces `body` if it is new.
+   *
+   * @param name - Together with the shape, the name must determine the body.
    */
   get(name: string, shape: readonly number[], body: (x: tf.Tensor) => tf.Tensor): FusedFunction {
     const key = `${name}_${shape.join('x')}`;
-    const known = this.#known.get(key) ?? this.#traced(`circlet_${key}`, shape, body);
-    this.#known.set(key, known);
-    return known;
+    const fused = this.#cache.get(key) ?? this.#trace(`circlet_${key}`, shape, body);
+    this.#cache.set(key, fused);
+    return fused;
   }
 
-  #traced(name: string, inputShape: readonly number[], body: (x: tf.Tensor) => tf.Tensor): FusedFunction {
+  #trace(name: string, inputShape: readonly number[], body: (x: tf.Tensor) => tf.Tensor): FusedFunction {
     const { backend } = this.#tfjs;
     const trace = new Trace(
       this.#runtime.api,

@@ -2,14 +2,15 @@ import { DT } from '../dtypes.ts';
 import type { TensorValues } from '../native-binding.ts';
 import { type Graph, type GraphNode, typeAttribute } from './graph.ts';
 
-/** From this many equal elements on, a constant becomes a Fill. */
+/** A constant with at least this many equal elements becomes a Fill op. */
 const MIN_FILL_ELEMENTS = 64;
 
 /**
- * What JavaScript filled in by a rule becomes the op of that rule, so that the graph does not carry its values: zeros, ones
- * and fills of any size; ranges and identity matrices (`tf.range`, `tf.eye`) where they would be too large as constants.
+ * Replaces a regular constant with the op that generates it, so that the graph need not store its values. tfjs computes
+ * `tf.zeros`, `tf.fill`, `tf.range` and `tf.eye` in JavaScript. Ranges and identity matrices are replaced only if they
+ * are too large to store.
  *
- * @returns null where the values follow none of these rules
+ * @returns The op's output, or null if the values follow none of these patterns.
  */
 export function generatedConstant(
   graph: Graph,
@@ -57,7 +58,7 @@ function allEqual(values: ArrayLike<number>): boolean {
   return values.length > 0;
 }
 
-/** Whole steps only: TensorFlow adds them up, and fractions would round differently. */
+/** Only integer steps count, because TensorFlow adds the steps up, and fractions would round differently. */
 function isRange(values: ArrayLike<number>): boolean {
   const start = values[0] as number;
   const step = (values[1] as number) - start;

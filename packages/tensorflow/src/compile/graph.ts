@@ -5,36 +5,41 @@ import { newHostTensor } from '../eager/host-tensor.ts';
 import { ATTRIBUTE, type OpAttribute, type TensorValues } from '../native-binding.ts';
 import { checked } from '../status.ts';
 
-/** One value in a graph under construction. */
+/** One output of an op in a graph under construction: a symbolic tensor. */
 export interface GraphNode {
   readonly output: GraphOutput;
   readonly dtype: number;
-  /** Empty where TensorFlow knows not even the rank (resources, dequeued values). */
+  /** The shape is empty if TensorFlow does not even know the rank, as for resources and dequeued values. */
   readonly shape: readonly number[];
-  /** Whether TensorFlow could infer the whole shape. */
+  /** Whether TensorFlow could infer the size of every axis. */
   readonly isStatic: boolean;
-  /** Whether it follows from constants alone: TensorFlow may then compute it once and keep it for all runs. */
+  /**
+   * Whether the value depends only on constants. TensorFlow may then compute it once and reuse its memory in every run.
+   */
   readonly isConstant: boolean;
-  /** Longest path from the inputs, in ops, control edges included: the start order of ports is by depth. */
+  /**
+   * The number of ops on the longest path from the inputs, control edges included. Collective ops start in the order of
+   * their depths.
+   */
   readonly depth: number;
 }
 
-/** An op that another one must wait for although it takes nothing from it. */
+/** A control dependency: an op for which another one waits without reading its outputs. */
 export interface Predecessor {
   readonly operation: Pointer;
   readonly depth: number;
 }
 
-/** Constants up to this size are looked up before they are added. */
+/** Equal constants with at most this many elements share one node. */
 const MAX_SHARED_ELEMENTS = 16;
 
 type InputGroup = GraphNode | readonly GraphNode[];
 
-/** A TensorFlow graph that only grows; shapes are inferred by TensorFlow as ops are added. */
+/** Builds a TensorFlow graph op by op. TensorFlow infers the shapes as the ops are added. */
 export class Graph {
   readonly api: CApi;
   readonly pointer: Pointer;
-  /** Op types in the order they were added: part of a program's hash. */
+  /** The types of the ops in the order in which they were added. Ranks compare a hash of this list. */
   readonly opTypes: string[] = [];
   readonly #constants = new Map<string, GraphNode>();
   #names = 0;
@@ -44,7 +49,7 @@ export class Graph {
     this.pointer = api.TF_NewGraph();
   }
 
-  /** Adds an op with `numOutputs` outputs. An input may be a list, for ops whose argument is one. */
+  /** Adds an op with `numOutputs` outputs. An input is an array if the op takes a list there, as Concat does. */
   add(
     type: string,
     inputs: readonly InputGroup[],
@@ -53,18 +58,19 @@ export class Graph {
     predecessors: readonly Predecessor[] = [],
   ): GraphNode[] {
     const operation = this.addOperation(type, inputs, attributes, predecessors);
-    const from = inputs.flat() as readonly GraphNode[];
-    const depth = 1 + Math.max(0, ...[...from, ...predecessors].map((before) => before.depth));
-    const isConstant = from.every((input) => input.isConstant);
+    const operands = inputs.flat() as readonly GraphNode[];
+    const depth = 1 + Math.max(0, ...[...operands, ...predecessors].map((predecessor) => predecessor.depth));
+    const isConstant = operands.every((input) => input.isConstant);
     return Array.from({ length: numOutputs }, (_, index) => this.#node({ oper: operation, index }, depth, isConstant));
   }
 
+  /** Adds an op with one output. */
   add1(type: string, inputs: readonly InputGroup[], attributes: readonly OpAttribute[]): GraphNode {
     const [node] = this.add(type, inputs, attributes, 1);
     return node as GraphNode;
   }
 
-  /** Adds an op that is run for its effect. */
+  /** Adds an op and returns the op itself, for ops that run for their side effects. */
   addOperation(
     type: string,
     inputs: readonly InputGroup[],
@@ -91,12 +97,15 @@ export class Graph {
     return checked(api, type, (status) => api.TF_FinishOperation(description, status));
   }
 
-  /** Small equal constants are one node: kernels make thousands of the same axes, shapes and zeros. */
+  /**
+   * Adds a constant. Small equal ones share a node, because tfjs's kernels create the same axes, shapes and zeros
+   * thousands of times.
+   */
   constant(shape: readonly number[], dtype: number, values: TensorValues): GraphNode {
     if (dtype === DT.STRING || values.length > MAX_SHARED_ELEMENTS) {
       return this.#addConstant(shape, dtype, values);
     }
-    // Object.is semantics: −0 and 0 differ in their bits.
+    // −0 and 0 have different bits, so they need different keys.
     const numbers = Array.from(values as ArrayLike<number | bigint>, (value) =>
       Object.is(value, -0) ? '-0' : `${value}`,
     );
@@ -143,7 +152,7 @@ export class Graph {
     return this.add1('Reshape', [node, dims], [typeAttribute('T', node.dtype), typeAttribute('Tshape', DT.INT32)]);
   }
 
-  /** Returns values of one type as one vector, end to end. */
+  /** Flattens tensors of one type, and concatenates them into one vector. */
   concat(nodes: readonly GraphNode[], attributes: readonly OpAttribute[] = []): GraphNode {
     const parts = nodes.map((node) => this.reshape(node, [numElements(node.shape)]));
     const [first] = parts as [GraphNode];
@@ -196,7 +205,7 @@ export class Graph {
     };
   }
 
-  /** Unknown sizes are −1; null where the rank is unknown. */
+  /** Returns the inferred shape, with −1 for unknown sizes, or null if the rank is unknown. */
   #shape(output: GraphOutput): number[] | null {
     const { api } = this;
     return checked(api, 'shape', (status) => {
@@ -211,7 +220,7 @@ export class Graph {
   }
 }
 
-/** The op behind a value. */
+/** Returns the op that computes a value, for use as a control dependency. */
 export function operationOf(node: GraphNode): Predecessor {
   return { operation: node.output.oper, depth: node.depth };
 }

@@ -1,13 +1,13 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { TraceAssignError, TraceGradientError, TraceRandomError, TraceUnusedError } from '../errors.ts';
 
-/** Where the trace is now, for messages. */
+/** Describes the op and the line of the user's code that is being traced, for error messages. */
 export interface TracePosition {
-  /** For example `in GatherV2, at step.ts:12:7`. `op` is named where the stack shows none yet. */
+  /** Returns, for example, `in GatherV2, at step.ts:12:7`. It names `op` if the stack does not show an op yet. */
   where(op?: string): string;
 }
 
-/** Names of the tensors a body got, by tensor id. */
+/** The names of a traced function's inputs and variables, by tensor id. */
 export type TensorNames = ReadonlyMap<number, string>;
 
 interface GuardedEngine {
@@ -21,7 +21,7 @@ interface GradientResult {
   grads: (tf.Tensor | null | undefined)[];
 }
 
-/** Notes which tfjs kernels run, innermost last, while `guarded` is active. */
+/** Creates a position. `guarded` keeps the names of the running tfjs kernels in `kernels`, the innermost last. */
 export function tracePosition(): TracePosition & { readonly kernels: string[] } {
   const kernels: string[] = [];
   return {
@@ -30,25 +30,25 @@ export function tracePosition(): TracePosition & { readonly kernels: string[] } 
       const stack = currentStack();
       const optimizer = /\b(\w+Optimizer)\./.exec(stack)?.[1];
       const op = optimizer === undefined ? (kernels.at(-1) ?? tfjsOp(stack) ?? next) : `tf.train's ${optimizer}`;
-      const place = userPlace(stack);
-      return `in ${op ?? 'the body itself'}${place === undefined ? '' : `, at ${place}`}`;
+      const location = userLocation(stack);
+      return `in ${op ?? 'the body itself'}${location === undefined ? '' : `, at ${location}`}`;
     },
   };
 }
 
-/** The outermost tfjs op in a stack: `whereAsync_` and `randomNormal__op` are how tfjs names its functions. */
+/** Finds the outermost tfjs op in a stack trace. tfjs names its functions like `whereAsync_` and `randomNormal__op`. */
 function tfjsOp(stack: string): string | undefined {
   const names = [...stack.matchAll(/at (?:async )?(?:\w+\.)?(\w+?)_(?:_op)? /g)].map(([, name]) => name);
   const name = names.at(-1);
   return name === undefined ? undefined : `tf.${name}`;
 }
 
-/** Scopes of the tfjs ops that draw in JavaScript. */
-const DRAWING = /^(rand|random\w+|truncatedNormal|multinomial)__op$/;
+/** This matches the scopes of the tfjs ops that draw random numbers in JavaScript. */
+const RANDOM_OP_SCOPE = /^(rand|random\w+|truncatedNormal|multinomial)__op$/;
 
 /**
- * Runs `body` while what cannot be traced is an error: random numbers drawn in JavaScript (the same mask for ever),
- * assignment of tfjs variables (only JavaScript would see it), gradients of what has none.
+ * Runs `body` with tfjs patched to throw for code that a graph cannot repeat: random numbers drawn in JavaScript (every
+ * step would get the same ones), assignments to tfjs variables (only JavaScript would see them), and missing gradients.
  */
 export function guarded<T>(position: TracePosition & { kernels: string[] }, names: TensorNames, body: () => T): T {
   const restore = [guardEngine(position, names), forbidRandomness(position), forbidAssignment(position)];
@@ -85,7 +85,7 @@ function guardEngine(position: TracePosition & { kernels: string[] }, names: Ten
     return result;
   };
   return () => {
-    // Both methods live on the prototype; the own properties only shadowed them.
+    // Both methods live on the prototype, so deleting the patches restores them.
     delete (engine as Partial<GuardedEngine>).runKernelFunc;
     delete (engine as Partial<GuardedEngine>).gradients;
   };
@@ -107,13 +107,14 @@ function forbidRandomness(position: TracePosition): () => void {
   };
   const { random } = Math;
   Math.random = () => refuse('Math.random');
-  // With a seed, tfjs asks no Math.random. Each of its ops opens a scope of its own name, outside of what it catches.
+  // With a seed, tfjs never calls Math.random. But each op opens a scope with its name, before it starts to catch
+  // errors.
   const engine = tf.engine() as unknown as GuardedEngine;
   const startScope = engine.startScope.bind(engine);
   engine.startScope = (name) => {
-    const drawing = DRAWING.exec(name ?? '')?.[1];
-    if (drawing !== undefined) {
-      refuse(`tf.${drawing}`);
+    const randomOp = RANDOM_OP_SCOPE.exec(name ?? '')?.[1];
+    if (randomOp !== undefined) {
+      refuse(`tf.${randomOp}`);
     }
     startScope(name);
   };
@@ -134,16 +135,16 @@ function forbidAssignment(position: TracePosition): () => void {
 }
 
 /**
- * Where in the user's code something happened: the innermost stack frame outside tfjs and Circlet's own machinery, as
- * `file:line:column`. Undefined where every frame is theirs (or the stack was cut off before).
+ * Returns `file:line:column` of the innermost stack frame outside tfjs and Circlet, or undefined if the stack has no
+ * such frame.
  */
-function userPlace(stack: string): string | undefined {
+function userLocation(stack: string): string | undefined {
   const frames = stack.split('\n').filter((line) => line.trimStart().startsWith('at '));
-  const frame = frames.find((line) => !MACHINERY.test(line));
+  const frame = frames.find((line) => !LIBRARY_FRAME.test(line));
   return frame === undefined ? undefined : /\(?((?:file:\/\/)?[^\s()]+:\d+:\d+)\)?\s*$/.exec(frame)?.[1];
 }
 
-/** The current stack, deep enough to reach the user's frame under tfjs's ops. */
+/** Returns a stack trace that is deep enough to reach the user's frame below tfjs's ops. */
 function currentStack(): string {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 50;
@@ -154,5 +155,5 @@ function currentStack(): string {
   }
 }
 
-const MACHINERY =
+const LIBRARY_FRAME =
   /node_modules[\\/]|[\\/]tfjs-\w+[\\/]|[\\/](?:packages|@circlet)[\\/](?:tensorflow|ops)[\\/](?:src|dist)[\\/]|\(?node:|<anonymous>|\bnative\b/;

@@ -5,9 +5,12 @@ import type { Runtime } from '../runtime.ts';
 import { call, callAsync } from './call.ts';
 import { intAttribute, stringAttribute, typeListAttribute } from './graph.ts';
 
-/** A FIFO queue in host memory that a running program and JavaScript share. Each element is a list of tensors. */
+/**
+ * A FIFO queue in host memory, through which a running graph and JavaScript pass tensors. Each element is a list of
+ * tensors.
+ */
 export interface HostQueue extends Disposable {
-  /** The program takes this handle as an input. */
+  /** The graph takes this handle as an input. */
   readonly resource: Pointer;
   /** Adds one element. The queue must have room, because this call blocks the event loop. */
   enqueue(tensors: readonly Pointer[]): void;
@@ -23,7 +26,7 @@ export interface HostQueue extends Disposable {
  */
 const HOST_DEVICE = '/device:CPU:0';
 
-/** @param capacity - The most elements that the queue holds, or −1 for no limit. */
+/** @param capacity - The maximum number of elements, or −1 for no limit. */
 export function hostQueue(runtime: Runtime, name: string, dtypes: readonly number[], capacity: number): HostQueue {
   const { api } = runtime;
   const [resource] = call(runtime, 'FIFOQueueV2', [], 1, {
@@ -35,19 +38,19 @@ export function hostQueue(runtime: Runtime, name: string, dtypes: readonly numbe
       stringAttribute('shared_name', name),
     ],
   }) as [Pointer];
-  const dequeuing = { attributes: queueAttributes('component_types', dtypes) };
-  const enqueuing = { attributes: queueAttributes('Tcomponents', dtypes), listFrom: 1 };
+  const dequeueOptions = { attributes: queueAttributes('component_types', dtypes) };
+  const enqueueOptions = { attributes: queueAttributes('Tcomponents', dtypes), listFrom: 1 };
   return {
     resource,
-    enqueue: (tensors) => void call(runtime, 'QueueEnqueueV2', [resource, ...tensors], 0, enqueuing),
+    enqueue: (tensors) => void call(runtime, 'QueueEnqueueV2', [resource, ...tensors], 0, enqueueOptions),
     dequeue: (cancellation) =>
-      callAsync(runtime, 'QueueDequeueV2', [resource], dtypes.length, { ...dequeuing, cancellation }),
+      callAsync(runtime, 'QueueDequeueV2', [resource], dtypes.length, { ...dequeueOptions, cancellation }),
     drain() {
       const [size] = call(runtime, 'QueueSizeV2', [resource], 1) as [Pointer];
       const [count = 0] = readHandleSync(runtime, size) as Int32Array;
       api.TFE_DeleteTensorHandle(size);
-      for (let left = count; left > 0; left--) {
-        const stale = call(runtime, 'QueueDequeueV2', [resource], dtypes.length, dequeuing);
+      for (let remaining = count; remaining > 0; remaining--) {
+        const stale = call(runtime, 'QueueDequeueV2', [resource], dtypes.length, dequeueOptions);
         stale.forEach((handle) => api.TFE_DeleteTensorHandle(handle));
       }
     },

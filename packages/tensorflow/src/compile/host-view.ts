@@ -1,5 +1,5 @@
 import type { Pointer } from '../c-api/declarations.ts';
-import { endView, viewFloats } from '../c-api/foreign-memory.ts';
+import { detachView, viewFloats } from '../c-api/foreign-memory.ts';
 import { DT } from '../dtypes.ts';
 import { newHostTensor } from '../eager/host-tensor.ts';
 import type { Runtime } from '../runtime.ts';
@@ -23,7 +23,7 @@ export function hostView({ api }: Runtime, handle: Pointer, length: number): Hos
   let tensor = checked(api, 'read', (status) => api.TFE_TensorHandleResolve(handle, status));
   let values = viewFloats(api.TF_TensorData(tensor), length);
   const close = (): void => {
-    endView(values);
+    detachView(values);
     api.TF_DeleteTensor(tensor);
   };
   if (process.env['CIRCLET_COPY_HOST_VIEWS'] === '1') {

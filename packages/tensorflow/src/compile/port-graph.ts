@@ -4,22 +4,21 @@ import type { Port } from '../engine.ts';
 import { boolAttribute, type Graph, type GraphNode, stringAttribute, typeAttribute } from './graph.ts';
 import { queueAttributes } from './host-queue.ts';
 
-/** The graph's side of a port: what leaves through one queue comes back, reduced, through another. */
-export interface PortNode {
-  readonly name: string;
-  readonly kind: Port['kind'];
-  readonly lane: Port['lane'];
-  readonly counts?: readonly number[];
-  readonly bf16Pairs?: boolean;
-  /** Elements of each tensor that leaves. */
+/**
+ * A port is a collective op inside a graph. The graph puts its tensors into an outbound queue, JavaScript all-reduces
+ * or all-gathers them (port-server.ts), and the graph takes the results from an inbound queue. Other ops keep running
+ * meanwhile.
+ */
+export interface PortNode extends PortRequest {
+  /** The number of elements of each tensor that is sent. */
   readonly lengths: readonly number[];
-  /** Elements of each tensor that comes back. */
+  /** The number of elements of each tensor that is received. */
   readonly resultLengths: readonly number[];
-  /** Placeholders for the two queue resources. */
+  /** These are the placeholders for the two queues. */
   readonly outbound: GraphNode;
   readonly inbound: GraphNode;
   readonly enqueue: Pointer;
-  /** Depth of what leaves: ports start in this order. */
+  /** The depth of the sent tensors in the graph. Ports start in this order. */
   readonly depth: number;
 }
 
@@ -32,12 +31,12 @@ export interface PortRequest {
 }
 
 /**
- * Values with fewer elements leave as one tensor: the host spends some 15 µs on each that it takes and gives back, in which
- * 64 KiB are copied twice.
+ * Tensors with fewer elements are concatenated before they are sent. The host spends some 15 µs on each tensor, in
+ * which it could copy 64 KiB twice.
  */
-const SMALL = 16_384;
+const MIN_UNCOPIED_ELEMENTS = 16_384;
 
-/** Puts ports into a graph. */
+/** Adds collective ops (ports) to a graph. */
 export class PortGraph {
   readonly ports: PortNode[] = [];
   readonly #graph: Graph;
@@ -46,20 +45,20 @@ export class PortGraph {
     this.#graph = graph;
   }
 
-  /** Sends float32 values out through one port and gives back their sums over ranks, flat, in the same order. */
+  /** All-reduces float32 tensors through one port, and returns their flattened sums in the same order. */
   allReduce(request: Omit<PortRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const name = this.#numbered(request.name);
-    const together = values.filter((value) => !leavesAlone(value));
-    const leaving = values.filter(leavesAlone).map((value, index) => this.#owned(value, `${name}/${index}`));
-    if (together.length > 0) leaving.push(this.#joined(together, name));
-    const sums = this.#add({ ...request, name, kind: 'allReduce' }, leaving, leaving.map(lengthOf));
-    const parts = together.length > 0 ? this.#graph.split(sums.pop() as GraphNode, together.map(lengthOf)) : [];
-    return values.map((value) => (leavesAlone(value) ? sums : parts).shift() as GraphNode);
+    const small = values.filter((value) => !isSentUncopied(value));
+    const sent = values.filter(isSentUncopied).map((value, index) => this.#unshared(value, `${name}/${index}`));
+    if (small.length > 0) sent.push(this.#concatenated(small, name));
+    const sums = this.#add({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
+    const parts = small.length > 0 ? this.#graph.split(sums.pop() as GraphNode, small.map(lengthOf)) : [];
+    return values.map((value) => (isSentUncopied(value) ? sums : parts).shift() as GraphNode);
   }
 
   /**
-   * Rounds values of any floating-point type to bfloat16, sends them out as one buffer, and gives back their sums in float32, flat.
-   * Two values travel in each float32 word of the port.
+   * Rounds floating-point tensors to bfloat16, all-reduces them as one buffer, and returns their flattened sums in
+   * float32. Each float32 word of the port carries two values.
    */
   allReduceInBf16(request: Omit<PortRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const graph = this.#graph;
@@ -74,33 +73,33 @@ export class PortGraph {
     return graph.split(sums, parts.map(lengthOf)).slice(0, values.length);
   }
 
-  /** Sends float32 rows out and gives back those of all ranks, flat. */
+  /** All-gathers a float32 tensor, and returns the flattened values of all ranks. */
   allGather(request: Omit<PortRequest, 'kind'>, value: GraphNode, numGathered: number): GraphNode {
     const name = this.#numbered(request.name);
-    const leaving = leavesAlone(value) ? this.#owned(value, name) : this.#joined([value], name);
-    const [gathered] = this.#add({ ...request, name, kind: 'allGather' }, [leaving], [numGathered]);
+    const sent = isSentUncopied(value) ? this.#unshared(value, name) : this.#concatenated([value], name);
+    const [gathered] = this.#add({ ...request, name, kind: 'allGather' }, [sent], [numGathered]);
     return gathered as GraphNode;
   }
 
-  /** With a number, which tells ports of one name apart. */
+  /** Appends a number, so that ports with the same name can be told apart. */
   #numbered(name: string): string {
     return `${name}#${this.ports.length}`;
   }
 
-  #add(request: PortRequest, leaving: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
+  #add(request: PortRequest, sent: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
     const graph = this.#graph;
     const index = this.ports.length;
     const outbound = graph.placeholder(`outbound_${index}`, [], DT.RESOURCE);
     const inbound = graph.placeholder(`inbound_${index}`, [], DT.RESOURCE);
     const enqueue = graph.addOperation(
       'QueueEnqueueV2',
-      [outbound, leaving],
+      [outbound, sent],
       queueAttributes(
         'Tcomponents',
-        leaving.map(() => DT.FLOAT),
+        sent.map(() => DT.FLOAT),
       ),
     );
-    const returning = graph.add(
+    const received = graph.add(
       'QueueDequeueV2',
       [inbound],
       queueAttributes(
@@ -109,44 +108,48 @@ export class PortGraph {
       ),
       resultLengths.length,
     );
-    const depth = Math.max(...leaving.map((node) => node.depth));
-    const lengths = leaving.map(lengthOf);
+    const depth = Math.max(...sent.map((node) => node.depth));
+    const lengths = sent.map(lengthOf);
     this.ports.push({ ...request, lengths, resultLengths, outbound, inbound, enqueue, depth });
-    // A dequeued tensor has no static shape. It is as deep as what left, although it hangs on a placeholder only.
-    return returning.map((node, result) => graph.reshape({ ...node, depth: depth + 1 }, [resultLengths[result] ?? 0]));
+    // A dequeued tensor has no static shape. Its only input is the queue, so its depth is set from that of the sent
+    // tensors.
+    return received.map((node, result) => graph.reshape({ ...node, depth: depth + 1 }, [resultLengths[result] ?? 0]));
   }
 
   /**
-   * The value, flat, in memory that belongs to nobody else, because on a CPU the host reduces in the very memory that leaves. Snapshot
-   * hands its input's memory on where nothing else refers to it, as with most gradients, and copies it otherwise. The attribute
-   * keeps TensorFlow from merging it with an equal one of another port.
+   * Returns the flattened value in memory that no other op uses, because on a CPU the all-reduce sums in place.
+   * Snapshot forwards its input's memory if nothing else refers to it, as with most gradients, and otherwise copies it.
+   * The attribute keeps TensorFlow from merging this op with an equal one of another port.
    */
-  #owned(value: GraphNode, name: string): GraphNode {
+  #unshared(value: GraphNode, name: string): GraphNode {
     const flat = this.#graph.reshape(value, [lengthOf(value)]);
     return this.#graph.add1('Snapshot', [flat], [typeAttribute('T', DT.FLOAT), stringAttribute('_circlet_port', name)]);
   }
 
   /**
-   * The values end to end, in memory of their own: a concatenation of several always allocates. One of them is empty and not
-   * known before the run, or TensorFlow would concatenate constants once and send out the same memory in every run.
+   * Concatenates the values into new memory. The extra empty operand is not a constant, so TensorFlow can neither skip
+   * the copy nor fold constants into one buffer that every run would sum into.
    */
-  #joined(values: readonly GraphNode[], name: string): GraphNode {
+  #concatenated(values: readonly GraphNode[], name: string): GraphNode {
     const graph = this.#graph;
-    const none = graph.constant([1], DT.INT32, Int32Array.of(0));
-    const nothing = graph.add1('Empty', [none], [typeAttribute('dtype', DT.FLOAT), boolAttribute('init', false)]);
-    return graph.concat([...values, nothing], [stringAttribute('_circlet_port', name)]);
+    const zeroLength = graph.constant([1], DT.INT32, Int32Array.of(0));
+    const empty = graph.add1('Empty', [zeroLength], [typeAttribute('dtype', DT.FLOAT), boolAttribute('init', false)]);
+    return graph.concat([...values, empty], [stringAttribute('_circlet_port', name)]);
   }
 }
 
-/** The order in which all ranks start the ports: by data-flow depth, then by creation. The deadlock-freedom argument. */
+/**
+ * Sorts ports by depth, and then by creation. All ranks start them in this order, in which no port depends on a later
+ * one, so they cannot deadlock.
+ */
 export function startOrder(ports: readonly PortNode[]): PortNode[] {
   return [...ports].sort((a, b) => a.depth - b.depth || ports.indexOf(a) - ports.indexOf(b));
 }
 
-/** Whether a value leaves as it is, and not together with others. */
-function leavesAlone(value: GraphNode): boolean {
-  // Of a constant, Snapshot too would be computed once, and all runs would reduce in the same memory.
-  return lengthOf(value) >= SMALL && !value.isConstant;
+/** Whether a value is sent in its own memory, instead of being concatenated with others. */
+function isSentUncopied(value: GraphNode): boolean {
+  // TensorFlow would compute the Snapshot of a constant once, and every run would sum into the same memory.
+  return lengthOf(value) >= MIN_UNCOPIED_ELEMENTS && !value.isConstant;
 }
 
 function lengthOf({ shape }: GraphNode): number {

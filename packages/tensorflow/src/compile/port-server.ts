@@ -7,14 +7,17 @@ import { type HostQueue, hostQueue } from './host-queue.ts';
 import { type HostView, hostView } from './host-view.ts';
 import type { PortNode } from './port-graph.ts';
 
-/** The host's side of a program's ports: takes what leaves, has it reduced, gives it back. */
+/**
+ * The JavaScript side of a graph's collective ops (see `PortNode`). It takes each op's tensors from the outbound queue,
+ * all-reduces or all-gathers them, and puts the results into the inbound queue.
+ */
 export interface PortServer extends Disposable {
   readonly ports: readonly Port[];
-  /** Queue resources in the order of the function's inputs. */
+  /** The queues' handles, in the order of the function's inputs. */
   readonly queues: readonly Pointer[];
   /**
-   * Serves every port once. The promises reject when a collective fails or the cancellation is triggered; until all of them have
-   * settled, native calls may use the cancellation and the queues.
+   * Serves every port once. The promises reject when a collective op fails or the run is cancelled. Until all of them
+   * have settled, native calls may still use the cancellation manager and the queues.
    */
   serve(
     collectives: Collectives,
@@ -54,29 +57,30 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     cancellation: Pointer,
     onPort: (times: PortTimes) => void = () => undefined,
   ): Promise<void>[] => {
-    const line = ports.filter((port) => port.lane === lane);
-    // One at a time and in start order, which bounds the pool threads that block here; ahead of the exchanges.
-    const departures: Promise<Departure>[] = [];
-    let last: Promise<unknown> = Promise.resolve();
-    for (const port of line) {
-      last = last.then(() => depart(runtime, port, cancellation));
-      departures.push(last as Promise<Departure>);
+    const lanePorts = ports.filter((port) => port.lane === lane);
+    // Tensors are dequeued ahead of the communication, but for one port at a time, so that each lane blocks only one
+    // pool thread.
+    const outbounds: Promise<OutboundTensors>[] = [];
+    let lastDequeue: Promise<unknown> = Promise.resolve();
+    for (const port of lanePorts) {
+      lastDequeue = lastDequeue.then(() => takeOutbound(runtime, port, cancellation));
+      outbounds.push(lastDequeue as Promise<OutboundTensors>);
     }
-    // In start order too: that is what all ranks agree on.
+    // Communication follows the start order, which all ranks share.
     const exchangeAll = async (): Promise<void> => {
       try {
-        for (const port of line) {
-          // Taken off, so that nothing holds what was served.
-          const departure = await (departures.shift() as Promise<Departure>);
-          await exchange(runtime, port, departure, collectives, signal, onPort);
+        for (const port of lanePorts) {
+          // Removing it from the list lets its tensors be freed once they are served.
+          const outbound = await (outbounds.shift() as Promise<OutboundTensors>);
+          await exchange(runtime, port, outbound, collectives, signal, onPort);
         }
       } catch (error) {
-        // What has left or will yet leave is of no use.
-        departures.forEach((departure) => void departure.then(({ release }) => release(), noop));
+        // The tensors of the remaining ports are no longer needed.
+        outbounds.forEach((outbound) => void outbound.then(({ release }) => release(), noop));
         throw error;
       }
     };
-    return [last.then(noop), exchangeAll()];
+    return [lastDequeue.then(noop), exchangeAll()];
   };
 
   return {
@@ -89,14 +93,14 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
   };
 }
 
-/** Tensors that have left their program. */
-interface Departure {
+/** The tensors that a graph has put into a port's outbound queue, as views in host memory. */
+interface OutboundTensors {
   readonly views: readonly HostView[];
   readonly leftMs: number;
   release(): void;
 }
 
-async function depart(runtime: Runtime, port: ServedPort, cancellation: Pointer): Promise<Departure> {
+async function takeOutbound(runtime: Runtime, port: ServedPort, cancellation: Pointer): Promise<OutboundTensors> {
   const handles = await port.outbound.dequeue(cancellation);
   const leftMs = performance.now();
   const views = handles.map((handle, index) => hostView(runtime, handle, port.node.lengths[index] ?? 0));
@@ -104,11 +108,11 @@ async function depart(runtime: Runtime, port: ServedPort, cancellation: Pointer)
   return { views, leftMs, release: () => views.forEach((view) => view[Symbol.dispose]()) };
 }
 
-/** Has tensors reduced or gathered, and gives the result back to the program. */
+/** All-reduces or all-gathers one port's tensors, and returns the result to the graph. */
 async function exchange(
   runtime: Runtime,
   port: ServedPort,
-  { views, leftMs, release }: Departure,
+  { views, leftMs, release }: OutboundTensors,
   collectives: Collectives,
   signal: AbortSignal,
   onPort: (times: PortTimes) => void,
@@ -118,7 +122,7 @@ async function exchange(
     signal.throwIfAborted();
     const buffers = views.map(({ values }) => values);
     if (port.kind === 'allReduce') {
-      // The sum is made in place, because this memory is the port's alone (port-graph.ts).
+      // The sum is computed in place, because no other op uses this memory (port-graph.ts).
       await collectives.allReduce(port, buffers, signal);
       return views.map((view) => view.toHandle());
     }
@@ -129,8 +133,8 @@ async function exchange(
     }
     return [newHandle(runtime, [length], DT.FLOAT, gathered)];
   })();
-  // An abandoned run does not wait for its collective, but the memory stays until that lets go of it.
-  const letGo = (results: readonly Pointer[] = []): void => {
+  // An abandoned run does not wait for its collective op, but the memory must stay valid until that op has ended.
+  const releaseAll = (results: readonly Pointer[] = []): void => {
     release();
     results.forEach((handle) => runtime.api.TFE_DeleteTensorHandle(handle));
   };
@@ -140,12 +144,12 @@ async function exchange(
     port.inbound.enqueue(await unlessAborted(exchanged, signal));
     onPort({ port, leftMs, beginMs, endMs: performance.now() });
   } finally {
-    released = exchanged.then(letGo, () => letGo());
+    released = exchanged.then(releaseAll, () => releaseAll());
   }
   await released;
 }
 
-/** The promise's outcome, or the signal's reason as soon as it fires. */
+/** Settles like the promise, or rejects with the signal's reason as soon as the signal is aborted. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason as Error);

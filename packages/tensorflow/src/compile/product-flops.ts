@@ -3,10 +3,10 @@ import { numElements } from '../dtypes.ts';
 type Shape = readonly number[];
 
 /**
- * Floating-point operations of a convolution or matrix product, a multiplication and an addition each counted as one; 0 of
- * any other op. In all of them every element of one operand meets as many of the other as there are outputs for it.
+ * Counts the floating-point operations of a convolution or matrix product, with a multiply-add as two. Any other op
+ * counts as 0.
  *
- * @param inputs shapes of the op's inputs, in TensorFlow's order
+ * @param inputs - The shapes of the op's inputs, in TensorFlow's order.
  */
 export function productFlops(op: string, inputs: readonly Shape[], output: Shape): number {
   const [first = [], second = [], third = []] = inputs;
@@ -29,7 +29,7 @@ export function productFlops(op: string, inputs: readonly Shape[], output: Shape
   }
 }
 
-/** Of a filter HWIO: weights that make one value of the output. */
+/** Returns the number of weights that contribute to one output value, for a filter in HWIO layout. */
 function perOutputChannel(filter: Shape): number {
   return numElements(filter) / (filter[3] ?? 1);
 }

@@ -1,20 +1,21 @@
 /**
- * TensorFlow calls that block occupy threads of libuv's pool, which fs, dns, crypto and image decoding need too: a quarter
- * of it always stays free for them. Of libuv's own 4 threads that leaves 3, what one program with ports on two lanes blocks.
+ * Returns how many threads of libuv's pool may block in TensorFlow. A quarter stays free for fs, dns, crypto and image
+ * decoding. Of libuv's default 4 threads that leaves 3, which is enough for one graph and its two streams of collective
+ * ops.
  *
- * @param poolSize UV_THREADPOOL_SIZE of the environment, which libuv reads once
+ * @param poolSize - The value of UV_THREADPOOL_SIZE, which libuv reads once.
  */
 export function maxBlockedThreads(poolSize: string | undefined): number {
   const threads = Number(poolSize);
-  const inPool = Number.isInteger(threads) && threads > 0 ? Math.min(threads, 1024) : 4;
-  return Math.max(1, Math.floor((3 * inPool) / 4));
+  const numThreads = Number.isInteger(threads) && threads > 0 ? Math.min(threads, 1024) : 4;
+  return Math.max(1, Math.floor((3 * numThreads) / 4));
 }
 
-/** Threads of the pool that runs may block, given out in the order of asking. */
+/** A first-come, first-served semaphore for the pool threads that running graphs block. */
 export interface ThreadBudget {
   /**
-   * Waits until `count` threads are free, then holds them until the returned function is called.
-   * Rejects with the signal's reason when that fires first.
+   * Waits until `count` threads are free, and holds them until the returned function is called. It rejects with the
+   * signal's reason if the signal is aborted first.
    */
   take(count: number, signal: AbortSignal): Promise<() => void>;
 }
@@ -31,22 +32,22 @@ export function threadBudget(total: number): ThreadBudget {
   };
   return {
     take(count, signal) {
-      const wanted = Math.min(count, total);
+      const granted = Math.min(count, total);
       return new Promise((resolve, reject) => {
-        const leave = (): void => {
+        const cancel = (): void => {
           waiting.splice(waiting.indexOf(request), 1);
           reject(signal.reason as Error);
           startNext();
         };
         const request = {
-          count: wanted,
+          count: granted,
           start: () => {
-            signal.removeEventListener('abort', leave);
+            signal.removeEventListener('abort', cancel);
             let held = true;
             resolve(() => {
               if (held) {
                 held = false;
-                free += wanted;
+                free += granted;
                 startNext();
               }
             });
@@ -56,7 +57,7 @@ export function threadBudget(total: number): ThreadBudget {
           reject(signal.reason as Error);
           return;
         }
-        signal.addEventListener('abort', leave, { once: true });
+        signal.addEventListener('abort', cancel, { once: true });
         waiting.push(request);
         startNext();
       });

@@ -22,16 +22,15 @@ import {
   typeAttribute,
   typeListAttribute,
 } from './graph.ts';
-import { inputTypes, LOW_TYPE } from './precision.ts';
+import { inputTypes, LOW_TYPE, needsInt64 } from './precision.ts';
 import { productFlops } from './product-flops.ts';
 import { type AddedOp, Recomputation } from './recomputation.ts';
-import { needsInt64 } from './wide-comparisons.ts';
 import { XlaClusters } from './xla-clusters.ts';
 
-/** Beyond this a constant is almost certainly data that should have been an input. */
+/** A larger constant is almost certainly data that should have been an input. */
 const MAX_CONSTANT_BYTES = 65_536;
 
-/** Ops that draw from a state of their own: neither resumable nor equal on all ranks. */
+/** These ops keep a hidden random state, which could neither be resumed nor kept equal on all ranks. */
 const RANDOM_OPS: ReadonlySet<string> = new Set([
   'Multinomial',
   'RandomGamma',
@@ -43,8 +42,8 @@ const RANDOM_OPS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Ids of traced values start here, above every id of the eager binding, and are never used twice in a process: an id says
- * on which side a tensor lives.
+ * The ids of symbolic tensors start here, above all ids of eager tensors, and are never reused. An id therefore shows
+ * which kind it is.
  */
 const FIRST_TRACED_ID = 2 ** 30;
 let nextTracedId = FIRST_TRACED_ID;
@@ -54,7 +53,7 @@ export function isTracedId(id: number): boolean {
 }
 
 export interface TraceOptions extends Pick<ProgramDefinition, 'precision' | 'cancellable' | 'xla'> {
-  /** Whether bf16 is to be computed in fp32, on operands rounded to bf16. */
+  /** Whether bf16 is computed in fp32, on operands rounded to bf16. */
   readonly emulatesBf16: boolean;
   /** The keys of the convolutions that stay direct although Winograd's algorithm suits them. Default: none. */
   readonly directConvolutions?: ReadonlySet<string>;
@@ -67,24 +66,25 @@ export interface TileableConvolution {
   readonly hasGradients: boolean;
 }
 
-/** A function of the eager context that turns one float32 tensor into another. */
+/** A TensorFlow function from one float32 tensor to another, which XLA compiles. */
 export interface FusedFunction {
   readonly name: string;
-  /** Of its result. */
+  /** The shape of the function's result. */
   readonly shape: readonly number[];
 }
 
-/** What the trace asks of the world around it. */
-export interface TraceSurroundings {
-  /** Value of an eager tensor that the body captured. */
+/** The callbacks that a trace needs from its caller. */
+export interface TraceCallbacks {
+  /** Returns the value of an eager tensor that the traced function has captured. */
   readEager(id: number): { readonly shape: readonly number[]; readonly dtype: number; readonly values: TensorValues };
-  /** Where the trace is now, for messages. */
+  /** Describes the op and the line that is being traced, for error messages. */
   where(): string;
 }
 
 /**
- * The binding that writes ops into a graph instead of running them. tfjs's own autodiff runs on it unchanged: a tensor is
- * an id, a shape and a type; only its values are missing.
+ * Records tfjs's ops in a TensorFlow graph instead of running them, as `torch.fx` does, and applies mixed precision,
+ * activation checkpointing and XLA's marks to each op. tfjs's autodiff works on it unchanged, because a symbolic tensor
+ * still has an id, a shape and a type, and lacks only its values.
  */
 export class Trace implements TensorBinding {
   readonly graph: Graph;
@@ -99,7 +99,7 @@ export class Trace implements TensorBinding {
   /** The 16-bit type of mixed precision, or null in fp32. */
   readonly #lowType: number | null;
   readonly #emulatesBf16: boolean;
-  readonly #surroundings: TraceSurroundings;
+  readonly #callbacks: TraceCallbacks;
   readonly #nodes = new Map<number, GraphNode>();
   readonly #casts = new Map<string, GraphNode>();
   readonly #captured = new Map<number, GraphNode>();
@@ -111,7 +111,7 @@ export class Trace implements TensorBinding {
   constructor(
     api: CApi,
     { precision, emulatesBf16, cancellable = true, xla = false, directConvolutions = new Set() }: TraceOptions,
-    surroundings: TraceSurroundings,
+    callbacks: TraceCallbacks,
   ) {
     this.graph = new Graph(api);
     this.cancellation = new CancellationPoints(this.graph, cancellable);
@@ -120,10 +120,10 @@ export class Trace implements TensorBinding {
     this.directConvolutions = directConvolutions;
     this.#lowType = LOW_TYPE[precision];
     this.#emulatesBf16 = emulatesBf16;
-    this.#surroundings = surroundings;
+    this.#callbacks = callbacks;
   }
 
-  /** Everything traced inside stays fp32. */
+  /** Keeps every op that `body` adds in fp32. */
   fp32Scope<T>(body: () => T): T {
     this.#fp32Scopes++;
     try {
@@ -136,7 +136,7 @@ export class Trace implements TensorBinding {
   register(node: GraphNode): TensorMetadata {
     const id = nextTracedId++;
     this.#nodes.set(id, node);
-    // tfjs knows no 16-bit types: to it the value is float32, and inputTypes() casts where an op needs the other.
+    // tfjs has no 16-bit types, so it sees float32. `operands` casts the value wherever an op needs another type.
     return { id, shape: [...node.shape], dtype: node.dtype === this.#lowType ? DT.FLOAT : node.dtype };
   }
 
@@ -146,20 +146,20 @@ export class Trace implements TensorBinding {
       return node;
     }
     if (isTracedId(id)) {
-      throw new TraceValueError(this.#surroundings.where(), 'uses a tensor of another trace');
+      throw new TraceValueError(this.#callbacks.where(), 'uses a tensor of another trace');
     }
-    const { shape, dtype, values } = this.#surroundings.readEager(id);
+    const { shape, dtype, values } = this.#callbacks.readEager(id);
     const captured = this.#constant(shape, dtype, values);
     this.#captured.set(id, captured);
     return captured;
   }
 
-  /** Of all convolutions and matrix products so far; those that are computed again count once. */
+  /** The floating-point operations of all convolutions and matrix products so far, without recomputed ones. */
   get flops(): number {
     return this.#flops;
   }
 
-  /** Ops that the body adds count as so many floating-point operations, whatever they are. */
+  /** Counts the ops that `body` adds as `flops` floating-point operations, instead of their real number. */
   countedAs<T>(flops: number, body: () => T): T {
     const before = this.#flops;
     const value = body();
@@ -167,13 +167,16 @@ export class Trace implements TensorBinding {
     return value;
   }
 
-  /** The value as float32, for outputs, variables and ports. */
+  /** Returns a tensor as float32, which outputs, variables and collective ops need. */
   float32(id: number): GraphNode {
     const node = this.node(id);
     return node.dtype === this.#lowType ? this.#cast(node, DT.FLOAT) : node;
   }
 
-  /** Casts float32 values to the program's 16-bit type as one vector. Ops that need one of them in that type then take its part. */
+  /**
+   * Casts float32 tensors to the 16-bit type as one vector. An op that needs one of them in that type then reads its
+   * slice.
+   */
   castTogether(nodes: readonly GraphNode[]): void {
     const { graph } = this;
     const lowType = this.#lowType;
@@ -181,7 +184,7 @@ export class Trace implements TensorBinding {
     const lengths = nodes.map(({ shape }) => numElements(shape));
     const parts = graph.split(graph.cast(graph.concat(nodes), lowType), lengths);
     nodes.forEach((node, index) => {
-      // It counts as deep as a cast of its own, so the start order of ports stays as it is.
+      // The slice gets the depth that a separate cast would have, so the order of the collective ops does not change.
       const cast = { ...graph.reshape(parts[index] as GraphNode, node.shape), depth: node.depth + 1 };
       this.#casts.set(castKey(node, lowType), cast);
     });
@@ -191,7 +194,7 @@ export class Trace implements TensorBinding {
     return this.register(this.#constant(shape, dtype, values)).id;
   }
 
-  /** Nodes stay in the graph; a captured eager tensor's id may be given to another one now. */
+  /** Forgets a captured eager tensor, whose id may now be reused. Its node stays in the graph. */
   deleteTensor(id: number): void {
     this.#captured.delete(id);
   }
@@ -200,14 +203,17 @@ export class Trace implements TensorBinding {
     return this.#nodes.has(id);
   }
 
-  /** A read whose error the body may not have seen: that of an asynchronous op comes too late for it. */
+  /**
+   * The error of an attempt to read a symbolic tensor. An asynchronous read fails too late for the traced function to
+   * throw it.
+   */
   get refusedRead(): TraceValueError | undefined {
     return this.#refusedRead;
   }
 
   tensorDataSync(_id: number): TensorValues {
     throw (this.#refusedRead = new TraceValueError(
-      this.#surroundings.where(),
+      this.#callbacks.where(),
       'reads a value that exists only when the program runs',
     ));
   }
@@ -219,7 +225,7 @@ export class Trace implements TensorBinding {
     numOutputs: number,
   ): TensorMetadata[] {
     if (RANDOM_OPS.has(name)) {
-      throw new TraceRandomError(this.#surroundings.where());
+      throw new TraceRandomError(this.#callbacks.where());
     }
     const inputs = inputIds.map((id) => this.node(id));
     const outputs = needsInt64(name, inputs)
@@ -230,17 +236,20 @@ export class Trace implements TensorBinding {
           numOutputs,
         )
       : this.run(name, attributes, inputs, numOutputs);
-    // Only the first: the reserves of fused ops, which go to their gradient alone, may have any shape.
+    // Only the first output is checked. Batch norm's reserve outputs, which only its gradient reads, may have any
+    // shape.
     if (outputs[0]?.isStatic === false) {
-      throw new TraceValueError(this.#surroundings.where(), 'makes a tensor whose shape depends on values');
+      throw new TraceValueError(this.#callbacks.where(), 'makes a tensor whose shape depends on values');
     }
     return outputs.map((node) => this.register(node));
   }
 
   /**
-   * Calls a function that XLA compiles. The same call is made once.
-   * @param after what must be there first. Calls that wait for something else are not merged, by TensorFlow neither.
-   * @param notBefore waited for too where the call is new
+   * Calls a function that XLA compiles. A repeated call with the same `x` and `after` returns the first result.
+   *
+   * @param after - The call waits for this value. Neither this method nor TensorFlow merges calls that wait for
+   * different values.
+   * @param notBefore - A new call also waits for these values.
    */
   callFused(
     { name, shape }: FusedFunction,
@@ -268,13 +277,13 @@ export class Trace implements TensorBinding {
     return shaped;
   }
 
-  /** What an op takes for these operands by the precision rules. */
+  /** Casts an op's operands as the rules of mixed precision demand. */
   operands(op: string, nodes: readonly GraphNode[]): readonly GraphNode[] {
     if (this.#lowType === null) return nodes;
     const types = inputTypes(op, nodes, this.#lowType, this.#fp32Scopes > 0);
     return nodes.map((node, index) => {
       const type = types[index] ?? node.dtype;
-      // No value is bf16 for longer than its rounding, so what follows such values in elementwise ops stays fp32.
+      // Emulation rounds to bf16 and widens again at once, so the elementwise ops that follow stay in fp32.
       return this.#emulatesBf16 && type === DT.BFLOAT16
         ? this.#cast(this.#cast(node, DT.BFLOAT16), DT.FLOAT)
         : this.#cast(node, type);
@@ -325,7 +334,7 @@ export class Trace implements TensorBinding {
     return outputs;
   }
 
-  /** Equal for equal programs: op types in order. Constants' values are left to the recipe's hash. */
+  /** Hashes the sequence of op types. The values of constants are covered by the recipe's hash. */
   hash(): string {
     return createHash('sha256').update(this.graph.opTypes.join(',')).digest('hex');
   }
@@ -354,7 +363,7 @@ export class Trace implements TensorBinding {
       return generated;
     }
     if (isLarge) {
-      throw new TraceConstantError(this.#surroundings.where(), shape, bytes, MAX_CONSTANT_BYTES);
+      throw new TraceConstantError(this.#callbacks.where(), shape, bytes, MAX_CONSTANT_BYTES);
     }
     return this.graph.constant(shape, dtype, values);
   }

@@ -8,15 +8,15 @@ import { gpusOf, type Runtime } from '../runtime.ts';
 import { type Graph, type GraphNode, typeAttribute } from './graph.ts';
 import { guarded, tracePosition } from './guards.ts';
 import { PortGraph, type PortNode, startOrder } from './port-graph.ts';
-import { type TileableConvolution, Trace, type TraceSurroundings } from './trace.ts';
+import { type TileableConvolution, Trace, type TraceCallbacks } from './trace.ts';
 import { VariableAccess } from './variable-access.ts';
 
-/** A body written into a graph, ready to become a function. */
+/** The graph of a traced function, ready to be registered with `addFunction`. */
 export interface TracedProgram {
   readonly graph: Graph;
   /**
-   * Placeholders in the order of the function's inputs: inputs, variables' resources, two queues for each port, and the
-   * queue of the cancellation points where there are any.
+   * The function's placeholders, in this order: the inputs, the variables, two queues for each collective op (port),
+   * and the token queue of the cancellation points, if there are any.
    */
   readonly inputs: readonly GraphNode[];
   readonly ports: readonly PortNode[];
@@ -25,21 +25,22 @@ export interface TracedProgram {
   /** Whether TensorFlow's layout optimizer should convert the graph from NHWC to NCHW. */
   readonly channelsFirst: boolean;
   readonly outputs: readonly { readonly name: string; readonly spec: TensorSpec; readonly node: GraphNode }[];
-  /** Ops that run for their effect. */
+  /** The ops that must run for their side effects, such as variable updates. */
   readonly effects: readonly Pointer[];
   readonly flops: number;
   readonly hash: string;
   readonly tileableConvolutions: ReadonlyMap<string, TileableConvolution>;
-  /** For each of `ports`, its position in the order of creation. */
+  /** The position of each of `ports` in the order of creation. */
   readonly portOrder: readonly number[];
 }
 
-/** A second trace of a program, in which some convolutions are direct. */
+/** The settings for tracing a function again, with direct convolutions in place of some Winograd ones. */
 export interface Retrace {
   readonly directConvolutions: ReadonlySet<string>;
   /**
-   * The trace with Winograd's algorithm throughout, whose hash and order of ports are kept, so that they are equal on workers that choose
-   * differently. That order cannot deadlock: a direct convolution takes the place of a tiled one's product and waits for less.
+   * The first trace, which used Winograd's algorithm throughout. Its hash and its order of ports are kept, so that they
+   * are equal on workers that choose differently. That order cannot deadlock, because a direct convolution has fewer
+   * dependencies than the Winograd one that it replaces.
    */
   readonly first?: Pick<TracedProgram, 'hash' | 'portOrder'>;
 }
@@ -56,11 +57,13 @@ export function dtypeOf(type: ElementType): number {
 }
 
 /**
- * Runs a program's body once on symbolic tensors.
+ * Builds a graph by running the definition's function (`body`) once on symbolic tensors.
  *
- * @throws ProgramDefinitionError when the body is asynchronous, returns what is no tensor, or updates unknown variables
- * @throws TraceValueError, TraceConstantError, TraceRandomError, TraceAssignError, TraceGradientError, TraceUnusedError for
- *   what cannot be traced
+ * @throws ProgramDefinitionError when the body is asynchronous, returns something other than tensors, or updates
+ * unknown variables
+ * @throws TraceValueError, TraceConstantError, TraceRandomError, TraceAssignError, TraceGradientError or
+ * TraceUnusedError when it cannot be traced
+ * @throws DeviceError when XLA would use TF32 against the runtime's options
  */
 export function traceProgram(
   runtime: Runtime,
@@ -73,7 +76,8 @@ export function traceProgram(
     runtime.api,
     {
       precision: definition.precision,
-      // A GPU has been told of a whole step before it has done it: nothing could be kept from running, and each point costs.
+      // On a GPU the whole step is queued long before it is computed, so cancellation points would cost time and stop
+      // nothing.
       cancellable: (definition.cancellable ?? true) && gpusOf(runtime).length === 0,
       emulatesBf16: runtime.emulatesBf16,
       xla: definition.xla ?? false,
@@ -86,12 +90,12 @@ export function traceProgram(
   );
   const { graph } = trace;
   const ports = new PortGraph(graph);
-  // Undefined until some backend was used.
-  const before = tf.getBackend() as string | undefined;
-  // Symbolic tensors are tfjs's to count: they go with this scope, whether the body ends well or not.
+  // This is undefined until a backend has been used.
+  const previousBackend = tf.getBackend() as string | undefined;
+  // tfjs tracks symbolic tensors too. This scope disposes them, even if the body throws.
   tf.engine().startScope('trace');
   try {
-    // Synchronous for a backend that is initialised, as this one is.
+    // This is synchronous, because the backend is already initialized.
     void tf.setBackend('tensorflow');
     return tfjs.tracing({ trace, ...(definition.ports ? { ports } : {}) }, () => {
       const symbolic = (node: GraphNode) => tfjs.backend.createOutputTensor(trace.register(node));
@@ -130,7 +134,7 @@ export function traceProgram(
       const names = new Map(
         [...Object.entries(variables), ...Object.entries(inputs)].map(([name, { id }]) => [id, name]),
       );
-      const returned = guarded(position, names, () => tf.tidy(() => mustBeTensors(definition, definition.body(scope))));
+      const returned = guarded(position, names, () => tf.tidy(() => assertTensors(definition, definition.body(scope))));
       if (trace.refusedRead !== undefined) {
         throw trace.refusedRead;
       }
@@ -141,9 +145,9 @@ export function traceProgram(
         return { name, node, spec: { shape: tensor.shape, dtype: tensor.dtype as ElementType } };
       });
       const effects = access.finish();
-      // XLA's clusters add waits that depths do not know of. All of them are for ops that were added earlier.
-      const ownOrder = trace.xla.reachesPorts ? ports.ports : startOrder(ports.ports);
-      const portOrder = first?.portOrder ?? ownOrder.map((port) => ports.ports.indexOf(port));
+      // XLA's clusters add dependencies that depths do not count, but only on ops that were added earlier.
+      const defaultOrder = trace.xla.reachesPorts ? ports.ports : startOrder(ports.ports);
+      const portOrder = first?.portOrder ?? defaultOrder.map((port) => ports.ports.indexOf(port));
       const ordered = portOrder.map((index) => ports.ports[index] as PortNode);
       const hash = first?.hash ?? trace.hash();
       const { queue, last } = trace.cancellation;
@@ -171,8 +175,8 @@ export function traceProgram(
     throw error;
   } finally {
     tf.engine().endScope();
-    if (before !== undefined) {
-      void tf.setBackend(before);
+    if (previousBackend !== undefined) {
+      void tf.setBackend(previousBackend);
     }
   }
 }
@@ -187,9 +191,9 @@ const UNWANTED_TF32 =
 function prefersChannelsFirst({ convolutionTypes, xla }: Trace): boolean {
   return convolutionTypes.size === 1 && convolutionTypes.has(DT.FLOAT) && !xla.compilesProducts;
 }
-function mustBeTensors(definition: ProgramDefinition, returned: unknown): Record<string, tf.Tensor> {
+function assertTensors(definition: ProgramDefinition, returned: unknown): Record<string, tf.Tensor> {
   if (returned instanceof Promise) {
-    // Whatever it rejects with is the consequence of what is reported here.
+    // The promise's own error would only be a consequence of the one below.
     returned.catch(() => undefined);
     throw new ProgramDefinitionError(
       definition.name,
@@ -205,8 +209,8 @@ function mustBeTensors(definition: ProgramDefinition, returned: unknown): Record
   return outputs as Record<string, tf.Tensor>;
 }
 
-/** The value of an eager tensor that a traced body captured. */
-export function readEager(runtime: Runtime, tfjs: TfjsBackend, id: number): ReturnType<TraceSurroundings['readEager']> {
+/** Returns the value of an eager tensor that a traced function has captured. */
+export function readEager(runtime: Runtime, tfjs: TfjsBackend, id: number): ReturnType<TraceCallbacks['readEager']> {
   const { api } = runtime;
   const metadata = tfjs.eager.describe(id);
   return {

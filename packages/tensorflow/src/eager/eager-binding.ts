@@ -13,14 +13,14 @@ import { HandleTable } from './handle-table.ts';
 import { newHostTensor, readHostTensor } from './host-tensor.ts';
 import { setEagerAttribute } from './op-attributes.ts';
 
-/** Runs tfjs's ops at once on TensorFlow's eager context. */
+/** Runs tfjs's ops one by one in TensorFlow's eager context, and maps tensor ids to native handles. */
 export interface EagerBinding extends TensorBinding {
   readonly numTensors: number;
   /** Like `tensorDataSync`, but waits for the device on a pool thread instead of the event loop. */
   tensorData(id: number): Promise<TensorValues>;
-  /** The native handle behind an id; stays the table's. */
+  /** Returns the native handle of an id. The binding still owns it. */
   handle(id: number): Pointer;
-  /** Gives an id to a handle, which the table now owns. */
+  /** Takes ownership of a handle, and gives it an id. */
   adopt(handle: Pointer): TensorMetadata;
   describe(id: number): TensorMetadata;
 }
@@ -47,7 +47,7 @@ export function createEagerBinding(runtime: Runtime): EagerBinding {
     tensorDataSync: (id) => readHandleSync(runtime, handles.get(id)),
 
     async tensorData(id) {
-      // The tensor may be disposed while the read waits: it reads through a handle of its own.
+      // The tensor may be disposed while the read waits, so the read uses a second handle.
       const handle = checked(api, 'read', (status) => api.TFE_TensorHandleCopySharingTensor(handles.get(id), status));
       try {
         return await readHandle(runtime, handle);
@@ -60,7 +60,8 @@ export function createEagerBinding(runtime: Runtime): EagerBinding {
       const op = checked(api, name, (status) => api.TFE_NewOp(context, name, status));
       try {
         return checked(api, name, (status) => {
-          // Inputs first: they settle the type attributes. tfjs-node's Mean names its input's type before the cast.
+          // Inputs come first, so that they decide the type attributes. tfjs-node's Mean passes the type from before
+          // its cast.
           addInputs(
             runtime,
             op,
@@ -90,7 +91,7 @@ export function createEagerBinding(runtime: Runtime): EagerBinding {
   };
 }
 
-/** A tensor handle with a copy of the values; the caller deletes it. */
+/** Copies values into a new tensor handle, which the caller deletes. */
 export function newHandle(runtime: Runtime, shape: readonly number[], dtype: number, values: TensorValues): Pointer {
   const { api } = runtime;
   const tensor = newHostTensor(api, shape, dtype, values);
@@ -111,7 +112,7 @@ export function readHandleSync({ api }: Runtime, handle: Pointer): ReturnType<ty
   }
 }
 
-/** Copies a handle's values to the host; waits on a libuv pool thread. */
+/** Copies a handle's values to the host, and waits for the device on a libuv pool thread. */
 export async function readHandle(
   runtime: Runtime,
   handle: Pointer,
@@ -157,12 +158,12 @@ function addInputs(runtime: Runtime, op: Pointer, name: string, inputs: readonly
   const { api } = runtime;
   const groups = inputGroups(name, inputs.length);
   if (groups !== null) {
-    // TFE_OpAddInput also fills lists, but only when the count attribute N is set; the list call infers it.
-    const [from, to] = groups.list;
-    const listed = inputs.slice(from, to);
-    api.TFE_OpAddInputList(op, listed, listed.length, status);
+    // TFE_OpAddInput can fill a list only if the count attribute N is set, whereas TFE_OpAddInputList infers it.
+    const [start, end] = groups.list;
+    const listInputs = inputs.slice(start, end);
+    api.TFE_OpAddInputList(op, listInputs, listInputs.length, status);
     throwIfFailed(api, name, status);
-    for (const input of inputs.slice(to)) {
+    for (const input of inputs.slice(end)) {
       api.TFE_OpAddInput(op, input, status);
       throwIfFailed(api, name, status);
     }

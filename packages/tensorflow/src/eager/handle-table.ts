@@ -1,14 +1,14 @@
 import type { Pointer } from '../c-api/declarations.ts';
 
 /**
- * Small integers for native handles. Freed numbers are used again, so that a training of any length stays within the
- * int32 range the tfjs backend assumes (tfjs-node's own counter only grows and leaks after 2^31 tensors).
+ * Maps small integer ids to native handles. Freed ids are reused, so that a training of any length stays within the
+ * int32 range that the tfjs backend assumes. tfjs-node's own counter only grows, and overflows after 2^31 tensors.
  */
 export class HandleTable {
   readonly #handles: (Pointer | undefined)[] = [];
   readonly #free: number[] = [];
 
-  /** Live handles. */
+  /** The number of live handles. */
   get size(): number {
     return this.#handles.length - this.#free.length;
   }

@@ -1,22 +1,22 @@
 import koffi from 'koffi';
 import type { CApi, Pointer } from '../c-api/declarations.ts';
-import { endView } from '../c-api/foreign-memory.ts';
+import { detachView } from '../c-api/foreign-memory.ts';
 import { bytesPerElement, DT, numElements, toDims } from '../dtypes.ts';
 import type { TensorValues } from '../native-binding.ts';
 
 /** sizeof(TF_TString), tensorflow/c/tf_tstring.h. */
 const STRING_BYTES = 24;
 
-/** Smaller views add too little to V8's count of external memory to be worth ending. */
-const MIN_ENDED_VIEW_BYTES = 65_536;
+/** Smaller views add too little to V8's count of external memory to be worth detaching. */
+const MIN_DETACHED_VIEW_BYTES = 65_536;
 
-/** Lends `use` a view of a TF_Tensor's memory, without a copy. */
+/** Calls `use` with a view of a TF_Tensor's memory, which is valid only during that call. */
 function withTensorBytes<T>(api: CApi, tensor: Pointer, use: (bytes: Uint8Array) => T): T {
   const length = Number(api.TF_TensorByteSize(tensor));
   const data = api.TF_TensorData(tensor);
   const bytes = length === 0 || data === null ? new Uint8Array(0) : new Uint8Array(koffi.view(data, length));
   const result = use(bytes);
-  if (length >= MIN_ENDED_VIEW_BYTES) endView(bytes);
+  if (length >= MIN_DETACHED_VIEW_BYTES) detachView(bytes);
   return result;
 }
 
@@ -47,7 +47,7 @@ function toElementArray(dtype: number, values: TensorValues, count: number): Ele
     case DT.FLOAT:
       return values instanceof Float32Array ? values : Float32Array.from(numbers);
     case DT.COMPLEX64:
-      // Interleaved real and imaginary parts.
+      // The real and imaginary parts are interleaved.
       return values instanceof Float32Array ? values : Float32Array.from(numbers);
     case DT.INT32:
       return values instanceof Int32Array ? values : Int32Array.from(numbers);
@@ -78,7 +78,7 @@ function newStringTensor(api: CApi, shape: readonly number[], values: readonly U
   return tensor;
 }
 
-/** Copies a TF_Tensor's values out: the typed array of its element type, or the bytes of each string. */
+/** Copies a TF_Tensor's values into a typed array of its element type, or into one byte array for each string. */
 export function readHostTensor(
   api: CApi,
   tensor: Pointer,

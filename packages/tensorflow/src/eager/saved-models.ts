@@ -5,12 +5,15 @@ import { checked, throwIfFailed } from '../status.ts';
 import type { EagerBinding } from './eager-binding.ts';
 import { HandleTable } from './handle-table.ts';
 
-/** SavedModels on disk, run as sessions: the three functions of the binding behind tfjs-node's `TFSavedModel`. */
+/**
+ * Loads and runs SavedModels as TensorFlow sessions. tfjs-node's `TFSavedModel` calls these functions through the
+ * binding.
+ */
 export interface SavedModels {
   readonly size: number;
-  /** @param tags comma-separated tags of the meta graph, for example `serve` */
+  /** @param tags - The meta graph's tags, separated by commas, such as `serve`. */
   load(directory: string, tags: string): number;
-  /** @param inputNames comma-separated node outputs in the order of the inputs, for example `serving_default_x:0` */
+  /** @param inputNames - The graph's names for the inputs, separated by commas, such as `serving_default_x:0`. */
   run(id: number, inputIds: readonly number[], inputNames: string, outputNames: string): TensorMetadata[];
   delete(id: number): void;
 }
@@ -61,7 +64,7 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
     },
 
     run(id, inputIds, inputNames, outputNames) {
-      const model = mustBeLoaded(models, id);
+      const model = getLoadedModel(models, id);
       const inputs = inputNames.split(',').map((name) => graphOutput(runtime, model.graph, name));
       const outputs = outputNames.split(',').map((name) => graphOutput(runtime, model.graph, name));
       const values: Pointer[] = [];
@@ -78,7 +81,7 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
     },
 
     delete(id) {
-      const { session, graph } = mustBeLoaded(models, id);
+      const { session, graph } = getLoadedModel(models, id);
       models.delete(id);
       sessions.take(id);
       checked(api, 'close session', (status) => api.TF_CloseSession(session, status));
@@ -88,7 +91,7 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
   };
 }
 
-function mustBeLoaded(models: ReadonlyMap<number, LoadedModel>, id: number): LoadedModel {
+function getLoadedModel(models: ReadonlyMap<number, LoadedModel>, id: number): LoadedModel {
   const model = models.get(id);
   if (model === undefined) {
     throw new Error(`SavedModel ${id} was deleted or never loaded`);
@@ -96,7 +99,7 @@ function mustBeLoaded(models: ReadonlyMap<number, LoadedModel>, id: number): Loa
   return model;
 }
 
-/** `name:index`, or `name` for the first output, as signatures write it. */
+/** Finds a tensor by its name in a signature: `node:index`, or `node` for the first output. */
 function graphOutput(runtime: Runtime, graph: Pointer, name: string): GraphOutput {
   const [node = name, index = '0'] = name.split(':');
   const oper = runtime.api.TF_GraphOperationByName(graph, node);
@@ -106,7 +109,7 @@ function graphOutput(runtime: Runtime, graph: Pointer, name: string): GraphOutpu
   return { oper, index: Number(index) };
 }
 
-/** The caller deletes the tensors that it gets. */
+/** Runs a session. The caller deletes the returned tensors. */
 function runSession(
   runtime: Runtime,
   session: Pointer,

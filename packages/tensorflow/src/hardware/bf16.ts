@@ -1,4 +1,4 @@
-import { processorFlags } from '../processor-flags.ts';
+import { processorFlags } from './cpu-flags.ts';
 import type { Gpu } from './nvidia-smi.ts';
 
 /** Ampere is the first generation of NVIDIA GPUs with bf16 and TF32 arithmetic. */

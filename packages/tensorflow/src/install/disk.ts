@@ -6,12 +6,12 @@ import type { Flavour } from './location.ts';
 const OTHER_FOLDER = 'or name another cache folder with XDG_CACHE_HOME';
 
 /**
- * Bytes that an installation takes at its widest. CPU: a wheel of 0.3 GB and 0.9 GB of libraries. GPU: 1.3 GB of
- * libraries, then CUDA's wheels one by one, the largest of them 0.7 GB, and their 4.4 GB of libraries.
+ * The peak disk space of an installation, in bytes. The CPU build needs a wheel of 0.3 GB and 0.9 GB of libraries. The
+ * GPU build needs 1.3 GB of libraries, one CUDA wheel of up to 0.7 GB at a time, and 4.4 GB of CUDA's libraries.
  */
 export const NEEDED_BYTES: Readonly<Record<Flavour, number>> = { cpu: 1_300_000_000, gpu: 8_000_000_000 };
 
-/** @throws InstallError when there is not that much free in the folder's file system */
+/** @throws InstallError when the folder's file system has less free space than `neededBytes` */
 export function checkSpace(directory: string, neededBytes: number): void {
   const { bavail, bsize } = statfsSync(directory);
   if (bavail * bsize < neededBytes) {
@@ -39,7 +39,7 @@ export function makeWritable(directory: string): void {
   }
 }
 
-/** The disk filled up on the way, whoever noticed. */
+/** Returns the error for a disk that has filled up during the installation. */
 export function diskFull(cause?: unknown): InstallError {
   return new InstallError('the disk or its quota is full', `free some space, ${OTHER_FOLDER}`, {
     cause,
@@ -47,29 +47,32 @@ export function diskFull(cause?: unknown): InstallError {
   });
 }
 
-/** Whether a write failed for lack of space: of the disk, of the user's quota (a home on a cluster), of a file. */
+/** Whether a write failed because of a full disk, the user's quota or a limit on the file's size. */
 export function isFull(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT', 'EFBIG'].includes((error as NodeJS.ErrnoException).code ?? '');
 }
 
-/** The same in the words of Python's OSError. */
+/** Whether Python's output reports one of the errors that `isFull` recognizes. */
 export function isFullText(output: string): boolean {
   return /No space left on device|Disk quota exceeded|File too large/.test(output);
 }
 
-/** Bytes of the files in a folder whose owner, pip, moves and removes files and folders meanwhile: what has gone counts as none. */
+/**
+ * Returns the total size of the files below a folder. pip moves files meanwhile, and those that have vanished count as
+ * 0.
+ */
 export function bytesIn(directory: string): number {
-  return unlessGone(() => readdirSync(directory, { withFileTypes: true }), []).reduce((sum, entry) => {
+  return orIfRemoved(() => readdirSync(directory, { withFileTypes: true }), []).reduce((sum, entry) => {
     const path = join(directory, entry.name);
-    return sum + (entry.isDirectory() ? bytesIn(path) : unlessGone(() => lstatSync(path).size, 0));
+    return sum + (entry.isDirectory() ? bytesIn(path) : orIfRemoved(() => lstatSync(path).size, 0));
   }, 0);
 }
 
-function unlessGone<T>(look: () => T, gone: T): T {
+function orIfRemoved<T>(read: () => T, fallback: T): T {
   try {
-    return look();
+    return read();
   } catch {
-    return gone;
+    return fallback;
   }
 }
 

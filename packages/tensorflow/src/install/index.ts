@@ -3,12 +3,11 @@ import { chooseGpus, isDeviceChoice } from '../hardware/gpus.ts';
 import { installedGpus } from '../hardware/nvidia-smi.ts';
 import { installTensorflow } from './install.ts';
 import { type Flavour, installDirectory, isInstalled, locateRuntime, readChoice, writeChoice } from './location.ts';
-import { withFlavour } from './platform.ts';
-import { probeMachine } from './probe.ts';
+import { probeMachine, withFlavour } from './platform.ts';
 import { progressReporter } from './progress.ts';
 import { findPythonTensorflow } from './python-tensorflow.ts';
 
-/** Which libraries the user chooses. Without a choice, the previous one holds. */
+/** The flags of `circlet install`, which choose TensorFlow's libraries. Without any, the previous choice applies. */
 export interface InstallChoice {
   readonly flavour?: string | undefined;
   readonly fromPython?: boolean | undefined;
@@ -52,14 +51,14 @@ async function installChoice(choice: InstallChoice, signal: AbortSignal): Promis
   if (directory !== undefined) {
     writeChoice({ directory });
   } else if (flavour !== undefined) {
-    withFlavour(machine, flavour); // refused before it is remembered
+    withFlavour(machine, flavour); // This throws for a flavour that does not exist, before the choice is stored.
     writeChoice({ flavour });
   } else if (choice.download === true) {
     writeChoice(null);
   }
   const download = downloadChoice();
   if (download !== null) {
-    // Even a driver that fails now has GPUs to come back to.
+    // A host whose NVIDIA driver is failing still gets the GPU build.
     const hasGpus = async (): Promise<boolean> => (await installedGpus(process.env).catch(() => [])).length > 0;
     const nvidiaDriver = download.flavour === undefined && (machine.nvidiaDriver || (await hasGpus()));
     await installTensorflow({ machine: withFlavour({ ...machine, nvidiaDriver }, download.flavour), report, signal });

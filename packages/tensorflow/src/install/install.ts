@@ -19,26 +19,26 @@ import { unpackWheel } from './unpack.ts';
 export interface InstallOptions {
   readonly machine: Machine;
   readonly report: InstallReporter;
-  /** Default: Circlet's folder in the user's cache. */
+  /** The cache folder. Default: Circlet's folder in the user's cache. */
   readonly cache?: string;
-  /** Free bytes that the installation asks for; default by flavour. */
+  /** The free disk space that is required. The default depends on the build. */
   readonly neededBytes?: number;
-  /** Ends the installation; what it has made is removed. */
+  /** Aborts the installation, and removes its partial files. */
   readonly signal?: AbortSignal;
 }
 
 export interface InstallReporter {
-  /** Something begins or has ended. */
+  /** Prints a line when a phase begins or ends. */
   line(text: string): void;
-  /** How far the present download or unpacking is; `total` is null while unknown. */
+  /** Reports the progress of a download or an extraction. `total` is null while it is unknown. */
   progress(what: string, bytes: number, total: number | null): void;
 }
 
 /**
- * Installs TensorFlow's libraries into the user's cache; this is needed only once: unpacked beside their final place and moved
- * there in one step, under a lock, so that there is a whole installation or none.
+ * Installs TensorFlow's libraries into the user's cache, unless they are there. The installation is atomic: the files
+ * are unpacked under a lock into a temporary folder, which is then renamed.
  *
- * @returns the folder with the libraries
+ * @returns The folder with the libraries.
  * @throws InstallError
  */
 export async function installTensorflow(options: InstallOptions): Promise<string> {
@@ -53,25 +53,25 @@ export async function installTensorflow(options: InstallOptions): Promise<string
   makeWritable(parent);
   return withLock(
     join(parent, `${basename(installation)}.lock`),
-    (holder) => report.line(`process ${holder} is installing TensorFlow; waiting for it`),
+    (holderPid) => report.line(`process ${holderPid} is installing TensorFlow; waiting for it`),
     async () => {
       if (isInstalled(installation)) {
         return libraryDirectory(installation);
       }
       removeLeftovers(parent, basename(installation));
       checkSpace(parent, options.neededBytes ?? NEEDED_BYTES[choice.flavour]);
-      const work = mkdtempSync(join(parent, `.${basename(installation)}-`));
+      const workFolder = mkdtempSync(join(parent, `.${basename(installation)}-`));
       try {
         report.line(
           `installing TensorFlow ${TENSORFLOW_VERSION} (${choice.flavour}) into ${parent}; this is needed only once`,
         );
-        await fill(work, choice, python, options);
-        renameSync(join(work, 'files'), installation);
+        await downloadAndUnpack(workFolder, choice, python, options);
+        renameSync(join(workFolder, 'files'), installation);
       } catch (cause) {
         signal?.throwIfAborted();
         throw isFull(cause) ? diskFull(cause) : cause;
       } finally {
-        rmSync(work, { recursive: true, force: true });
+        rmSync(workFolder, { recursive: true, force: true });
       }
       report.line(`TensorFlow ${TENSORFLOW_VERSION} is installed in ${installation}`);
       return libraryDirectory(installation);
@@ -89,19 +89,24 @@ const PINNED_VERSIONS: Readonly<Record<string, string>> = {
   'nvidia-cudnn-cu12': '9.10.2.21',
 };
 
-function pinned(requirement: string): string {
+function withPinnedVersion(requirement: string): string {
   const [name = ''] = requirement.split(/[<>=!~]/);
   const version = PINNED_VERSIONS[name];
   return version === undefined ? requirement : `${name}==${version}`;
 }
 
-/** Makes the whole installation in `work/files`, its mark last. */
-async function fill(work: string, choice: WheelChoice, python: string, options: InstallOptions): Promise<void> {
+/** Builds the installation in the subfolder `files`, and writes the completion marker last. */
+async function downloadAndUnpack(
+  workFolder: string,
+  choice: WheelChoice,
+  python: string,
+  options: InstallOptions,
+): Promise<void> {
   const { report } = options;
   const signal = options.signal === undefined ? {} : { signal: options.signal };
-  const files = join(work, 'files');
+  const files = join(workFolder, 'files');
   const add = async (requirement: string, wanted: (path: string) => boolean): Promise<void> => {
-    const directory = mkdtempSync(join(work, 'wheel-'));
+    const directory = mkdtempSync(join(workFolder, 'wheel-'));
     const wheel = await downloadWheel({
       python,
       requirement,
@@ -130,7 +135,7 @@ async function fill(work: string, choice: WheelChoice, python: string, options: 
   if (choice.flavour === 'gpu') {
     // The GPU library finds CUDA through its run path ../nvidia/*/lib, so the wheels' layout is kept.
     for (const requirement of cudaRequirements(readMetadata(files))) {
-      await add(pinned(requirement), (path) => isCudaFile(path) || isLicence(path));
+      await add(withPinnedVersion(requirement), (path) => isCudaFile(path) || isLicence(path));
     }
   }
   writeFileSync(join(files, COMPLETE_MARK), `${choice.name} ${TENSORFLOW_VERSION}\n`);
@@ -148,7 +153,7 @@ function isLicence(path: string): boolean {
   return /^(tensorflow|[^/]+\.dist-info)\/(.*\/)?(LICEN[CS]E|COPYING|NOTICE|THIRD_PARTY_NOTICES)[^/]*$/i.test(path);
 }
 
-/** The shared libraries, and what XLA compiles with. */
+/** Whether a file is one of CUDA's shared libraries, or a tool that XLA compiles with. */
 function isCudaFile(path: string): boolean {
   return /^nvidia\/[^/]+\/lib\//.test(path) || /^nvidia\/cuda_nvcc\/(bin|nvvm)\//.test(path);
 }
@@ -160,7 +165,9 @@ function readMetadata(files: string): string {
   return info === undefined ? '' : readFileSync(join(files, info, 'METADATA'), 'utf8');
 }
 
-/** What a wheel's metadata names for `and-cuda`: `nvidia-cudnn-cu12<10.0,>=9.3.0.75`, … */
+/**
+ * Lists the requirements of the extra `and-cuda` in a wheel's metadata, such as `nvidia-cudnn-cu12<10.0,>=9.3.0.75`.
+ */
 export function cudaRequirements(metadata: string): string[] {
   return metadata.split('\n').flatMap((line) => {
     const [requirement = '', ...conditions] = line.split(';');
@@ -170,7 +177,7 @@ export function cudaRequirements(metadata: string): string[] {
   });
 }
 
-/** What installers that were killed have left; only ever called under the lock. */
+/** Removes the partial files of installers that were killed. The caller must hold the lock. */
 function removeLeftovers(parent: string, name: string): void {
   for (const entry of readdirSync(parent).filter((file) => file.startsWith(`.${name}-`))) {
     rmSync(join(parent, entry), { recursive: true, force: true });

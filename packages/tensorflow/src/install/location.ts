@@ -9,16 +9,21 @@ export const TENSORFLOW_VERSION = '2.21.0';
 
 export type Flavour = 'cpu' | 'gpu';
 
-/** What a user has chosen with `circlet install`, for all clones: the libraries in a folder, or which ones to download. */
+/**
+ * The user's choice from `circlet install`, which all clones share: a folder of libraries, or the build (flavour) to
+ * download.
+ */
 export type Choice = { readonly directory: string } | { readonly flavour: Flavour };
 
-/** Circlet's folder in the user's cache, shared by all clones: `$XDG_CACHE_HOME/circlet`, by default `~/.cache/circlet`. */
+/**
+ * Returns Circlet's cache folder, which all clones share: `$XDG_CACHE_HOME/circlet`, or by default `~/.cache/circlet`.
+ */
 export function cacheDirectory(): string {
   const xdg = process.env['XDG_CACHE_HOME'];
   return join(xdg === undefined || xdg === '' ? join(homedir(), '.cache') : xdg, 'circlet');
 }
 
-/** Where a flavour's files lie once installed; the wheels' own layout below it. */
+/** Returns the folder in which a build is installed. The wheels' layout is kept below it. */
 export function installDirectory(flavour: Flavour, cache: string = cacheDirectory()): string {
   return join(cache, 'tensorflow', `${TENSORFLOW_VERSION}-${flavour}-${process.platform}-${process.arch}`);
 }
@@ -28,7 +33,7 @@ export function libraryDirectory(installation: string): string {
   return join(installation, 'tensorflow');
 }
 
-/** Written last: an installation without it is not one. */
+/** This file is written last, so an installation without it is incomplete. */
 export const COMPLETE_MARK = 'circlet-complete';
 
 export function isInstalled(installation: string): boolean {
@@ -41,17 +46,17 @@ export function hasLibraries(directory: string): boolean {
 }
 
 export interface RuntimeLocation {
-  /** Folder with `libtensorflow_cc` and `libtensorflow_framework`. */
+  /** The folder with `libtensorflow_cc` and `libtensorflow_framework`. */
   readonly directory: string;
   readonly source: 'named' | 'chosen' | 'installed';
 }
 
 /**
- * Where TensorFlow's libraries are: the folder in CIRCLET_TENSORFLOW_DIR, else what was chosen with
- * `circlet install`, else the GPU or CPU installation in the cache.
+ * Finds TensorFlow's libraries. It tries CIRCLET_TENSORFLOW_DIR, then the choice of `circlet install`, then the GPU
+ * build and the CPU build in the cache.
  *
- * @param options - `forCpu` says that no GPU will be used. The CPU build is preferred then, and either build will do.
- * @throws RuntimeMissingError when there is none, or the named or chosen folder has no libraries
+ * @param options - `forCpu` means that no GPU will be used. The CPU build is preferred then, and either build will do.
+ * @throws RuntimeMissingError when there are none, or the named or chosen folder has no libraries
  */
 export function locateRuntime(
   cache: string = cacheDirectory(),
@@ -59,13 +64,13 @@ export function locateRuntime(
 ): RuntimeLocation {
   const named = process.env['CIRCLET_TENSORFLOW_DIR'];
   if (named !== undefined && named !== '') {
-    const wayOut = 'correct the variable, or leave it out to use the downloaded ones';
-    return { directory: mustHaveLibraries(named, 'CIRCLET_TENSORFLOW_DIR', wayOut), source: 'named' };
+    const remedy = 'correct the variable, or leave it out to use the downloaded ones';
+    return { directory: assertHasLibraries(named, 'CIRCLET_TENSORFLOW_DIR', remedy), source: 'named' };
   }
   const choice = readChoice(cache);
   if (choice !== null && 'directory' in choice) {
-    const wayOut = `choose another with --dir, or go back to the downloaded ones: '${commandLine('install')} --download'`;
-    return { directory: mustHaveLibraries(choice.directory, 'circlet install --dir', wayOut), source: 'chosen' };
+    const remedy = `choose another with --dir, or go back to the downloaded ones: '${commandLine('install')} --download'`;
+    return { directory: assertHasLibraries(choice.directory, 'circlet install --dir', remedy), source: 'chosen' };
   }
   const flavours: readonly Flavour[] = forCpu ? ['cpu', 'gpu'] : choice === null ? ['gpu', 'cpu'] : [choice.flavour];
   const installation = flavours.map((flavour) => installDirectory(flavour, cache)).find(isInstalled);
@@ -80,14 +85,14 @@ export function isCpuBuild(directory: string, cache: string = cacheDirectory()):
   return resolve(directory) === resolve(libraryDirectory(installDirectory('cpu', cache)));
 }
 
-/** Null: whatever fits the machine, downloaded. */
+/** Returns the stored choice, or null if the build that fits the machine is to be downloaded. */
 export function readChoice(cache: string = cacheDirectory()): Choice | null {
   const file = choiceFile(cache);
   const text = existsSync(file) ? readFileSync(file, 'utf8').trim() : null;
   return text === null ? null : text === 'cpu' || text === 'gpu' ? { flavour: text } : { directory: text };
 }
 
-/** @throws RuntimeMissingError when the folder chosen has no libraries */
+/** Stores a choice, or removes it for null. @throws RuntimeMissingError when the chosen folder has no libraries */
 export function writeChoice(choice: Choice | null, cache: string = cacheDirectory()): void {
   const file = choiceFile(cache);
   if (choice === null) {
@@ -97,19 +102,19 @@ export function writeChoice(choice: Choice | null, cache: string = cacheDirector
   const text =
     'flavour' in choice
       ? choice.flavour
-      : mustHaveLibraries(resolve(choice.directory), 'the option', 'name a folder that has it');
+      : assertHasLibraries(resolve(choice.directory), 'the option', 'name a folder that has it');
   mkdirSync(dirname(file), { recursive: true });
   replaceFileSync(file, (partial) => writeFileSync(partial, `${text}\n`));
 }
 
-/** One line: a flavour, or the absolute path of a folder. */
+/** The file holds one line: `cpu`, `gpu`, or the absolute path of a folder. */
 function choiceFile(cache: string): string {
   return join(cache, 'tensorflow', `selected-${process.platform}-${process.arch}`);
 }
 
-function mustHaveLibraries(directory: string, named: string, wayOut: string): string {
+function assertHasLibraries(directory: string, named: string, remedy: string): string {
   if (!hasLibraries(directory)) {
-    throw new RuntimeMissingError(`${named} names ${directory}, where there is no libtensorflow_cc`, wayOut);
+    throw new RuntimeMissingError(`${named} names ${directory}, where there is no libtensorflow_cc`, remedy);
   }
   return directory;
 }

@@ -16,7 +16,7 @@ CIRCLET_TENSORFLOW_DIR names a folder for one run; nothing is installed then. XD
 settings (index, proxy, certificates) apply.
 `;
 
-/** `--name=value` and `--name`; Nx turns the second into `--name=true`. */
+/** Parses `--name=value` and `--name`, which Nx passes as `--name=true`. */
 function parse(args: readonly string[]): Map<string, string> {
   return new Map(
     args.map((arg) => [arg.replace(/=.*$/s, ''), arg.includes('=') ? arg.replace(/^[^=]*=/, '') : 'true']),
@@ -27,7 +27,7 @@ const OPTIONS = ['--from-python', '--dir', '--download', '--flavour', '--help'];
 const args = parse(process.argv.slice(2));
 const unknown = [...args.keys()].filter((name) => !OPTIONS.includes(name));
 if (process.argv[2] === '--') {
-  // What follows are the flags of another command, of which only the device matters.
+  // The flags of another command follow, of which only --device matters here.
   const [, device = 'auto'] = [...process.argv.join('\0').matchAll(/\0--device[=\0]([^\0]*)/g)].at(-1) ?? [];
   process.exitCode = await exitCodeOf((signal) => installForDevice(device, signal));
 } else if (unknown.length > 0) {

@@ -6,53 +6,53 @@ import { bytesIn, diskFull, isFullText } from './disk.ts';
 import { compareVersions } from './platform.ts';
 
 export interface PipRequest {
-  /** The interpreter's command, as `findPython` gives it. */
+  /** The Python command that `findPython` returns. */
   readonly python: string;
-  /** With version: `tensorflow-cpu==2.21.0`. */
+  /** A pinned requirement, such as `tensorflow-cpu==2.21.0`. */
   readonly requirement: string;
   readonly platforms: readonly string[];
-  /** Where the wheel goes, and pip's temporary files on the way. */
+  /** The folder for the wheel and for pip's temporary files. */
   readonly directory: string;
-  /** Called now and then with the bytes that have arrived; the total is null until pip has said it. */
+  /** Called periodically with the bytes downloaded so far. The total is null until pip has printed it. */
   readonly onBytes?: (bytes: number, total: number | null) => void;
   readonly signal?: AbortSignal;
 }
 
 const WATCH_MS = 250;
 
-/** Earlier ones take one --platform only, the last, and the wheels have several; Ubuntu 20.04 still brings 20.0. */
+/** Older versions use only the last --platform flag, and the wheels need several. Ubuntu 20.04 still ships pip 20.0. */
 const MIN_PIP = '20.3';
-const ASK_VERSION = 'import sys, pip; print("pip", pip.__version__); sys.exit(sys.version_info[0] != 3)';
+const VERSION_SCRIPT = 'import sys, pip; print("pip", pip.__version__); sys.exit(sys.version_info[0] != 3)';
 
 /**
- * The first Python 3 with a pip that is new enough: `$PYTHON` when set, else `python3` or `python`.
+ * Finds a Python 3 with a recent enough pip: `$PYTHON` if it is set, or else `python3` or `python`.
  *
- * @throws InstallError that tells a missing Python from a missing pip and from an old one
+ * @throws InstallError saying whether Python is missing, pip is missing, or pip is too old
  */
 export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<string> {
   const named = env['PYTHON'];
   const candidates = named === undefined || named === '' ? ['python3', 'python'] : [named];
-  let unfit: InstallError | undefined;
+  let firstProblem: InstallError | undefined;
   for (const python of candidates) {
-    const outcome = await maybeRun(python, ['-c', ASK_VERSION], { env });
+    const outcome = await maybeRun(python, ['-c', VERSION_SCRIPT], { env });
     const pip = /^pip (\d\S*)$/m.exec(outcome?.output ?? '')?.[1];
     if (outcome?.code === 0 && pip !== undefined && compareVersions(pip, MIN_PIP) >= 0) {
       return python;
     }
     if (outcome?.code === 0 && pip !== undefined) {
-      unfit ??= new InstallError(
+      firstProblem ??= new InstallError(
         `expected pip ${MIN_PIP} or later in ${python}, got ${pip}`,
         `update it ('${python} -m pip install --user --upgrade pip'), or name another Python in the variable PYTHON`,
       );
     } else if (outcome !== null && /No module named '?pip/.test(outcome.output)) {
-      unfit ??= new InstallError(
+      firstProblem ??= new InstallError(
         `${python} has no pip`,
         `install it ('${python} -m ensurepip', or your system's package python3-pip), then try again`,
       );
     }
   }
   throw (
-    unfit ??
+    firstProblem ??
     new InstallError(
       `there is no Python 3 (tried ${candidates.join(', ')})`,
       'install Python 3 with pip, which is used only for the download, or name one in the variable PYTHON',
@@ -61,10 +61,10 @@ export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<
 }
 
 /**
- * Downloads one wheel by pip, which is nothing but the downloader here: any Python 3 will do, because platform and Python
- * of the wheel are named. The user's index and proxy settings are pip's to honour, and so is checking the wheel's hash.
+ * Downloads one wheel with pip, which applies the user's index and proxy settings and verifies the hash. Any Python 3
+ * will do, because the wheel's platform and Python version are given explicitly.
  *
- * @returns path of the wheel
+ * @returns The wheel's path.
  * @throws InstallError
  */
 export async function downloadWheel(request: PipRequest): Promise<string> {
@@ -76,44 +76,46 @@ export async function downloadWheel(request: PipRequest): Promise<string> {
     ...platforms.flatMap((platform) => ['--platform', platform]), '--dest', directory, requirement,
   ]; // prettier-ignore
   let total: number | null = null;
-  const watching = setInterval(() => onBytes?.(Math.min(bytesIn(directory), total ?? Infinity), total), WATCH_MS);
+  const progressTimer = setInterval(() => onBytes?.(Math.min(bytesIn(directory), total ?? Infinity), total), WATCH_MS);
   const outcome = await maybeRun(python, args, {
     env: { ...process.env, TMPDIR: directory, PYTHONUNBUFFERED: '1' },
     onOutput: (output) => (total = announcedBytes(output)),
     ...(signal === undefined ? {} : { signal }),
-  }).finally(() => clearInterval(watching));
+  }).finally(() => clearInterval(progressTimer));
   signal?.throwIfAborted();
   const wheel = readdirSync(directory).find((file) => file.endsWith('.whl'));
   if (outcome?.code === 0 && wheel !== undefined) {
     return join(directory, wheel);
   }
-  throw explain(requirement, outcome?.output ?? `${python} cannot be started`);
+  throw explainPipFailure(requirement, outcome?.output ?? `${python} cannot be started`);
 }
 
-/** The size in pip's line `Downloading tensorflow_cpu-….whl (274.1 MB)`. */
+/** Reads the size from pip's line `Downloading tensorflow_cpu-….whl (274.1 MB)`. */
 export function announcedBytes(output: string): number | null {
   const [, size, unit] = /^\s*Downloading \S+ \((\d+(?:\.\d+)?) (bytes|[kMG]B)\)/m.exec(output) ?? [];
   const scale: Record<string, number> = { bytes: 1, kB: 1e3, MB: 1e6, GB: 1e9 };
   return size === undefined ? null : Number(size) * (scale[unit ?? ''] ?? 1);
 }
 
-/** In the words of pip 20.3 to 26: a hash, the archive, a transfer that ended early. */
+/** pip 20.3 to 26 report a wrong hash, a corrupt archive or a truncated download with these phrases. */
 const DAMAGED =
   /do not match the hashes|Wheel .* is invalid|BadZipFile|not a valid wheel|IncompleteRead|not enough bytes were received/i;
 
-/** What pip's output says of its failure. */
-export function explain(requirement: string, output: string): InstallError {
+/** Turns the output of a failed pip into an error with a cause and a remedy. */
+export function explainPipFailure(requirement: string, output: string): InstallError {
   const lines = output.trim().split('\n');
-  // Of a Python exception the last line has the words; pip's own line says "Exception:" only.
+  // For a Python exception, pip's own line says only "Exception:", and the message is on the last line.
   const error = lines.findLast((line) => /^ERROR:(?! Exception:)/.test(line)) ?? lines.at(-1) ?? '';
-  const said = error.replace(/^ERROR:\s*/, '');
-  const [, refusal, manyRefusals] =
+  const reason = error.replace(/^ERROR:\s*/, '');
+  const [, httpError, repeatedHttpError] =
     /\b(\d{3} (?:Client|Server) Error: [^\n]*?) for url|too many (\d{3} error)/.exec(output) ?? [];
   if (isFullText(output)) {
     return diskFull();
   }
   if (DAMAGED.test(output)) {
-    return new InstallError(`the download of ${requirement} was damaged (${said})`, 'try again', { fault: 'damaged' });
+    return new InstallError(`the download of ${requirement} was damaged (${reason})`, 'try again', {
+      fault: 'damaged',
+    });
   }
   if (/Temporary failure|Failed to establish|ConnectTimeout|ReadTimeout|ProxyError|SSLError/.test(output)) {
     return new InstallError(
@@ -122,9 +124,9 @@ export function explain(requirement: string, output: string): InstallError {
       { fault: 'unreachable' },
     );
   }
-  if (refusal !== undefined || manyRefusals !== undefined) {
+  if (httpError !== undefined || repeatedHttpError !== undefined) {
     return new InstallError(
-      `the server refused ${requirement} to pip (${refusal ?? manyRefusals})`,
+      `the server refused ${requirement} to pip (${httpError ?? repeatedHttpError})`,
       "check pip's index and proxy settings (pip config list), then try again",
       { fault: 'refused' },
     );
@@ -136,7 +138,7 @@ export function explain(requirement: string, output: string): InstallError {
       { fault: 'not-found' },
     );
   }
-  return new InstallError(`pip could not download ${requirement} (${said})`, 'see the message, then try again', {
+  return new InstallError(`pip could not download ${requirement} (${reason})`, 'see the message, then try again', {
     fault: 'unknown',
   });
 }
@@ -147,7 +149,7 @@ interface RunOptions {
   readonly onOutput?: (output: string) => void;
 }
 
-/** Null when there is no such command. */
+/** Runs a command, and returns its exit code and output, or null if it cannot be started. */
 function maybeRun(
   command: string,
   args: readonly string[],
@@ -166,7 +168,7 @@ function maybeRun(
     };
     child.stdout.on('data', collect);
     child.stderr.on('data', collect);
-    // An abort is an error too, but then the child is still ending: 'close' follows.
+    // An abort also emits 'error', but then the child is still running, and 'close' follows.
     child.on('error', () => child.pid === undefined && resolve(null));
     child.on('close', (code) => resolve({ code: code ?? 1, output }));
   });

@@ -1,34 +1,54 @@
+import { existsSync } from 'node:fs';
 import { InstallError } from '../errors.ts';
+import { processorFlags } from '../hardware/cpu-flags.ts';
 import type { Flavour } from './location.ts';
 
-/** What is known of the machine; read by `probeMachine`, written by hand in tests. */
+/** The properties of a machine that decide which TensorFlow wheel it needs. */
 export interface Machine {
   readonly platform: string;
   readonly arch: string;
-  /** glibc's version, `2.36`; null where the C library is another one (musl). */
+  /** glibc's version, such as `2.36`, or null with another C library such as musl. */
   readonly glibc: string | null;
-  /** Whether the processor has AVX; null where that cannot be read. */
+  /** Whether the CPU has AVX, or null if that is unknown. */
   readonly avx: boolean | null;
   readonly nvidiaDriver: boolean;
 }
 
-/** A wheel to download: a PyPI name and the platform tags that pip may choose from, best first. */
+/** A wheel to download: its name on PyPI, and the platform tags that pip may choose from, the best first. */
 export interface WheelChoice {
   readonly name: string;
   readonly platforms: readonly string[];
   readonly flavour: Flavour;
 }
 
-/** Of the wheels' manylinux tag. */
+/** The NVIDIA driver shows as one of these files: on a host, in a container, and under WSL. */
+const NVIDIA_DRIVER_FILES = ['/proc/driver/nvidia/version', '/dev/nvidiactl', '/usr/lib/wsl/lib/libcuda.so.1'];
+
+/** Describes this machine. */
+export function probeMachine(): Machine {
+  const report = process.report.getReport() as { header?: { glibcVersionRuntime?: string } };
+  return {
+    platform: process.platform,
+    arch: process.arch,
+    glibc: report.header?.glibcVersionRuntime ?? null,
+    avx: processorFlags()?.has('avx') ?? null,
+    nvidiaDriver: NVIDIA_DRIVER_FILES.some((path) => existsSync(path)),
+  };
+}
+
+/** TensorFlow's wheels are tagged for this version of glibc. */
 const MIN_GLIBC = '2.27';
 
-/** What such a glibc runs: NVIDIA's wheels are tagged for 2.27, 2.25 and 2.17 alike. pip knows what came before 2.17 by "2014". */
+/**
+ * These tags cover glibc 2.27 down to 2.17, because NVIDIA's wheels use several of them. The tag `manylinux2014` covers
+ * older ones.
+ */
 const MANYLINUX_TAGS = Array.from({ length: 11 }, (_, index) => `manylinux_2_${27 - index}`);
 
 /**
- * Which wheel fits a machine.
+ * Chooses the TensorFlow wheel for a machine.
  *
- * @throws InstallError naming what is missing
+ * @throws InstallError naming what the machine lacks
  */
 export function chooseWheel(machine: Machine): WheelChoice {
   const { platform, arch } = machine;
@@ -65,9 +85,10 @@ export function chooseWheel(machine: Machine): WheelChoice {
 }
 
 /**
- * The machine as `chooseWheel` should see it where the user wants a flavour; without a wish, as it is.
+ * Changes a machine's description so that `chooseWheel` picks the requested build. Without a request, it stays as it
+ * is.
  *
- * @throws InstallError when there are no GPU libraries for such a machine
+ * @throws InstallError when there is no GPU build for the machine
  */
 export function withFlavour(machine: Machine, flavour: Flavour | undefined): Machine {
   if (flavour === undefined) {

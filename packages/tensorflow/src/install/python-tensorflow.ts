@@ -3,10 +3,10 @@ import { promisify } from 'node:util';
 import { InstallError } from '../errors.ts';
 import { compareVersions } from './platform.ts';
 
-/** Since this release the wheels hold libtensorflow_cc with the whole C API. */
+/** From this release on, the wheels contain libtensorflow_cc with the full C API. */
 const MIN_VERSION = '2.16';
 
-// Finds the package without importing it, which would take seconds.
+// The script finds the package without importing it, which would take seconds.
 const SCRIPT = `
 import importlib.util, importlib.metadata, json
 spec = importlib.util.find_spec("tensorflow")
@@ -20,9 +20,9 @@ print(json.dumps([spec and list(spec.submodule_search_locations)[0], version]))
 `;
 
 /**
- * The folder of the TensorFlow that is installed in a Python.
+ * Returns the folder of the TensorFlow package that is installed in a Python.
  *
- * @throws InstallError when there is none, or none new enough
+ * @throws InstallError when there is none, or it is too old
  */
 export async function findPythonTensorflow(python: string): Promise<string> {
   const { stdout } = await promisify(execFile)(python, ['-c', SCRIPT]).catch((cause: unknown) => {

@@ -19,10 +19,10 @@ export interface UnpackRequest {
 }
 
 /**
- * Unpacks some files of a wheel, keeping its folders. Each file's SHA-256 is compared with the wheel's own RECORD.
+ * Extracts the wanted files of a wheel with their folders, and checks each one's SHA-256 against the wheel's RECORD.
  *
- * @returns number of files
- * @throws InstallError when the wheel is damaged or the disk full
+ * @returns The number of files.
+ * @throws InstallError when the wheel is damaged or the disk is full
  */
 export async function unpackWheel(request: UnpackRequest): Promise<number> {
   const { wheel, signal } = request;
@@ -80,7 +80,7 @@ async function unpackEntries(zip: ZipFile, { directory, wanted, onBytes, signal 
           yield chunk;
         }
       },
-      // Libraries and CUDA's tools alike.
+      // Every file is made executable, because CUDA's tools are among them.
       createWriteStream(target, { mode: 0o755 }),
       signal === undefined ? {} : { signal },
     );
@@ -91,14 +91,14 @@ async function unpackEntries(zip: ZipFile, { directory, wanted, onBytes, signal 
   return chosen.length;
 }
 
-/** Lines `path,sha256=<base64url>,<size>` (the wheel format, PEP 427); quoted only where a path has a comma. */
+/** Parses lines of `path,sha256=<base64url>,<size>` (PEP 427). A path is quoted only if it contains a comma. */
 function parseRecord(record: string): Map<string, string> {
   return new Map(
     [...record.matchAll(/^"?(.+?)"?,sha256=([\w-]+)=*,\d*\r?$/gm)].map(([, path, hash]) => [path ?? '', hash ?? '']),
   );
 }
 
-/** yauzl refuses absolute paths and `..` here. */
+/** Lists an archive's entries. yauzl rejects absolute paths and `..`. */
 function listEntries(zip: ZipFile): Promise<Entry[]> {
   return new Promise((resolve, reject) => {
     const entries: Entry[] = [];
@@ -122,7 +122,8 @@ function openEntry(zip: ZipFile, entry: Entry): Promise<Readable> {
   return new Promise((resolve, reject) => {
     zip.openReadStream(entry, (error, stream) => {
       if (error) return reject(error);
-      // Whoever reads hears the first error. yauzl may tell a second one in a later turn, when nobody listens any more.
+      // The reader gets the first error. yauzl may emit a second one later, which would crash the process without a
+      // listener.
       stream.on('error', () => undefined);
       resolve(stream);
     });

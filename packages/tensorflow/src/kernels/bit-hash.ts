@@ -6,8 +6,9 @@ import { DT, numElements } from '../dtypes.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * bitHash of @circlet/ops in a trace, in the 64-bit integers that tfjs does not have. Not int32: TensorFlow computes that on the
- * host, whatever the device. Outside of a trace values are read.
+ * Implements `bitHash` of @circlet/ops in a graph, with the 64-bit integers that tfjs lacks. int32 would not do,
+ * because TensorFlow computes it on the host even with a GPU. Outside a graph, the values are read and hashed in
+ * JavaScript.
  */
 export function bitHashKernel(tfjs: TfjsBackend): Kernel {
   return ({ x }, _attributes, backend) => {
@@ -26,18 +27,18 @@ function hashNode({ graph }: Trace, flat: GraphNode): GraphNode {
   const length = numElements(flat.shape);
   const columns = Math.min(length, BIT_HASH_ROW);
   const rows = Math.ceil(length / columns);
-  const wide = typeAttribute('T', DT.INT64);
+  const int64 = typeAttribute('T', DT.INT64);
   const multipliers = (count: number): GraphNode =>
     graph.constant([count], DT.INT64, bitHashMultipliers().slice(0, count));
   const weightedSum = (values: GraphNode, count: number): GraphNode => {
-    const products = graph.add1('Mul', [values, multipliers(count)], [wide]);
+    const products = graph.add1('Mul', [values, multipliers(count)], [int64]);
     const axis = graph.constant([], DT.INT32, Int32Array.of(-1));
-    const attributes = [wide, typeAttribute('Tidx', DT.INT32), boolAttribute('keep_dims', false)];
+    const attributes = [int64, typeAttribute('Tidx', DT.INT32), boolAttribute('keep_dims', false)];
     return graph.add1('Sum', [products, axis], attributes);
   };
   let values = flat;
   if (rows * columns > length) {
-    // As float32: of integers, TensorFlow pads on the host.
+    // The padding happens in float32, because TensorFlow pads integers on the host.
     const padding = graph.constant([1, 2], DT.INT32, Int32Array.of(0, rows * columns - length));
     const attributes = [typeAttribute('T', DT.FLOAT), typeAttribute('Tpaddings', DT.INT32)];
     values = graph.add1('Pad', [flat, padding], attributes);
@@ -46,5 +47,5 @@ function hashNode({ graph }: Trace, flat: GraphNode): GraphNode {
   const table = graph.reshape(values, [rows, columns]);
   const words = graph.add1('Bitcast', [table], [typeAttribute('T', DT.FLOAT), typeAttribute('type', DT.INT32)]);
   const hash = weightedSum(weightedSum(graph.cast(words, DT.INT64), columns), rows);
-  return graph.add1('Bitcast', [hash], [wide, typeAttribute('type', DT.INT32)]);
+  return graph.add1('Bitcast', [hash], [int64, typeAttribute('type', DT.INT32)]);
 }

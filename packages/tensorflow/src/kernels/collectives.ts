@@ -8,12 +8,12 @@ import type { Port } from '../engine.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * The collectives of @circlet/ops inside a trace: each becomes a port. Outside of one, or in a program without ports, the
- * group has one rank and they change nothing.
+ * Implements the collective ops of @circlet/ops. Each adds a port to the graph that is being traced (see `PortNode`).
+ * In eager mode, or in a graph without ports, they return their inputs, as in a process group of one.
  */
 export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
-  /** What comes back through a port, flat; null where there are no ports. */
-  const through = (
+  /** Returns a collective op's flattened results, or null if the graph has no ports. */
+  const addCollective = (
     values: readonly tf.TensorInfo[],
     backend: KernelBackend,
     port: (ports: PortGraph, nodes: readonly GraphNode[]) => readonly GraphNode[],
@@ -32,8 +32,8 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
     const request = requestOf(attributes);
     const sums =
       attributes['bf16'] === true
-        ? through(values, backend, (ports, nodes) => ports.allReduceInBf16(request, nodes), true)
-        : through(values, backend, (ports, nodes) => ports.allReduce(request, nodes));
+        ? addCollective(values, backend, (ports, nodes) => ports.allReduceInBf16(request, nodes), true)
+        : addCollective(values, backend, (ports, nodes) => ports.allReduce(request, nodes));
     return values.map((value, index) =>
       sums === null ? tf.clone(value) : tf.reshape(sums[index] as tf.Tensor, value.shape),
     );
@@ -51,7 +51,7 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
       const perRow = numElements(value.shape.slice(1));
       const totalRows = rows.reduce((sum, count) => sum + count, 0);
       const request = { ...requestOf(attributes), counts: rows.map((count) => count * perRow) };
-      const gathered = through([value], backend, (ports, [node]) => [
+      const gathered = addCollective([value], backend, (ports, [node]) => [
         ports.allGather(request, node as GraphNode, totalRows * perRow),
       ]);
       if (gathered === null) {

@@ -2,15 +2,16 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { KernelBackend } from '../backend/backend-contract.ts';
 import { kernelFunction, type Kernel } from './kernel.ts';
 
-/** Cells before and after each axis of a BHWC tensor. */
+/** The zeros before and after each axis of a BHWC tensor. */
 type Padding = [[number, number], [number, number], [number, number], [number, number]];
 
-/** Below every activation, and finite: −Infinity · 0 in a gradient would be NaN. */
-const NEVER_WINS = -3e38;
+/** This is below every activation, but finite, because −Infinity · 0 in a gradient would be NaN. */
+const MAX_POOL_PADDING = -3e38;
 
 /**
- * tfjs's convolution and pooling kernels with numeric padding: a pad, then the same kernel with VALID. tfjs-node's own refuse
- * it (pooling, gradients) or use TensorFlow's EXPLICIT, which has no fast path on CPUs. Other padding goes to its kernels.
+ * Makes tfjs's convolution and pooling kernels accept numeric padding, by padding first and then running the kernel
+ * with VALID. tfjs-node's own kernels either reject it (pooling and gradients) or use TensorFlow's EXPLICIT padding,
+ * which is slow on CPUs.
  */
 export function explicitPaddingKernels(backendName: string): void {
   const replace = (kernelName: string, wrapped: (original: tf.KernelFunc) => Kernel): void => {
@@ -20,7 +21,7 @@ export function explicitPaddingKernels(backendName: string): void {
     tf.registerKernel({
       kernelName,
       backendName,
-      kernelFunc: (call) => (hasCells(call.attrs) ? explicit(call) : kernelFunc(call)),
+      kernelFunc: (call) => (hasNumericPadding(call.attrs) ? explicit(call) : kernelFunc(call)),
     });
   };
   const valid = (
@@ -43,7 +44,7 @@ export function explicitPaddingKernels(backendName: string): void {
     const shape = attributes['inputShape'] as number[];
     const { padding, paddedShape } = convolution(shape, (filter as tf.TensorInfo).shape, attributes);
     const inputs = { dy: dy as tf.TensorInfo, filter: filter as tf.TensorInfo };
-    return inner(valid(original, inputs, { ...attributes, inputShape: paddedShape }, backend), padding, shape);
+    return removePadding(valid(original, inputs, { ...attributes, inputShape: paddedShape }, backend), padding, shape);
   });
   replace(tf.Conv2DBackpropFilter, (original) => ({ x, dy }, attributes, backend) => {
     const info = convolution((x as tf.TensorInfo).shape, attributes['filterShape'] as number[], attributes);
@@ -51,39 +52,39 @@ export function explicitPaddingKernels(backendName: string): void {
   });
   replace(tf.MaxPool, (original) => ({ x }, attributes, backend) => {
     const { padding } = pooling((x as tf.TensorInfo).shape, attributes);
-    return valid(original, { x: tf.pad(x as tf.Tensor, padding, NEVER_WINS) }, attributes, backend);
+    return valid(original, { x: tf.pad(x as tf.Tensor, padding, MAX_POOL_PADDING) }, attributes, backend);
   });
   replace(tf.MaxPoolGrad, (original) => ({ dy, input, output }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
     const { padding } = pooling(shape, attributes);
     const inputs = {
       dy: dy as tf.TensorInfo,
-      input: tf.pad(input as tf.Tensor, padding, NEVER_WINS),
+      input: tf.pad(input as tf.Tensor, padding, MAX_POOL_PADDING),
       output: output as tf.TensorInfo,
     };
-    return inner(valid(original, inputs, attributes, backend), padding, shape);
+    return removePadding(valid(original, inputs, attributes, backend), padding, shape);
   });
-  // tfjs's average is over the cells inside the image only.
+  // tfjs leaves the padding out of the average, like PyTorch's `count_include_pad=False`.
   replace(tf.AvgPool, (original) => ({ x }, attributes, backend) => {
     const { shape } = x as tf.TensorInfo;
     const { padding } = pooling(shape, attributes);
     const average = valid(original, { x: tf.pad(x as tf.Tensor, padding) }, attributes, backend);
     return tf.div(
       average,
-      shareInside(shape, padding, (ones) => valid(original, { x: ones }, attributes, backend)),
+      fractionInside(shape, padding, (ones) => valid(original, { x: ones }, attributes, backend)),
     );
   });
   replace(tf.AvgPoolGrad, (original) => ({ dy, input }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
     const { padding } = pooling(shape, attributes);
     const pool = tf.getKernel(tf.AvgPool, backendName).kernelFunc;
-    const share = shareInside(shape, padding, (ones) => valid(pool, { x: ones }, attributes, backend));
-    const inputs = { dy: tf.div(dy as tf.Tensor, share), input: tf.pad(input as tf.Tensor, padding) };
-    return inner(valid(original, inputs, attributes, backend), padding, shape);
+    const fraction = fractionInside(shape, padding, (ones) => valid(pool, { x: ones }, attributes, backend));
+    const inputs = { dy: tf.div(dy as tf.Tensor, fraction), input: tf.pad(input as tf.Tensor, padding) };
+    return removePadding(valid(original, inputs, attributes, backend), padding, shape);
   });
 }
 
-function hasCells(attributes: tf.NamedAttrMap | undefined): boolean {
+function hasNumericPadding(attributes: tf.NamedAttrMap | undefined): boolean {
   const pad = attributes?.['pad'];
   const isChannelsLast = ((attributes?.['dataFormat'] as string | undefined) ?? 'NHWC') === 'NHWC';
   return isChannelsLast && (typeof pad === 'number' || Array.isArray(pad));
@@ -124,12 +125,12 @@ function pooling(inputShape: readonly number[], attributes: tf.NamedAttrMap): Pa
 
 function paddedBy(
   shape: readonly number[],
-  cells: { top: number; bottom: number; left: number; right: number },
+  amounts: { top: number; bottom: number; left: number; right: number },
 ): Padded {
   const padding: Padding = [
     [0, 0],
-    [cells.top, cells.bottom],
-    [cells.left, cells.right],
+    [amounts.top, amounts.bottom],
+    [amounts.left, amounts.right],
     [0, 0],
   ];
   return {
@@ -138,8 +139,7 @@ function paddedBy(
   };
 }
 
-/** Without the padding. */
-function inner(padded: tf.Tensor, padding: Padding, shape: number[]): tf.Tensor {
+function removePadding(padded: tf.Tensor, padding: Padding, shape: number[]): tf.Tensor {
   return tf.slice(
     padded,
     padding.map(([before]) => before),
@@ -147,8 +147,12 @@ function inner(padded: tf.Tensor, padding: Padding, shape: number[]): tf.Tensor 
   );
 }
 
-/** The share of each window that lies inside the image. */
-function shareInside(shape: readonly number[], padding: Padding, average: (ones: tf.Tensor) => tf.Tensor): tf.Tensor {
+/** Returns the fraction of each pooling window that lies inside the image. */
+function fractionInside(
+  shape: readonly number[],
+  padding: Padding,
+  average: (ones: tf.Tensor) => tf.Tensor,
+): tf.Tensor {
   const [, height = 0, width = 0] = shape;
   return average(tf.pad(tf.ones([1, height, width, 1]), padding));
 }

@@ -2,7 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { KernelBackend } from '../backend/backend-contract.ts';
 import { DT } from '../dtypes.ts';
 
-/** A kernel of the backend `tensorflow`. What it makes on the way is disposed; its results stay. */
+/** A kernel of the backend `tensorflow`. `kernelFunction` wraps it for tfjs, and disposes its intermediate tensors. */
 export type Kernel = (
   inputs: tf.NamedTensorInfoMap,
   attributes: tf.NamedAttrMap,
@@ -14,7 +14,7 @@ export function kernelFunction(kernel: Kernel): tf.KernelFunc {
     tf.tidy(() => kernel(inputs, attrs ?? {}, backend as unknown as KernelBackend));
 }
 
-/** TensorFlow's number of a tfjs type. */
+/** Returns TensorFlow's number for a tfjs type. */
 export function backendType(dtype: string): number {
   const types: Record<string, number> = {
     float32: DT.FLOAT,

@@ -1,19 +1,28 @@
 import { registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { BACKEND_NAME, type TfjsBackend } from '../backend/backend-contract.ts';
-import { boolAttribute, intAttribute, stringAttribute, typeAttribute } from '../compile/graph.ts';
+import {
+  boolAttribute,
+  type GraphNode,
+  intAttribute,
+  operationOf,
+  stringAttribute,
+  typeAttribute,
+} from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
 import { batchNormKernels } from './batch-norm.ts';
 import { bitHashKernel } from './bit-hash.ts';
 import { collectiveKernels } from './collectives.ts';
 import { explicitPaddingKernels } from './explicit-padding.ts';
-import type { Runtime } from '../runtime.ts';
+import { gpusOf, type Runtime } from '../runtime.ts';
 import { backendType, type Kernel, kernelFunction } from './kernel.ts';
-import { secondsUntilKernel } from './seconds-until.ts';
 import { stridedPointwiseKernels } from './strided-pointwise.ts';
 import { winogradKernels } from './winograd.ts';
 
-/** Registers TensorFlow's fast kernels for the ops of @circlet/ops, and traceable ones where tfjs-node's read values. */
+/**
+ * Registers TensorFlow's fast kernels for the ops of @circlet/ops, and replaces those of tfjs-node's kernels that
+ * cannot be traced.
+ */
 export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   const kernels: Record<string, Kernel> = {
     ...batchNormKernels,
@@ -35,13 +44,13 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
     tf.registerKernel({ kernelName, backendName: BACKEND_NAME, kernelFunc: kernelFunction(kernel) });
   }
   for (const [kernelName, kernel] of Object.entries({ GatherV2: gather, UnsortedSegmentSum: unsortedSegmentSum })) {
-    const checking = tf.getKernel(kernelName, BACKEND_NAME).kernelFunc;
-    const traceable = kernelFunction(kernel);
+    const eagerKernel = tf.getKernel(kernelName, BACKEND_NAME).kernelFunc;
+    const tracedKernel = kernelFunction(kernel);
     tf.unregisterKernel(kernelName, BACKEND_NAME);
     tf.registerKernel({
       kernelName,
       backendName: BACKEND_NAME,
-      kernelFunc: (call) => (tfjs.activeProgram() === undefined ? checking(call) : traceable(call)),
+      kernelFunc: (call) => (tfjs.activeProgram() === undefined ? eagerKernel(call) : tracedKernel(call)),
     });
   }
   stridedPointwiseKernels(BACKEND_NAME);
@@ -50,6 +59,22 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   registerMissingGradients();
 }
 
+/** Implements `secondsUntil` of @circlet/ops as the difference of two timestamps in the graph. The first one has no dependencies. */
+function secondsUntilKernel(runtime: Runtime, tfjs: TfjsBackend): Kernel {
+  return ({ x }, _attributes, backend) => {
+    const trace = tfjs.activeProgram()?.trace;
+    // TensorFlow reads this variable itself, and then refuses to run Timestamp.
+    const isDeterministic = /^(1|true)$/i.test(process.env['TF_DETERMINISTIC_OPS'] ?? '');
+    if (trace === undefined || gpusOf(runtime).length > 0 || isDeterministic) return tf.scalar(NaN);
+    const { graph } = trace;
+    const [id] = backend.getInputTensorIds([x as tf.TensorInfo]);
+    const [begin] = graph.add('Timestamp', [], [], 1);
+    const [end] = graph.add('Timestamp', [], [], 1, [operationOf(trace.node(id as number))]);
+    // The subtraction needs float64, because float32 resolves the time since 1970 only to minutes.
+    const seconds = graph.add1('Sub', [end, begin] as GraphNode[], [typeAttribute('T', DT.DOUBLE)]);
+    return backend.createOutputTensor(trace.register(graph.cast(seconds, DT.FLOAT)));
+  };
+}
 const biasAdd: Kernel = ({ x, bias }, _attributes, backend) =>
   backend.executeSingleOutput('BiasAdd', [typeAttribute('T', DT.FLOAT), stringAttribute('data_format', 'NHWC')], [
     x,
@@ -70,7 +95,7 @@ const matMul: Kernel = ({ a, b }, { transposeA, transposeB }, backend) =>
 const reluGradient: Kernel = ({ dy, y }, _attributes, backend) =>
   backend.executeSingleOutput('ReluGrad', [typeAttribute('T', DT.FLOAT)], [dy, y] as tf.TensorInfo[]);
 
-/** Outputs losses and their gradient, softmax − targets, in one pass. */
+/** Returns the losses and their gradient, softmax − targets, in one pass. */
 const softmaxCrossEntropy: Kernel = ({ logits, targets }, _attributes, backend) =>
   backend.executeMultipleOutputs(
     'SoftmaxCrossEntropyWithLogits',
@@ -79,11 +104,11 @@ const softmaxCrossEntropy: Kernel = ({ logits, targets }, _attributes, backend) 
     2,
   );
 
-/** Without the squares in memory: TensorFlow's op is Σ x² / 2. */
+/** TensorFlow's L2Loss computes Σ x² / 2 without storing the squares. */
 const sumOfSquares: Kernel = ({ x }, _attributes, backend) =>
   tf.mul(backend.executeSingleOutput('L2Loss', [typeAttribute('T', DT.FLOAT)], [x as tf.TensorInfo]), 2);
 
-/** The one-op form: StatelessRandomUniformV2 takes a key of type uint64, which tfjs's tensors cannot have. Same generator. */
+/** StatelessRandomUniformV2 has the same generator, but needs a uint64 key, which tfjs cannot represent. */
 const statelessUniform: Kernel = ({ seed }, attributes, backend) => {
   const shape = tf.tensor1d(attributes['shape'] as number[], 'int32');
   return backend.executeSingleOutput(
@@ -93,7 +118,7 @@ const statelessUniform: Kernel = ({ seed }, attributes, backend) => {
   );
 };
 
-/** TensorFlow 2.21 rounds integers on CPUs to 0. */
+/** TensorFlow 2.21's Round turns every integer into 0 on CPUs, so integers bypass it. */
 const round: Kernel = ({ x }, _attributes, backend) => {
   const input = x as tf.Tensor;
   return input.dtype === 'int32'
@@ -101,7 +126,10 @@ const round: Kernel = ({ x }, _attributes, backend) => {
     : backend.executeSingleOutput('Round', [typeAttribute('T', backendType(input.dtype))], [input]);
 };
 
-/** tfjs-node's own kernel reads the indices to check them; TensorFlow's op checks them itself when it runs. */
+/**
+ * tfjs-node's kernel reads the indices to check them, which a trace cannot do. TensorFlow's op checks them when it
+ * runs.
+ */
 const gather: Kernel = ({ x, indices }, attributes, backend) => {
   const axis = tf.scalar(attributes['axis'] as number, 'int32');
   const input = x as tf.TensorInfo;

@@ -1,38 +1,38 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { kernelFunction } from './kernel.ts';
 
-/** Channels that oneDNN takes at once with AVX-512. */
-const BLOCK = 16;
+/** oneDNN processes this many channels at once with AVX-512. */
+const CHANNEL_BLOCK = 16;
 
 /**
- * The filter's gradient of strided 1 × 1 convolutions with few channels. Where these do not fill its blocks, oneDNN 3.7 writes past the end of its
- * memory, and the process dies in this op or a later one. Such a convolution reads one of stride² pixels: with these taken out first it has a stride
- * of 1, for which all is well.
+ * Works around a bug of oneDNN 3.7 in the filter gradient of a strided 1 × 1 convolution. If the channels do not fill
+ * its blocks, it writes past the end of a buffer, and the process crashes then or later. Such a convolution reads only
+ * one of every stride² pixels, so this kernel selects those pixels first and then uses a stride of 1, which is safe.
  */
 export function stridedPointwiseKernels(backendName: string): void {
   const { kernelFunc } = tf.getKernel(tf.Conv2DBackpropFilter, backendName);
-  const thinned = kernelFunction(({ x, dy }, attributes, backend) => {
+  const subsampledKernel = kernelFunction(({ x, dy }, attributes, backend) => {
     const { shape } = x as tf.Tensor4D;
     const [rows = 1, columns = rows] = [attributes['strides']].flat() as number[];
-    const read = tf.stridedSlice(x as tf.Tensor, [0, 0, 0, 0], shape, [1, rows, columns, 1]);
-    const inputs = { x: read, dy: dy as tf.TensorInfo };
+    const subsampled = tf.stridedSlice(x as tf.Tensor, [0, 0, 0, 0], shape, [1, rows, columns, 1]);
+    const inputs = { x: subsampled, dy: dy as tf.TensorInfo };
     return kernelFunc({ inputs, attrs: { ...attributes, strides: [1, 1] }, backend }) as tf.Tensor;
   });
   tf.unregisterKernel(tf.Conv2DBackpropFilter, backendName);
   tf.registerKernel({
     kernelName: tf.Conv2DBackpropFilter,
     backendName,
-    kernelFunc: (call) => (isUnsound(call.attrs) ? thinned(call) : kernelFunc(call)),
+    kernelFunc: (call) => (triggersOneDnnBug(call.attrs) ? subsampledKernel(call) : kernelFunc(call)),
   });
 }
 
-function isUnsound(attributes: tf.NamedAttrMap = {}): boolean {
+function triggersOneDnnBug(attributes: tf.NamedAttrMap = {}): boolean {
   const { strides, pad, dataFormat } = attributes;
   const [height, width, channels = 0] = attributes['filterShape'] as number[];
   return (
     height === 1 &&
     width === 1 &&
-    channels % BLOCK !== 0 &&
+    channels % CHANNEL_BLOCK !== 0 &&
     [strides].flat().some((stride) => stride !== 1) &&
     typeof pad === 'string' &&
     (dataFormat ?? 'NHWC') === 'NHWC'

@@ -7,135 +7,138 @@ import { DT, numElements } from '../dtypes.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { convolution, filterGradient, type Fused, imageGroups, inputGradient } from '../winograd/convolution.ts';
 
-/** With fewer channels, or maps that fill a small part of a tile, what surrounds the products costs more than they save. */
+/** With fewer channels or smaller feature maps, Winograd's transforms cost more than they save. */
 const MIN_CHANNELS = 64;
 const MIN_SIDE = 3;
 
 type Operands = readonly [tf.Tensor4D, tf.Tensor4D];
 
-/** One of tfjs's kernels for convolutions and their gradients. */
-interface Form {
+/** Describes how a convolution, its input gradient or its filter gradient is computed with Winograd's algorithm. */
+interface ConvolutionKernel {
   readonly operands: readonly [string, string];
   filterShape(operands: Operands, attributes: tf.NamedAttrMap): readonly number[];
   /**
-   * Which operand all transforms wait for. Those of filters, which are there from the start, would be made at once for the whole network;
-   * those of the backward pass would be taken for the forward pass's, and these kept until then.
+   * The operand for which all transforms wait. Without that wait, TensorFlow would transform all filters of the network
+   * at the start, and would keep the forward pass's transforms for the backward pass, both of which cost memory.
    */
   readonly awaited: 0 | 1;
   compute(fused: Fused, operands: Operands): tf.Tensor;
-  /** Those operands for some of the images. */
-  images(operands: Operands, begin: number, size: number): Operands;
-  /** The result for all images from those for some. */
-  joined(results: tf.Tensor[]): tf.Tensor;
+  /** Slices the operands to a range of images. */
+  sliceImages(operands: Operands, begin: number, size: number): Operands;
+  /** Combines the results of the groups of images. */
+  combine(results: tf.Tensor[]): tf.Tensor;
 }
 
-const FORMS: Readonly<Record<string, Form>> = {
+const KERNELS: Readonly<Record<string, ConvolutionKernel>> = {
   [tf.Conv2D]: {
     operands: ['x', 'filter'],
     filterShape: ([, filter]) => filter.shape,
     awaited: 0,
     compute: (fused, [x, filter]) => convolution(fused, x, filter),
-    images: ([x, filter], begin, size) => [imagesOf(x, begin, size), filter],
-    joined: (results) => tf.concat(results),
+    sliceImages: ([x, filter], begin, size) => [imagesOf(x, begin, size), filter],
+    combine: (results) => tf.concat(results),
   },
   [tf.Conv2DBackpropInput]: {
     operands: ['dy', 'filter'],
     filterShape: ([, filter]) => filter.shape,
     awaited: 0,
     compute: (fused, [dy, filter]) => inputGradient(fused, dy, filter),
-    images: ([dy, filter], begin, size) => [imagesOf(dy, begin, size), filter],
-    joined: (results) => tf.concat(results),
+    sliceImages: ([dy, filter], begin, size) => [imagesOf(dy, begin, size), filter],
+    combine: (results) => tf.concat(results),
   },
   [tf.Conv2DBackpropFilter]: {
     operands: ['x', 'dy'],
     filterShape: (_, { filterShape }) => filterShape as number[],
     awaited: 1,
     compute: (fused, [x, dy]) => filterGradient(fused, x, dy),
-    images: ([x, dy], begin, size) => [imagesOf(x, begin, size), imagesOf(dy, begin, size)],
-    joined: (results) => tf.addN(results),
+    sliceImages: ([x, dy], begin, size) => [imagesOf(x, begin, size), imagesOf(dy, begin, size)],
+    combine: (results) => tf.addN(results),
   },
 };
 
-/** Without a copy: TensorFlow's slices of whole images are views. */
+/** A slice along the first axis is a view in TensorFlow, so this copies nothing. */
 function imagesOf(x: tf.Tensor4D, begin: number, size: number): tf.Tensor4D {
   return tf.slice4d(x, [begin, 0, 0, 0], [size, -1, -1, -1]);
 }
 
 /**
- * What the last convolution of a trace gave; the next one waits for it. TensorFlow would run the two gradients of a convolution side by
- * side, and both their tiles would take memory. It costs time: alone, one keeps two cores busy for three quarters of its own.
+ * The result of each trace's latest convolution, for which the next one waits. Otherwise TensorFlow would run a
+ * convolution's two gradients at once, and hold the tiles of both in memory. The wait costs some time, because one
+ * alone keeps two cores only 75% busy.
  */
 const previousResults = new WeakMap<Trace, GraphNode>();
 
 /**
- * In programs for processors, convolutions of 3 × 3 with stride 1 that are computed in float32 go Winograd's way
- * (docs/design-notes.md#winograd-convolutions). Outside of programs they stay direct: the reference that tests compare with.
+ * Makes CPU graphs compute float32 3 × 3 convolutions of stride 1 with Winograd's algorithm
+ * (docs/design-notes.md#winograd-convolutions). Eager convolutions stay direct, and are the reference in tests.
  */
 export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   if (gpusOf(runtime).length > 0) return;
   const functions = new FusedFunctions(runtime, tfjs);
-  for (const [kernelName, form] of Object.entries(FORMS)) {
+  for (const [kernelName, kernel] of Object.entries(KERNELS)) {
     const { kernelFunc: direct } = tf.getKernel(kernelName, BACKEND_NAME);
     tf.unregisterKernel(kernelName, BACKEND_NAME);
     tf.registerKernel({
       kernelName,
       backendName: BACKEND_NAME,
-      kernelFunc: (call) => inTiles(tfjs, functions, form, call, direct) ?? direct(call),
+      kernelFunc: (call) => winogradConvolution(tfjs, functions, kernel, call, direct) ?? direct(call),
     });
   }
 }
 
 /** Returns null where Winograd's algorithm does not suit the convolution. */
-function inTiles(
+function winogradConvolution(
   tfjs: TfjsBackend,
   functions: FusedFunctions,
-  form: Form,
+  kernel: ConvolutionKernel,
   { inputs, attrs = {} }: Parameters<tf.KernelFunc>[0],
   direct: tf.KernelFunc,
 ): tf.Tensor | null {
   const trace = tfjs.activeProgram()?.trace;
-  const given = form.operands.map((name) => inputs[name]) as unknown as Operands;
-  const filterShape = form.filterShape(given, attrs);
-  if (trace === undefined || !isSuitable(given[0].shape, filterShape, attrs)) return null;
+  const tensorOperands = kernel.operands.map((name) => inputs[name]) as unknown as Operands;
+  const filterShape = kernel.filterShape(tensorOperands, attrs);
+  if (trace === undefined || !isSuitable(tensorOperands[0].shape, filterShape, attrs)) return null;
   const { backend } = tfjs;
   const nodesOf = (tensors: readonly tf.Tensor[]) => backend.getInputTensorIds(tensors).map((id) => trace.node(id));
-  const nodes = trace.operands('Conv2D', nodesOf(given));
+  const nodes = trace.operands('Conv2D', nodesOf(tensorOperands));
   if (nodes.some(({ dtype }) => dtype !== DT.FLOAT)) return null;
   const tensorOf = (node: GraphNode) => backend.createOutputTensor(trace.register(node));
   const nodeOf = (tensor: tf.Tensor) => nodesOf([tensor])[0] as GraphNode;
-  const awaited = nodes[form.awaited] as GraphNode;
-  const [images, height, width] = given[0].shape;
+  const awaited = nodes[kernel.awaited] as GraphNode;
+  const [images, height, width] = tensorOperands[0].shape;
   const [, , channels = 0, outputs = 0] = filterShape;
   const size = [images, height, width, channels, outputs] as const;
   const key = size.join('x');
-  const hasGradients = form !== FORMS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
+  const hasGradients = kernel !== KERNELS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
   trace.tileableConvolutions.set(key, { size, hasGradients });
-  // It takes the same groups of images as the tiled form, so that the graph's cancellation points stay where they are.
-  const oneDirect = ([first, second]: Operands): tf.Tensor =>
+  // The direct algorithm uses the same groups of images as Winograd's, so that the graph's cancellation points stay
+  // where they are.
+  const computeDirect = ([first, second]: Operands): tf.Tensor =>
     direct({
-      inputs: { [form.operands[0]]: first, [form.operands[1]]: second },
+      inputs: { [kernel.operands[0]]: first, [kernel.operands[1]]: second },
       attrs: { ...attrs, inputShape: [first.shape[0], height, width, channels] },
       backend,
     }) as tf.Tensor;
-  const oneTiled = (operands: Operands): tf.Tensor => {
+  const computeWinograd = (operands: Operands): tf.Tensor => {
     const previous = previousResults.get(trace);
     const fused: Fused = (name, x, body) => {
       const compiled = functions.get(name, x.shape, body);
       return tensorOf(trace.callFused(compiled, nodeOf(x), awaited, previous && [previous]));
     };
-    const result = form.compute(fused, operands);
+    const result = kernel.compute(fused, operands);
     previousResults.set(trace, nodeOf(result));
     return result;
   };
-  const one = trace.directConvolutions.has(key) ? oneDirect : oneTiled;
+  const computeGroup = trace.directConvolutions.has(key) ? computeDirect : computeWinograd;
   const compute = (): tf.Tensor => {
     const operands = nodes.map(tensorOf) as unknown as Operands;
-    const groups = imageGroups(given[0].shape, filterShape);
-    if (groups.length === 1) return one(operands);
-    return form.joined(groups.map(([begin, count]) => one(form.images(operands, begin, count))));
+    const groups = imageGroups(tensorOperands[0].shape, filterShape);
+    if (groups.length === 1) return computeGroup(operands);
+    return kernel.combine(groups.map(([begin, count]) => computeGroup(kernel.sliceImages(operands, begin, count))));
   };
-  // Of a direct convolution, so that programs can be compared.
-  const flops = (2 * numElements(given[0].shape) * numElements(filterShape)) / (given[0].shape[3] ?? 1);
+  // The count is that of a direct convolution, so that it does not depend on the algorithm.
+  const flops =
+    (2 * numElements(tensorOperands[0].shape) * numElements(filterShape)) / (tensorOperands[0].shape[3] ?? 1);
   return tf.tidy(() => trace.countedAs(flops, () => trace.fp32Scope(compute)));
 }
 

@@ -46,8 +46,8 @@ function modeOf({ options }: Runtime): string {
 
 /** Hosts may share a cache, so each CPU model, thread count and version of TensorFlow has a folder of its own. */
 function choicesFolder(runtime: Runtime): string {
-  const facts = [...arithmeticOf(runtime), runtime.options.intraOpThreads || availableParallelism()];
-  const hash = createHash('sha256').update(facts.join('\n')).digest('hex').slice(0, 12);
+  const properties = [...arithmeticOf(runtime), runtime.options.intraOpThreads || availableParallelism()];
+  const hash = createHash('sha256').update(properties.join('\n')).digest('hex').slice(0, 12);
   return join(cacheDirectory(), 'tensorflow', `convolutions-${hash}`);
 }
 

@@ -1,12 +1,15 @@
-/** The matrices of F(M, 3): M outputs of a filter of 3 from M + 2 products, y = A ((G g) ⊙ (B d)). */
+/**
+ * The matrices of Winograd's algorithm F(M, 3), which computes M outputs of a 3-tap filter g from M + 2 products: y = A
+ * ((G g) ⊙ (B d)).
+ */
 export interface MinimalFiltering {
-  /** M: outputs of a tile along one axis. */
+  /** M, the number of a tile's outputs along one axis. */
   readonly tile: number;
-  /** B, [M + 2, M + 2]: of the M + 2 inputs that a tile sees. */
+  /** B, [M + 2, M + 2], transforms a tile's inputs d. */
   readonly input: Matrix;
-  /** G, [M + 2, 3] */
+  /** G, [M + 2, 3], transforms the filter. */
   readonly filter: Matrix;
-  /** A, [M, M + 2] */
+  /** A, [M, M + 2], turns the products into outputs. */
   readonly output: Matrix;
 }
 
@@ -15,11 +18,11 @@ export type Matrix = readonly (readonly number[])[];
 const FILTER_SIZE = 3;
 
 /**
- * Toom and Cook's construction (Winograd, "Arithmetic Complexity of Computations", 1980; Lavin and Gray, "Fast Algorithms for
- * Convolutional Neural Networks", CVPR 2016): tile and filter are polynomials, multiplied by their values at the given points and at
- * infinity.
+ * Builds the matrices by the Toom–Cook construction (Winograd, "Arithmetic Complexity of Computations", 1980; Lavin and
+ * Gray, "Fast Algorithms for Convolutional Neural Networks", CVPR 2016). It treats the tile and the filter as
+ * polynomials, and multiplies their values at the given points and at infinity.
  *
- * @param points M + 1 different numbers; how exact the result is depends on them
+ * @param points - M + 1 distinct numbers. They decide the rounding error.
  */
 export function minimalFiltering(points: readonly number[]): MinimalFiltering {
   const tile = points.length + 2 - FILTER_SIZE;
@@ -28,7 +31,7 @@ export function minimalFiltering(points: readonly number[]): MinimalFiltering {
   const atInfinity = (count: number) => Array.from({ length: count }, (_, power) => (power === count - 1 ? 1 : 0));
   return {
     tile,
-    input: [...points.map((_, index) => [...withRoots(others(index)), 0]), withRoots(points)],
+    input: [...points.map((_, index) => [...polynomialWithRoots(others(index)), 0]), polynomialWithRoots(points)],
     filter: [
       ...points.map((point, index) => {
         const scale = others(index).reduce((product, other) => product * (point - other), 1);
@@ -44,8 +47,8 @@ export function transposed(matrix: Matrix): Matrix {
   return (matrix[0] ?? []).map((_, column) => matrix.map((row) => row[column] as number));
 }
 
-/** Coefficients of Π (x − root), the constant first. */
-function withRoots(roots: readonly number[]): number[] {
+/** Returns the coefficients of Π (x − root), with the constant term first. */
+function polynomialWithRoots(roots: readonly number[]): number[] {
   return roots.reduce<number[]>(
     (polynomial, root) =>
       [...polynomial, 0].map((_, power) => (polynomial[power - 1] ?? 0) - root * (polynomial[power] ?? 0)),

@@ -2,14 +2,15 @@ import * as tf from '@tensorflow/tfjs-core';
 import { type Matrix, type MinimalFiltering, transposed } from './cook-toom.ts';
 
 /**
- * What surrounds the products of a Winograd convolution, each for one axis of a map or filter: height and width are transformed one
- * after the other by the same function, the other axes side by side. Compiled as one loop, each is one pass over memory.
+ * The transforms before and after the matrix products of a Winograd convolution. Each handles one axis, and is applied
+ * to the height and then to the width. XLA compiles each into one pass over memory.
  *
- * Letters of shapes: M outputs of a tile, N = M + 2, T tiles along the axis, X and L what lies outside of it, Y inside.
+ * Shapes: M = outputs of a tile, N = M + 2, T = tiles along the axis, X and L = the axes before it, Y = the axes after
+ * it.
  */
 
-/** Σ_k matrix[:, k] · parts[k], along an axis on which each part has size 1. */
-function combined(matrix: Matrix, parts: readonly tf.Tensor[], axis: number): tf.Tensor {
+/** Returns Σ_k matrix[:, k] · parts[k], laid out along an axis on which each part has size 1. */
+function linearCombination(matrix: Matrix, parts: readonly tf.Tensor[], axis: number): tf.Tensor {
   const rank = parts[0]?.rank ?? 0;
   const shape = Array.from({ length: rank }, (_, other) => (other === axis ? matrix.length : 1));
   const column = (k: number) =>
@@ -20,7 +21,7 @@ function combined(matrix: Matrix, parts: readonly tf.Tensor[], axis: number): tf
   return parts.map((part, k) => tf.mul(part, column(k))).reduce((sum, term) => tf.add(sum, term));
 }
 
-/** Slices of size 1 along axis 1. */
+/** Splits a tensor into slices of size 1 along axis 1. */
 function slices(x: tf.Tensor): tf.Tensor[] {
   const size = x.shape.map((length, axis) => (axis === 1 ? 1 : length));
   return Array.from({ length: x.shape[1] ?? 0 }, (_, index) =>
@@ -32,17 +33,16 @@ function slices(x: tf.Tensor): tf.Tensor[] {
   );
 }
 
-/**
- * Of filters, [X, 3, Y] → [X, N, Y]; with the transposed matrix, of their gradients, [X, N, Y] → [X, 3, Y].
- */
+/** Transforms filters, [X, 3, Y] → [X, N, Y]. With the transposed matrix it transforms their gradients, [X, N, Y] → [X, 3, Y]. */
 export function alongAxis(matrix: Matrix, x_XKY: tf.Tensor): tf.Tensor {
-  return combined(matrix, slices(x_XKY), 1);
+  return linearCombination(matrix, slices(x_XKY), 1);
 }
 
 /**
- * Of maps. Tiles overlap by two cells: cell k of a tile is cell k of its block, or, from M on, of the block after it.
+ * Transforms feature maps that are cut into blocks of M cells. A tile has the M cells of its block and the first two of
+ * the next one.
  *
- * @param blocks [X, 1, L, T + 1, M·Y]
+ * @param blocks - [X, 1, L, T + 1, M·Y]
  * @returns [X, N, L, T, Y]
  */
 export function inputAxis({ tile, input }: MinimalFiltering, blocks: tf.Tensor): tf.Tensor {
@@ -51,14 +51,14 @@ export function inputAxis({ tile, input }: MinimalFiltering, blocks: tf.Tensor):
   const cells = input.map((_, k) =>
     tf.slice(blocks, [0, 0, 0, k < tile ? 0 : 1, (k % tile) * inner], [outer, 1, lines, numBlocks - 1, inner]),
   );
-  return combined(input, cells, 1);
+  return linearCombination(input, cells, 1);
 }
 
 /**
- * Of gradients for maps: the transpose of {@link inputAxis}, without the cells that were added around the map.
+ * Computes the gradient of feature maps. It is the transpose of {@link inputAxis}, with the padding removed.
  *
- * @param x [X, N, L, T, Y]
- * @param size cells of the map along this axis, one after the first of the first tile
+ * @param x - [X, N, L, T, Y]
+ * @param size - The map's length along this axis. The map starts at the second cell of the first tile.
  * @returns [X, L, size, Y]
  */
 export function inputGradientAxis({ tile, input }: MinimalFiltering, x: tf.Tensor, size: number): tf.Tensor {
@@ -66,21 +66,21 @@ export function inputGradientAxis({ tile, input }: MinimalFiltering, x: tf.Tenso
   const parts = slices(x).map((part) => tf.reshape(part, [outer, lines, tiles, 1, inner]));
   const cells = transposed(input);
   const none: [number, number] = [0, 0];
-  const own = tf.pad(combined(cells.slice(0, tile), parts, 3), [none, none, [0, 1], none, none]);
-  const ofNextBlock = tf.pad(combined(cells.slice(tile), parts, 3), [none, none, [1, 0], [0, tile - 2], none]);
-  const blocks = tf.reshape(tf.add(own, ofNextBlock), [outer, lines, (tiles + 1) * tile, inner]);
+  const ofThisBlock = tf.pad(linearCombination(cells.slice(0, tile), parts, 3), [none, none, [0, 1], none, none]);
+  const ofNextBlock = tf.pad(linearCombination(cells.slice(tile), parts, 3), [none, none, [1, 0], [0, tile - 2], none]);
+  const blocks = tf.reshape(tf.add(ofThisBlock, ofNextBlock), [outer, lines, (tiles + 1) * tile, inner]);
   return tf.slice(blocks, [0, 0, 1, 0], [outer, lines, size, inner]);
 }
 
 /**
- * Of sums of products.
+ * Turns the summed products into outputs.
  *
- * @param x [X, N, L, Y]
+ * @param x - [X, N, L, Y]
  * @returns [X, L, M, Y]
  */
 export function outputAxis({ output }: MinimalFiltering, x: tf.Tensor): tf.Tensor {
   const [outer = 0, , lines = 0, inner = 0] = x.shape;
-  return combined(
+  return linearCombination(
     output,
     slices(x).map((part) => tf.reshape(part, [outer, lines, 1, inner])),
     2,
@@ -88,9 +88,9 @@ export function outputAxis({ output }: MinimalFiltering, x: tf.Tensor): tf.Tenso
 }
 
 /**
- * Of gradients for outputs: the transpose of {@link outputAxis}.
+ * Transforms the gradient of the outputs. It is the transpose of {@link outputAxis}.
  *
- * @param blocks [X, 1, L, M·Y]
+ * @param blocks - [X, 1, L, M·Y]
  * @returns [X, N, L, Y]
  */
 export function outputGradientAxis({ tile, output }: MinimalFiltering, blocks: tf.Tensor): tf.Tensor {
@@ -99,5 +99,5 @@ export function outputGradientAxis({ tile, output }: MinimalFiltering, blocks: t
   const cells = Array.from({ length: tile }, (_, cell) =>
     tf.slice(blocks, [0, 0, 0, cell * inner], [outer, 1, lines, inner]),
   );
-  return combined(transposed(output), cells, 1);
+  return linearCombination(transposed(output), cells, 1);
 }

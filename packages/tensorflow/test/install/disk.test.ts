@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { bytesIn } from '../../src/install/disk.ts';
 
-it('adds up the files of a folder at every depth; a folder that pip has removed meanwhile holds nothing', () => {
+it('sums file sizes recursively, and counts a removed folder as empty', () => {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-test-'));
   mkdirSync(join(folder, 'a/b'), { recursive: true });
   writeFileSync(join(folder, 'one'), 'x'.repeat(10));

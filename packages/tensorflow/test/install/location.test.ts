@@ -38,11 +38,11 @@ function putInstallation(flavour: 'cpu' | 'gpu'): string {
   return libraryDirectory(installation);
 }
 
-it('says how to install what is not there', () => {
+it('explains how to install a missing TensorFlow', () => {
   expect(() => locateRuntime(cache)).toThrow(failure('CIRCLET_TENSORFLOW_MISSING', cache, 'circlet install'));
 });
 
-it('takes no unfinished installation', () => {
+it('ignores an incomplete installation', () => {
   putLibraries(libraryDirectory(installDirectory('cpu', cache)));
   expect(() => locateRuntime(cache)).toThrow(failure('CIRCLET_TENSORFLOW_MISSING', TENSORFLOW_VERSION, cache));
 });
@@ -60,7 +60,7 @@ it('prefers, in this order, the environment, the folder chosen, the GPU installa
   expect(locateRuntime(cache)).toEqual({ directory: named, source: 'named' });
 });
 
-it('keeps to the flavour chosen, also where the other one is installed', () => {
+it('uses the chosen build even if the other one is installed', () => {
   const cpu = putInstallation('cpu');
   writeChoice({ flavour: 'gpu' }, cache);
   expect(() => locateRuntime(cache)).toThrow(failure('CIRCLET_TENSORFLOW_MISSING', TENSORFLOW_VERSION, cache));
@@ -75,7 +75,7 @@ it('remembers a folder by its absolute path: other clones have another working d
   expect(readChoice(cache)).toEqual({ directory: chosen });
 });
 
-it('chooses no folder without libraries, and says what to do when a chosen one has lost them', () => {
+it('rejects a folder without libraries, and gives a remedy when the chosen folder loses them', () => {
   expect(() => writeChoice({ directory: join(cache, 'empty') }, cache)).toThrow(
     failure('CIRCLET_TENSORFLOW_MISSING', join(cache, 'empty'), 'libtensorflow_cc'),
   );

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
 import { TENSORFLOW_VERSION } from '../../src/install/location.ts';
-import { chooseWheel } from '../../src/install/platform.ts';
-import { probeMachine } from '../../src/install/probe.ts';
+import { chooseWheel, probeMachine } from '../../src/install/platform.ts';
 import { tensorflowWheel, writeWheels } from '../support/fake-wheels.ts';
 import { program, type Program } from '../support/program.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { failure } from '../../../../vitest.matchers.ts';
-import { announcedBytes, explain, findPython } from '../../src/install/pip.ts';
+import { announcedBytes, explainPipFailure, findPython } from '../../src/install/pip.ts';
 
 describe('findPython', () => {
   let folder: string;
@@ -22,18 +22,18 @@ describe('findPython', () => {
   const newPip = 'echo pip 23.2.1';
   const env = () => ({ PATH: [folder].join(delimiter) });
 
-  it('takes python3', async () => {
+  it('prefers python3', async () => {
     command('python3', newPip);
     expect(await findPython(env())).toBe('python3');
   });
 
-  it('takes python where python3 has no pip', async () => {
+  it('falls back to python when python3 has no pip', async () => {
     command('python3', noPip);
     command('python', newPip);
     expect(await findPython(env())).toBe('python');
   });
 
-  it('takes python where the pip of python3 is too old, else says so', async () => {
+  it("falls back to python when python3's pip is too old, or else reports the old pip", async () => {
     command('python3', 'echo pip 20.0.2');
     await expect(findPython(env())).rejects.toThrow(
       failure('CIRCLET_TENSORFLOW_INSTALL', '20.3', '20.0.2', 'python3 -m pip install'),
@@ -42,7 +42,7 @@ describe('findPython', () => {
     expect(await findPython(env())).toBe('python');
   });
 
-  it('takes the one in PYTHON and no other', async () => {
+  it('uses only the Python that PYTHON names', async () => {
     command('python3', newPip);
     const named = command('mine', newPip);
     expect(await findPython({ ...env(), PYTHON: named })).toBe(named);
@@ -51,20 +51,20 @@ describe('findPython', () => {
     );
   });
 
-  it('says that there is no Python', async () => {
+  it('reports a missing Python', async () => {
     await expect(findPython(env())).rejects.toThrow(
       failure('CIRCLET_TENSORFLOW_INSTALL', 'python3', 'python', 'PYTHON'),
     );
   });
 
-  it('says that Python 2 is none', async () => {
+  it('rejects Python 2', async () => {
     command('python', 'echo pip 19.0; exit 1');
     await expect(findPython(env())).rejects.toThrow(
       failure('CIRCLET_TENSORFLOW_INSTALL', 'python3', 'python', 'PYTHON'),
     );
   });
 
-  it('says that Python has no pip, and how to get it', async () => {
+  it('reports a missing pip, and how to install it', async () => {
     command('python3', noPip);
     await expect(findPython(env())).rejects.toThrow(failure('CIRCLET_TENSORFLOW_INSTALL', 'python3 -m ensurepip'));
   });
@@ -78,7 +78,7 @@ describe('announcedBytes', () => {
   ])('reads %j', (output, bytes) => expect(announcedBytes(output)).toBe(bytes));
 });
 
-describe('explain', () => {
+describe('explainPipFailure', () => {
   it.each([
     [
       'ERROR: Could not install packages due to an OSError: [Errno 28] No space left on device',
@@ -121,6 +121,6 @@ describe('explain', () => {
       failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'unknown' }, 'RuntimeError: surprise'),
     ],
   ])('explains %j', (output, expected) => {
-    expect(explain('tensorflow-cpu==2.21.0', output)).toEqual(expected);
+    expect(explainPipFailure('tensorflow-cpu==2.21.0', output)).toEqual(expected);
   });
 });

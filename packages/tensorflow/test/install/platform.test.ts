@@ -48,7 +48,7 @@ describe('chooseWheel', () => {
 });
 
 describe('withFlavour', () => {
-  it('is what the user wants, with or without a driver', () => {
+  it('selects the requested build, with or without a driver', () => {
     expect(chooseWheel(withFlavour(linux, 'gpu')).flavour).toBe('gpu');
     expect(chooseWheel(withFlavour({ ...linux, nvidiaDriver: true }, 'cpu')).name).toBe('tensorflow-cpu');
     expect(withFlavour(linux, undefined)).toBe(linux);

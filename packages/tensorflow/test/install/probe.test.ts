@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { arch, platform } from 'node:os';
 import { expect, it } from 'vitest';
-import { probeMachine } from '../../src/install/probe.ts';
+import { probeMachine } from '../../src/install/platform.ts';
 
-it('says which platform and processor this is', () => {
+it("reports this machine's platform and architecture", () => {
   expect(probeMachine()).toMatchObject({ platform: platform(), arch: arch() });
 });
 

@@ -42,13 +42,13 @@ describe('unpackWheel', () => {
     expect(existsSync('/outside')).toBe(false);
   });
 
-  it('makes a file of what says that it is a link', async () => {
+  it('extracts a symbolic link as a regular file', async () => {
     expect(await unpack(['lib/link'])).toBe(1);
     const entries = readdirSync(join(folder, 'in/files/lib'), { withFileTypes: true });
     expect(entries.map((entry) => entry.isFile())).toEqual([true]);
   });
 
-  it('does not read a RECORD that is larger than one can be', async () => {
+  it('rejects an oversized RECORD without reading it', async () => {
     await expect(unpack(['a'], 40 * 2 ** 20)).rejects.toThrow(
       failure('CIRCLET_TENSORFLOW_INSTALL', 'RECORD', /41,?943,?\d{3}/),
     );
@@ -56,7 +56,7 @@ describe('unpackWheel', () => {
 });
 
 describe('cudaRequirements', () => {
-  it('takes the time that its length needs', () => {
+  it('parses long metadata in linear time', () => {
     const metadata = `Requires-Dist: nvidia-${' '.repeat(1_000_000)}x\nRequires-Dist: nvidia-a>=1 ; extra == "and-cuda"\n`;
     const before = process.cpuUsage();
     expect(cudaRequirements(metadata)).toEqual(['nvidia-a>=1']);

@@ -1,7 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type RunOptions, section } from '../../src/index.ts';
-import { run } from './run.ts';
+import { run, temporaryFolder } from './run.ts';
 import { kernelsOf } from './this-process.ts';
 import type { Overrides } from './trainers.ts';
 
@@ -28,12 +29,16 @@ const ELEMENT_BYTES: Readonly<Record<string, number>> = { BFLOAT16: 2, HALF: 2, 
 /** Runs a step in a process of its own, and reads TensorFlow's log of every op's outputs and every allocation. */
 export async function measureStep(settings: StepSettings, options: RunOptions = {}): Promise<StepMeasurement> {
   const program = join(import.meta.dirname, 'measured-step.mjs');
-  const { exitCode, stderr, logs } = await run([process.execPath, program, JSON.stringify(settings)], {
+  // TensorFlow drops log lines when a pipe is full, so the log goes to a file.
+  const file = join(temporaryFolder(), 'stderr');
+  const command = [process.execPath, program, JSON.stringify(settings)];
+  const { exitCode, logs } = await run(['sh', '-c', 'exec "$@" 2>"$0"', file, ...command], {
     ...options,
     timing: true,
     env: { TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'log_memory=2,bfc_allocator=3', ...options.env },
   });
-  expect(exitCode, stderr.slice(-3000)).toBe(0);
+  const stderr = readFileSync(file, 'utf8');
+  expect(exitCode, stderr.replaceAll(/^I\d{4} .*\n/gm, '')).toBe(0);
   let [usedBytes, peakBytes, writtenBytes] = [0, 0, 0];
   for (const line of stderr.split('\n')) {
     if (line === 'MEASURED') [peakBytes, writtenBytes] = [0, 0];

@@ -13,6 +13,7 @@ const group = {
   rank: 0,
   size: worldSize,
   allReduce: async () => undefined,
+  allReduceTree: async () => undefined,
   allGather: async (local, counts) => new local.constructor(counts.reduce((sum, count) => sum + count)),
 };
 const length = { totalSteps: 100, stepsPerEpoch: 100 };

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { isWholeMessage, keepCompiledLoops } from '../src/loop-cache.ts';
+import { isCompleteMessage, enableXlaCache } from '../src/xla-cache.ts';
 import { type Outcome, program, type Program } from './support/program.ts';
 
 let folder: string;
@@ -12,25 +12,25 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe('the flag for XLA', () => {
+describe('the cache folder in TF_XLA_FLAGS', () => {
   const flags = (value: string, cache: string) => {
     vi.stubEnv('TF_XLA_FLAGS', value);
-    keepCompiledLoops('2.21.0', cache);
+    enableXlaCache('2.21.0', cache);
     return process.env['TF_XLA_FLAGS'];
   };
 
-  it('is added to what the user has set', () => {
+  it("is appended to the user's flags", () => {
     expect(flags('--tf_xla_clustering_debug', folder)).toMatch(
       /^--tf_xla_clustering_debug \S+device_types=CPU --tf_xla_persistent_cache_directory=\S+\/loops-2\.21\.0-\S+$/,
     );
   });
 
-  it('stands where the user has named a folder', () => {
+  it('is left alone if the user has set it', () => {
     const own = '--tf_xla_persistent_cache_directory=/somewhere';
     expect(flags(own, folder)).toBe(own);
   });
 
-  it('is left out where nothing can be written, or the name has a blank', () => {
+  it('is omitted if the folder is not writable or its name has a space', () => {
     const file = join(folder, 'file');
     writeFileSync(file, '');
     expect(flags('', file)).toBe('');
@@ -38,7 +38,7 @@ describe('the flag for XLA', () => {
   });
 });
 
-describe('compiled loops', () => {
+describe('compiled kernels', () => {
   let convolution: Program;
   beforeAll(async () => {
     convolution = await program(`
@@ -71,13 +71,13 @@ describe('compiled loops', () => {
     return readdirSync(loops).flatMap((name) => readdirSync(join(loops, name)).map((file) => join(loops, name, file)));
   };
 
-  it('are kept for the next start, and those that a power failure cut are compiled again', async () => {
+  it('are reused by the next process, and truncated ones are compiled again', async () => {
     const first = await run(folder);
     expect(first.code, first.stderr).toBe(0);
     expect(Number(first.stdout) / sum).toBeCloseTo(1, 5);
     const written = entries(folder);
     expect(written.length).toBeGreaterThan(4);
-    for (const file of written) expect(isWholeMessage(readFileSync(file)), file).toBe(true);
+    for (const file of written) expect(isCompleteMessage(readFileSync(file)), file).toBe(true);
 
     const [cut, empty, ...whole] = written as [string, string, ...string[]];
     truncateSync(cut, 1000);
@@ -86,7 +86,7 @@ describe('compiled loops', () => {
     const before = writtenAt();
     expect(await run(folder)).toMatchObject({ code: 0, stdout: first.stdout });
     expect(entries(folder)).toEqual(written);
-    for (const file of [cut, empty]) expect(isWholeMessage(readFileSync(file)), file).toBe(true);
+    for (const file of [cut, empty]) expect(isCompleteMessage(readFileSync(file)), file).toBe(true);
     expect(writtenAt()).toEqual(before);
   });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** What an x86 processor can do, by the kernel's names (`avx`, `avx512_bf16`); null where the system does not say, as on macOS. */
+/** Returns an x86 CPU's flags from /proc/cpuinfo, such as `avx512_bf16`, or null if the system does not report any. */
 export function processorFlags(): ReadonlySet<string> | null {
   try {
     const flags = /^flags\s*:(.*)$/m.exec(readFileSync('/proc/cpuinfo', 'utf8'))?.[1];

@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { cpus } from 'node:os';
+import { join } from 'node:path';
+import protobuf from 'protobufjs/minimal.js';
+import { cacheDirectory } from './install/location.ts';
+import { processorFlags } from './hardware/cpu-flags.ts';
+
+/**
+ * XLA fails the step if it cannot write, so the cache is used only with far more free space than it needs (20 kB for
+ * each kernel).
+ */
+const MIN_FREE_BYTES = 256 * 2 ** 20;
+/** A network needs some hundred entries. Beyond this number, the oldest ones are removed. */
+const MAX_ENTRIES = 4_000;
+/** A temporary file of this age was left by a process that was killed. */
+const ABANDONED_MS = 3_600_000;
+
+/**
+ * Makes XLA store the CPU kernels that it compiles in the user's cache, so that later runs start faster. It must be
+ * called before XLA's first compilation, and does nothing if the user has named a cache folder in TF_XLA_FLAGS.
+ */
+export function enableXlaCache(version: string, cache: string = cacheDirectory()): void {
+  const flags = process.env['TF_XLA_FLAGS'] ?? '';
+  if (flags.includes('tf_xla_persistent_cache_directory')) return;
+  // Hosts may share the cache, but machine code is specific to a CPU model.
+  const cpuDescription = [cpus()[0]?.model, ...(processorFlags() ?? [])].join(' ');
+  const hash = createHash('sha256').update(cpuDescription).digest('hex').slice(0, 12);
+  const directory = join(cache, 'tensorflow', `loops-${version}-${process.arch}-${hash}`);
+  if (isUsable(directory)) {
+    // Code for a GPU is not kept: the cache's key does not say which model it was compiled for.
+    const cpuOnly = '--tf_xla_persistent_cache_device_types=CPU';
+    process.env['TF_XLA_FLAGS'] = `${flags} ${cpuOnly} --tf_xla_persistent_cache_directory=${directory}`.trim();
+  }
+}
+
+/** Creates the folder, and removes old and truncated entries. It returns false if the folder cannot be used. */
+function isUsable(directory: string): boolean {
+  // TF_XLA_FLAGS is split at whitespace.
+  if (/\s/.test(directory)) return false;
+  try {
+    mkdirSync(directory, { recursive: true });
+    const { bavail, bsize } = statfsSync(directory);
+    if (bavail * bsize < MIN_FREE_BYTES) return false;
+    const entries = readdirSync(directory).map((name) => {
+      const file = join(directory, name);
+      return { file, isWritten: name.endsWith('.pb'), modifiedMs: statSync(file).mtimeMs };
+    });
+    const written = entries.filter(({ isWritten }) => isWritten).sort((a, b) => b.modifiedMs - a.modifiedMs);
+    const stale = [
+      ...entries.filter(({ isWritten, modifiedMs }) => !isWritten && Date.now() - modifiedMs > ABANDONED_MS),
+      ...written.slice(MAX_ENTRIES),
+      ...written.slice(0, MAX_ENTRIES).filter(({ file }) => !isCompleteMessage(readFileSync(file))),
+    ];
+    stale.forEach(({ file }) => rmSync(file, { force: true }));
+    return true;
+  } catch {
+    // The folder is read-only, or another process has just removed a file. XLA then compiles without the cache.
+    return false;
+  }
+}
+
+/** Whether the bytes are a complete protobuf message. A file that a power failure has truncated is not. */
+export function isCompleteMessage(bytes: Uint8Array): boolean {
+  const reader = protobuf.Reader.create(bytes);
+  try {
+    while (reader.pos < reader.len) {
+      const tag = reader.uint32();
+      const wireType = tag & 7;
+      // XLA's entries have only integers (0) and length-delimited fields (2), and no field has the number 0.
+      if (tag < 8 || (wireType !== 0 && wireType !== 2)) return false;
+      reader.skipType(wireType);
+    }
+  } catch {
+    return false;
+  }
+  return bytes.length > 0;
+}
