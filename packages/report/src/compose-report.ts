@@ -6,25 +6,25 @@ import { filePalette, SERIES_STYLES } from './palette.ts';
 import type { RunFacts } from './run-facts.ts';
 
 export interface ComposeOptions {
-  /** The colours of the live page, a style sheet. */
+  /** The style sheet with the dashboard's colors. */
   readonly styleSheet: string;
-  /** Of one worker, in any currency; null: not told. */
+  /** The hourly price of one worker in any currency, or null if the user gave none. */
   readonly hourlyPrice: number | null;
-  /** By which program, and when: the last line of the page. */
+  /** The page's footer, which names the program and the time. */
   readonly made: string;
 }
 
 export interface ComposedReport {
-  /** HTML that loads nothing. */
+  /** A self-contained HTML page. */
   readonly page: string;
-  /** The same drawings, light, each a file of its own. */
+  /** The page's figures as standalone SVG files, in the light theme. */
   readonly pictures: readonly { readonly name: string; readonly svg: string }[];
 }
 
-/** Runs that can be told apart in one drawing. */
+/** A chart has distinct line styles for this many runs. */
 export const MAX_COMPARED_RUNS: number = SERIES_STYLES.length;
 
-/** The report of one run, or of up to `MAX_COMPARED_RUNS` side by side. */
+/** Builds the report of one run, or of up to `MAX_COMPARED_RUNS` runs side by side. */
 export function composeReport(runs: readonly RunFacts[], options: ComposeOptions): ComposedReport {
   const curves = curvePictures(runs);
   const embeddings = embeddingPictures(runs);

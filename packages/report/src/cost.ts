@@ -1,14 +1,14 @@
 import type { WorkFacts } from './run-facts.ts';
 
-/** What 1,000 images cost. Null: not known. */
+/** The cost of training on 1,000 images. A value is null if it is unknown. */
 export interface Cost {
   readonly workerSeconds: number | null;
   readonly processorSeconds: number | null;
-  /** In the currency of the price. */
+  /** The cost in the currency of the hourly price. */
   readonly money: number | null;
 }
 
-/** @param hourlyPrice of one worker; null: not told */
+/** Computes the cost of 1,000 images. `hourlyPrice` is for one worker, or null if the user gave none. */
 export function costPerThousand(work: WorkFacts, hourlyPrice: number | null): Cost {
   const per = (amount: number | null): number | null =>
     amount === null || work.images === 0 ? null : (1000 * amount) / work.images;
@@ -20,12 +20,12 @@ export function costPerThousand(work: WorkFacts, hourlyPrice: number | null): Co
   };
 }
 
-/** Speed over the whole training, validations and checkpoints included. */
+/** The throughput over the whole training, including validations and checkpoints. */
 export interface Speed {
   readonly imagesPerSecond: number | null;
-  /** Operations a second of one worker, mean. */
+  /** The mean FLOP/s of one worker. */
   readonly flopsPerWorker: number | null;
-  /** That as a share of what large matrix products reach. */
+  /** That rate as a fraction of the measured peak, also known as MFU. */
   readonly shareOfLimit: number | null;
 }
 

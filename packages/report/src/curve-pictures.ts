@@ -6,7 +6,7 @@ import { SERIES_STYLES, type Colour } from './palette.ts';
 import { rawPixelsOf } from './raw-pixels.ts';
 import type { QuantileColumn, RunFacts, StepColumn } from './run-facts.ts';
 
-/** The curves of one run, or of several in the same axes. A curve of which nothing is known is left out. */
+/** Plots the training curves of one run, or of several on the same axes. A curve without values is left out. */
 export function curvePictures(runs: readonly RunFacts[]): readonly Picture[] {
   const isOne = runs.length === 1;
   return [
@@ -31,7 +31,7 @@ interface StepCurve {
   readonly name: string;
   readonly title: string;
   readonly column: StepColumn;
-  /** Where there is one run. */
+  /** The line's color if only one run is shown. */
   readonly colour: Colour;
   readonly scale?: 'log';
   readonly between?: readonly [StepColumn, StepColumn];
@@ -68,20 +68,21 @@ function recall(runs: readonly RunFacts[]): Picture[] {
   );
 }
 
-/** The same for all curves over steps: from before the first step of any run to the last. */
+/** Returns the step axis that all curves share, from just before the earliest step of any run to the latest. */
 function stepAxis(runs: readonly RunFacts[]): AxisOptions {
   const steps = runs.flatMap(({ curves }) => [...curves.steps.step, ...curves.validations.step]);
-  const least = steps.reduce((a, b) => Math.min(a, b), Infinity);
-  const most = steps.reduce((a, b) => Math.max(a, b), 1);
+  const minStep = steps.reduce((a, b) => Math.min(a, b), Infinity);
+  const maxStep = steps.reduce((a, b) => Math.max(a, b), 1);
   const stride = Math.max(1, ...runs.map(({ curves }) => curves.stride));
-  return { label: 'step', domain: [Math.max(0, Math.min(least, most) - stride), most] };
+  return { label: 'step', domain: [Math.max(0, Math.min(minStep, maxStep) - stride), maxStep] };
 }
 
-/** Of one run: the mean of every step; the middle half, and where nine of ten pairs are, of those that were sampled. */
+/** Plots one run's mean s_p and s_n, with bands for the middle 50% and 90% of the sampled pairs. */
 function similarities(run: RunFacts): Picture[] {
   const { steps } = run.curves;
   const lines = (['positive', 'negative'] as const).map((kind): Line => {
-    const of = (level: 5 | 25 | 50 | 75 | 95): readonly number[] => steps[`${kind}${level}` satisfies QuantileColumn];
+    const quantile = (level: 5 | 25 | 50 | 75 | 95): readonly number[] =>
+      steps[`${kind}${level}` satisfies QuantileColumn];
     const mean = steps[kind === 'positive' ? 'meanPositive' : 'meanNegative'];
     return {
       name: kind === 'positive' ? 's_p: same class' : 's_n: other classes',
@@ -89,8 +90,8 @@ function similarities(run: RunFacts): Picture[] {
       x: steps.step,
       y: mean,
       bands: [
-        { low: of(5), high: of(95) },
-        { low: of(25), high: of(75) },
+        { low: quantile(5), high: quantile(95) },
+        { low: quantile(25), high: quantile(75) },
       ],
     };
   });
@@ -102,7 +103,7 @@ function similarities(run: RunFacts): Picture[] {
   );
 }
 
-/** Of several runs: how far apart the means of s_p and s_n are. */
+/** Plots the gap between the mean s_p and s_n for each of several runs. */
 function means(runs: readonly RunFacts[]): Picture[] {
   const lines = runs.map((run, index) => {
     const { step, meanPositive, meanNegative } = run.curves.steps;
@@ -120,28 +121,28 @@ function means(runs: readonly RunFacts[]): Picture[] {
   );
 }
 
-function pictureOf(name: string, title: string, chart: LineChart, say: (value: number) => string): Picture[] {
+function pictureOf(name: string, title: string, chart: LineChart, format: (value: number) => string): Picture[] {
   const known = chart.lines.filter(({ y }) => y.some(Number.isFinite));
   if (known.length === 0) return [];
-  const told = known.map((entry) => {
+  const descriptions = known.map((entry) => {
     const finite = entry.y
       .map((value, index) => ({ value, step: entry.x[index] ?? 0 }))
       .filter((row) => Number.isFinite(row.value));
     const [first, last] = [finite[0], finite.at(-1)];
     const ends =
       first === last
-        ? `${say(last?.value ?? NaN)} at step ${last?.step ?? 0}`
-        : `from ${say(first?.value ?? NaN)} at step ${first?.step ?? 0} to ${say(last?.value ?? NaN)} at step ${last?.step ?? 0}`;
+        ? `${format(last?.value ?? NaN)} at step ${last?.step ?? 0}`
+        : `from ${format(first?.value ?? NaN)} at step ${first?.step ?? 0} to ${format(last?.value ?? NaN)} at step ${last?.step ?? 0}`;
     return known.length === 1 ? ends : `${entry.name} ${ends}`;
   });
   const numMarkers = chart.markers?.length ?? 0;
   const marked = numMarkers === 0 ? '' : ` Dotted lines mark ${counted(numMarkers, 'change')} of workers.`;
-  const summary = `${told.join('; ')}.${marked}`;
+  const summary = `${descriptions.join('; ')}.${marked}`;
   return [
     {
       name,
       title,
-      // s_p stays as it is.
+      // The caption is capitalized, unless it starts with a symbol such as s_p.
       summary: summary.startsWith('s_') ? summary : summary.charAt(0).toUpperCase() + summary.slice(1),
       draw: (palette) => lineChart({ ...chart, lines: known }, palette),
     },

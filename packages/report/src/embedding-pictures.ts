@@ -14,30 +14,35 @@ interface Summarised {
   readonly summary: ModelSummary;
 }
 
-/** What models make of images that they never saw: curves of all runs together, then distributions, maps and retrievals of each. */
+/**
+ * Plots the results on held-out images: the ROC and CMC curves of all runs together, then each run's distributions,
+ * maps and retrievals.
+ */
 export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[] {
   const known = runs.flatMap(({ name, summary }): Summarised[] => (summary === null ? [] : [{ name, summary }]));
   const [first] = known;
   if (first === undefined) return [];
   if (runs.length === 1) return [roc(known), cmc(known), ...picturesOf(first.summary, '')];
-  // What is compared stands side by side: a kind of picture of all runs, then the next.
+  // Figures are grouped by kind, so that those of different runs stand side by side.
   const kinds = new Map<string, Picture[]>();
   runs.forEach(({ name: run, summary }, index) => {
     if (summary === null) return;
-    // A run's name is foreign text, and nothing that a file should be called.
+    // A run's name is untrusted text, so its files are named by number.
     const mark = `-${index + 1}`;
     for (const picture of picturesOf(summary, mark)) {
       const { name, title } = picture;
-      const ofRun = { ...picture, name: `${name}${mark}`, title: `${title}: ${run}` };
-      kinds.set(name, [...(kinds.get(name) ?? []), ofRun]);
+      const labelled = { ...picture, name: `${name}${mark}`, title: `${title}: ${run}` };
+      kinds.set(name, [...(kinds.get(name) ?? []), labelled]);
     }
   });
   return [roc(known), cmc(known), ...[...kinds.values()].flat()];
 }
 
-/** @param mark tells the sheets of a page apart */
+/**
+ * Plots one model's maps, retrievals and distributions. `mark` makes the IDs of its sprite sheets unique in the page.
+ */
 function picturesOf({ scores, untrained, map, gallery }: ModelSummary, mark: string): Picture[] {
-  // Two of a height stand side by side; the odd one comes last.
+  // Figures of equal height share a row, and the odd one comes last.
   return [
     ...maps(map, `map-sheet${mark}`),
     ...(gallery === null ? [] : galleries(gallery, `gallery-sheet${mark}`)),
@@ -50,7 +55,7 @@ function roc(runs: readonly Summarised[]): Picture {
   return {
     name: 'roc',
     title: 'ROC curve',
-    summary: saying(runs, 'Area under the curve', ({ rocAuc }) => rocAuc),
+    summary: caption(runs, 'Area under the curve', ({ rocAuc }) => rocAuc),
     draw: (palette) =>
       lineChart(
         {
@@ -64,17 +69,17 @@ function roc(runs: readonly Summarised[]): Picture {
 }
 
 function cmc(runs: readonly Summarised[]): Picture {
-  const lines = linesOf(runs, ({ cmc: shares }) => ({ x: shares.map((_, index) => index + 1), y: shares }));
+  const lines = linesOf(runs, ({ cmc: fractions }) => ({ x: fractions.map((_, index) => index + 1), y: fractions }));
   return {
     name: 'cmc',
     title: 'CMC curve: queries with a match in the top k',
-    summary: saying(runs, 'At rank 10', ({ cmc: shares }) => shares[9] ?? NaN),
+    summary: caption(runs, 'At rank 10', ({ cmc: fractions }) => fractions[9] ?? NaN),
     draw: (palette) =>
       lineChart({ x: { label: 'rank' }, y: { label: 'fraction of queries', domain: [0, 1] }, lines }, palette),
   };
 }
 
-/** A line for each run, and for bare pixels. */
+/** Returns a line for each run and for the raw-pixel baseline. */
 function linesOf(
   runs: readonly Summarised[],
   of: (scores: PairScores) => { readonly x: readonly number[]; readonly y: readonly number[] },
@@ -95,7 +100,7 @@ function linesOf(
   return [...models, ...rawPixels];
 }
 
-function saying(runs: readonly Summarised[], what: string, of: (scores: PairScores) => number): string {
+function caption(runs: readonly Summarised[], what: string, of: (scores: PairScores) => number): string {
   const models = runs.map(({ name, summary: { scores } }) => ({
     name: runs.length === 1 ? 'this model' : name,
     scores,
@@ -128,15 +133,15 @@ function distributions(scores: PairScores, untrained: PairScores | null): Pictur
   };
 }
 
-/** A place in the middle of each bin, from the first to the last in which there is something. */
-function binned(shares: readonly number[]): { readonly x: readonly number[]; readonly y: readonly number[] } {
-  const width = 2 / shares.length;
-  return { x: shares.map((_, index) => -1 + (index + 0.5) * width), y: shares };
+/** Places the values of a histogram over [−1, 1] at the centers of their bins. */
+function binned(fractions: readonly number[]): { readonly x: readonly number[]; readonly y: readonly number[] } {
+  const width = 2 / fractions.length;
+  return { x: fractions.map((_, index) => -1 + (index + 0.5) * width), y: fractions };
 }
 
-function meanOf(shares: readonly number[]): number {
-  const { x } = binned(shares);
-  return shares.reduce((sum, share, index) => sum + share * (x[index] ?? 0), 0);
+function meanOf(fractions: readonly number[]): number {
+  const { x } = binned(fractions);
+  return fractions.reduce((sum, fraction, index) => sum + fraction * (x[index] ?? 0), 0);
 }
 
 function maps(map: ImageMap, sheetId: string): Picture[] {
@@ -202,6 +207,6 @@ function exponent(value: number): string {
   return value < 1 && Number.isInteger(power) ? `1e${power}` : figure(value);
 }
 
-function percentOf(share: number): string {
-  return `${Number((100 * share).toPrecision(2))} %`;
+function percentOf(fraction: number): string {
+  return `${Number((100 * fraction).toPrecision(2))} %`;
 }

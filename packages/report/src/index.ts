@@ -1,4 +1,4 @@
-/** The report of runs: what a reader of their folders hands in comes out as one page and its pictures. Pure but for `pngOf`. */
+/** Renders the HTML report and its figures from the data of one or more runs. All functions except `pngOf` are pure. */
 export { type ComposedReport, composeReport, type ComposeOptions, MAX_COMPARED_RUNS } from './compose-report.ts';
 export { composeFigures } from './figures/compose-figures.ts';
 export type { BalancePanel, FigureFacts, GradientFacts, Sweep } from './figures/figure-facts.ts';

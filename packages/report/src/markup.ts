@@ -1,29 +1,32 @@
 import { escapeHtml } from '@circlet/common/format';
 
-/** Text that is markup already. Everything else is escaped where it is put in. */
+/** A string of HTML or SVG that is safe to insert without escaping. */
 export interface Markup {
   readonly markup: string;
 }
 
 type Part = Markup | string | number | null | readonly Part[];
 
-/** A piece of HTML or SVG: markup`<td>${name}</td>`. What is put in is text, whatever it looks like, unless it is `Markup`. */
+/**
+ * A template tag for HTML and SVG, as in markup`<td>${name}</td>`. It escapes every inserted value that is not
+ * `Markup`.
+ */
 export function markup(pieces: TemplateStringsArray, ...parts: readonly Part[]): Markup {
-  return { markup: pieces.map((piece, index) => piece + (index < parts.length ? written(parts[index]) : '')).join('') };
+  return { markup: pieces.map((piece, index) => piece + (index < parts.length ? render(parts[index]) : '')).join('') };
 }
 
-/** Markup that was written by this package, a style sheet say. Never for text of others. */
+/** Marks a string from this package, such as a style sheet, as safe. Never pass it untrusted text. */
 export function trusted(markup: string): Markup {
   return { markup };
 }
 
-function written(part: Part | undefined): string {
+function render(part: Part | undefined): string {
   if (part === null || part === undefined) return '';
-  if (typeof part === 'object') return 'markup' in part ? part.markup : part.map(written).join('');
+  if (typeof part === 'object') return 'markup' in part ? part.markup : part.map(render).join('');
   return escaped(String(part));
 }
 
-/** XML has no place for these: half of a pair, and control characters but tab and the ends of lines. */
+/** XML forbids lone surrogates, and control characters other than tabs and line breaks. */
 const UNPRINTABLE = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ufffe\uffff]|\p{Surrogate}/gu;
 
 function escaped(text: string): string {

@@ -1,13 +1,13 @@
-/** What a model makes of images of classes that it never saw. Names are foreign text. */
+/** A model's results on held-out images, for the report's plots. Class names are untrusted text. */
 export interface ModelSummary {
   readonly images: number;
-  /** So many there would have been. */
+  /** The number of held-out images, of which `images` were sampled. */
   readonly ofImages: number;
   readonly classes: number;
   readonly scores: PairScores;
-  /** Of the same network before its training; null: not known. */
+  /** The results of the same network before training, or null if they are unknown. */
   readonly untrained: PairScores | null;
-  /** Of bare pixels, beside which a model stands; null: not known. */
+  /** The results of the raw-pixel baseline, or null if they are unknown. */
   readonly rawPixels: PairScores | null;
   readonly map: ImageMap;
   readonly gallery: Gallery | null;
@@ -16,28 +16,28 @@ export interface ModelSummary {
 export interface PairScores {
   readonly rocAuc: number;
   readonly equalErrorRate: number;
-  /** Shares of pairs of different and of the same class that are accepted, point by point from the strictest. */
+  /** The ROC curve, from the strictest threshold on. */
   readonly roc: { readonly falseAccept: readonly number[]; readonly trueAccept: readonly number[] };
   readonly tarAtFar: readonly { readonly far: number; readonly tar: number; readonly resolvable: boolean }[];
-  /** Share of queries that are answered within 1, 2, 3 … ranks. */
+  /** The fraction of queries with a match in the top 1, 2, 3 and so on. */
   readonly cmc: readonly number[];
-  /** Shares of pairs in equal bins of their cosine, from −1 to 1. */
+  /** Normalized histograms of the pairs' cosine similarities, over equal bins from −1 to 1. */
   readonly bins: { readonly positive: readonly number[]; readonly negative: readonly number[] };
   readonly numPositive: number;
   readonly numNegative: number;
   readonly conventions: readonly string[];
 }
 
-/** Pictures of equal size in one JPEG, row after row. */
+/** A sprite sheet: square thumbnails in one JPEG, in row-major order. */
 export interface Sheet {
-  /** Base64. */
+  /** The JPEG file in base64. */
   readonly jpeg: string;
-  /** Side of a picture, in pixels. */
+  /** The side of a thumbnail, in pixels. */
   readonly tile: number;
   readonly columns: number;
 }
 
-/** The same images on two maps. */
+/** A sample of images with their PCA and UMAP coordinates. */
 export interface ImageMap {
   readonly classes: readonly string[];
   readonly sheet: Sheet;
@@ -51,7 +51,7 @@ export interface Places {
 }
 
 export interface Gallery {
-  /** A row for each query, with its neighbours; the best ones first. */
+  /** The sheet has a row for each query and its neighbors, with the best queries first. */
   readonly sheet: Sheet;
   readonly best: readonly GalleryRow[];
   readonly worst: readonly GalleryRow[];
@@ -59,7 +59,7 @@ export interface Gallery {
 
 export interface GalleryRow {
   readonly name: string;
-  /** By how much the nearest of its class is nearer than the nearest of another: a difference of cosines. */
+  /** The cosine of the nearest match minus that of the nearest non-match. */
   readonly margin: number;
   readonly neighbours: readonly { readonly name: string; readonly isRight: boolean; readonly cosine: number }[];
 }

@@ -1,4 +1,4 @@
-/** Figures as a reader takes them in: `1,234`, `0.617`, `2.9 million`. */
+/** Formats a number for the report, such as `1,234` or `0.617`. */
 export function figure(value: number | null | undefined, digits = 3): string {
   if (value === null || value === undefined || !Number.isFinite(value)) return '–';
   if (value === 0) return '0';
@@ -8,27 +8,27 @@ export function figure(value: number | null | undefined, digits = 3): string {
   return String(Number(value.toPrecision(digits)));
 }
 
-/** A share from 0 to 1 as scores are printed. */
+/** Formats a metric with three decimals. */
 export function score(value: number | null | undefined): string {
   return value === null || value === undefined || !Number.isFinite(value) ? '–' : value.toFixed(3);
 }
 
-export function percent(share: number | null): string {
-  return share === null || !Number.isFinite(share) ? '–' : `${(100 * share).toPrecision(3)} %`;
+export function percent(fraction: number | null): string {
+  return fraction === null || !Number.isFinite(fraction) ? '–' : `${(100 * fraction).toPrecision(3)} %`;
 }
 
-/** `75` → `1 min 15 s`. */
+/** Formats 75 seconds as `1 min 15 s`. */
 export function duration(seconds: number): string {
   if (!Number.isFinite(seconds)) return '–';
   if (seconds < 10) return `${figure(seconds, 2)} s`;
-  const whole = Math.round(seconds);
-  const minutes = Math.floor(whole / 60);
+  const rounded = Math.round(seconds);
+  const minutes = Math.floor(rounded / 60);
   const hours = Math.floor(minutes / 60);
   if (hours > 0) return `${hours} h ${minutes % 60} min`;
-  return minutes > 0 ? `${minutes} min ${whole % 60} s` : `${whole} s`;
+  return minutes > 0 ? `${minutes} min ${rounded % 60} s` : `${rounded} s`;
 }
 
-/** Operations a second: `81.3 GFLOP/s`. */
+/** Formats a rate such as `81.3 GFLOP/s`. */
 export function flopRate(flops: number | null): string {
   if (flops === null || !Number.isFinite(flops) || flops <= 0) return '–';
   const units = ['FLOP/s', 'kFLOP/s', 'MFLOP/s', 'GFLOP/s', 'TFLOP/s', 'PFLOP/s', 'EFLOP/s'];
@@ -36,7 +36,7 @@ export function flopRate(flops: number | null): string {
   return `${(flops / 1000 ** unit).toPrecision(3)} ${units[unit]}`;
 }
 
-/** One of them, or more: `1 worker`, `2 workers`. */
+/** Formats a count with its noun, such as `1 worker` or `2 workers`. */
 export function counted(count: number, one: string, more = `${one}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? one : more}`;
 }

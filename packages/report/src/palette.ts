@@ -1,7 +1,7 @@
-/** The colour of a name, as an attribute of SVG takes it. */
+/** Maps a color's name to a value for an SVG attribute. */
 export type Palette = (name: Colour) => string;
 
-/** Of the live page's style sheet. */
+/** The names of the colors in the dashboard's style sheet. */
 export type Colour =
   | 'ground'
   | 'card'
@@ -19,10 +19,10 @@ export type Colour =
   | 'warn'
   | 'bad';
 
-/** Within the page: light or dark as its reader has it. */
+/** Figures in the page use CSS variables, so they follow the reader's light or dark theme. */
 export const pagePalette: Palette = (name) => `var(--${name})`;
 
-/** For a file of its own: the light colours, as the style sheet names them first. */
+/** Returns the palette for standalone files: the light colors, which the style sheet defines first. */
 export function filePalette(styleSheet: string): Palette {
   const colours = new Map<string, string>();
   for (const [, name = '', value = ''] of styleSheet.matchAll(/--([a-z0-9-]+):\s*(#[0-9a-f]{6})\b/gi)) {
@@ -31,7 +31,7 @@ export function filePalette(styleSheet: string): Palette {
   return (name) => colours.get(name) ?? '#000000';
 }
 
-/** What tells several runs apart: four colours, then the same with dashes. */
+/** The line styles of compared runs: four solid colors, and then the same colors dashed and dotted. */
 export const SERIES_STYLES: readonly { readonly colour: Colour; readonly dash: string }[] = ['', '6 3', '2 3'].flatMap(
   (dash) => (['loss', 'recall', 'speed', 'rate'] as const).map((colour) => ({ colour, dash })),
 );

@@ -1,9 +1,9 @@
-/** Of screens with two pixels for each of a drawing's units. */
+/** The PNG has two pixels for each SVG unit, for high-density screens. */
 const DOTS_PER_INCH = 2 * 72;
 
-/** A picture file of an SVG of this package. Letters are in a type face of this machine. */
+/** Renders an SVG figure to PNG, with this machine's fonts. */
 export async function pngOf(svg: string): Promise<Buffer> {
-  // Loaded when there is a picture to be made: pages do without.
+  // sharp is imported lazily, because the HTML page does not need it.
   const { default: sharp } = await import('sharp');
   return await sharp(Buffer.from(svg), { density: DOTS_PER_INCH }).png().toBuffer();
 }

@@ -1,10 +1,10 @@
-/** Bare pixels where models stand. */
+/** The raw-pixel baseline, as a column or line beside the models. */
 export interface RawPixels<T> {
   readonly name: string;
   readonly scores: T;
 }
 
-/** What bare pixels score: once where all runs have the same, for they were scored on the same images then; else for each. */
+/** Returns the distinct raw-pixel baselines of some runs. Runs that were evaluated on the same images share one. */
 export function rawPixelsOf<T>(
   runs: readonly { readonly name: string; readonly rawPixels: T | null }[],
 ): readonly RawPixels<T>[] {

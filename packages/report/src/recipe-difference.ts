@@ -1,11 +1,11 @@
-/** A value of a recipe that is not the same in all runs: by its path, and as each run has it. */
+/** A recipe key whose value differs between runs, with each run's value. */
 export interface Difference {
   readonly key: string;
-  /** As JSON; null: the run has no such value. */
+  /** The values as JSON, with null where a run lacks the key. */
   readonly values: readonly (string | null)[];
 }
 
-/** Where recipes differ, in the order of their keys; lists of scalars are one value. Empty for one recipe. */
+/** Lists the keys in which recipes differ. A list of scalars counts as one value. */
 export function recipeDifference(recipes: readonly unknown[]): readonly Difference[] {
   const flat = recipes.map((recipe) => new Map(leaves(recipe, '')));
   const keys = [...new Set(flat.flatMap((values) => [...values.keys()]))];

@@ -2,24 +2,23 @@ import type { Threshold } from '@circlet/common/threshold';
 import type { ModelSummary } from './model-summary.ts';
 
 /**
- * What the report of a run is made of. All text is foreign: of recipes, hosts, folders of classes.
- *
- * NaN in a curve: not known at that step.
+ * The data of one run that its report shows. All text is untrusted, because it comes from recipes, host names and class
+ * folders. NaN in a curve marks a missing value.
  */
 export interface RunFacts {
-  /** Of its folder; tells runs apart. */
+  /** The name of the run's folder. */
   readonly name: string;
   readonly recipe: RecipeFacts;
   readonly outcome: { readonly kind: 'complete' | 'stopped' | 'failed' | 'unfinished'; readonly text: string };
   readonly startedAt: string;
-  /** What is said of it in words: what was trained on what, versions. In the order in which it is told. */
+  /** The rows of the table of the training setup, such as the model, the data and the versions. */
   readonly facts: readonly Fact[];
-  /** Sentences about what it was made of: weights that were missing; source, licences and split of the data. */
+  /** Further sentences about the setup, such as missing weights or the data's source, licenses and split. */
   readonly notes: readonly string[];
   readonly steps: number;
   readonly epochs: number | null;
   readonly curves: Curves;
-  /** On classes never seen in training, 0 to 1. */
+  /** The metrics on held-out classes, from 0 to 1. */
   readonly scores: Scores | null;
   readonly rawPixels: Scores | null;
   /** The untouched initial weights on the same images, if the run evaluated them. */
@@ -28,7 +27,7 @@ export interface RunFacts {
   readonly conventions: readonly string[];
   readonly work: WorkFacts;
   readonly history: ClusterHistory;
-  /** Null: nobody has worked it out. */
+  /** The data for the embedding plots, or null if it has not been computed. */
   readonly summary: ModelSummary | null;
 }
 
@@ -42,14 +41,14 @@ export type Scores = Readonly<Record<string, number>>;
 export interface RecipeFacts {
   readonly name: string;
   readonly description: string;
-  /** As it was trained: every default written out. */
+  /** The effective recipe as YAML, with every default written out. */
   readonly text: string;
   readonly values: unknown;
 }
 
-/** Columns of equal length, a row for some steps each. */
+/** The training curves as columns of equal length. */
 export interface Curves {
-  /** How many steps a row stands for. */
+  /** The number of steps that each row covers. */
   readonly stride: number;
   readonly steps: Readonly<Record<StepColumn, readonly number[]>>;
   readonly validations: Readonly<Record<'step' | 'recallAt1' | 'recallAt8' | 'mapAtR', readonly number[]>>;
@@ -67,38 +66,38 @@ export type StepColumn =
   | 'meanNegative'
   | QuantileColumn;
 
-/** Of s_p and s_n: where 5, 25, 50, 75 and 95 of a hundred pairs are below. */
+/** The 5th, 25th, 50th, 75th and 95th percentiles of s_p and s_n. */
 export type QuantileColumn = `${'positive' | 'negative'}${5 | 25 | 50 | 75 | 95}`;
 
-/** What the run took. */
+/** The time and compute that the run used. */
 export interface WorkFacts {
-  /** Trained, those of steps that were done again included. */
+  /** The number of trained images, including those of repeated steps. */
   readonly images: number;
-  /** First step to last, with validations and checkpoints. */
+  /** The time from the first step to the last, including validations and checkpoints. */
   readonly trainSeconds: number;
-  /** Over all workers that took part; null: not known. */
+  /** The sum of all workers' time in the run, or null if it is unknown. */
   readonly workerSeconds: number | null;
-  /** Of the processors, by the workers' processes. */
+  /** The CPU time of the worker processes. */
   readonly processorSeconds: number | null;
-  /** Of convolutions and matrix products in applied steps. */
+  /** The floating-point operations of convolutions and matrix products in applied steps. */
   readonly flops: number | null;
-  /** What large matrix products reach on one worker, operations a second. */
+  /** The measured peak FLOP/s of one worker. */
   readonly limitPerWorker: number | null;
-  /** Of rank 0, over all steps. */
+  /** The total time of rank 0 in each phase of a step. */
   readonly phases: readonly { readonly phase: string; readonly seconds: number }[];
 }
 
 export interface ClusterHistory {
   readonly counts: readonly Fact[];
   readonly events: readonly HistoryEvent[];
-  /** Events that are not among these. */
+  /** The number of earlier events that `events` omits. */
   readonly numLeftOut: number;
-  /** For the curves. */
+  /** The steps at which the workers changed, to mark on the curves. */
   readonly markers: readonly { readonly step: number; readonly text: string }[];
 }
 
 export interface HistoryEvent {
-  /** Since the run was started. */
+  /** The time since the start of the run. */
   readonly seconds: number;
   readonly kind: 'good' | 'info' | 'warning' | 'failure';
   readonly text: string;

@@ -1,20 +1,20 @@
-/** The colours of page.css, for what is drawn on a canvas. Read anew when light and dark change. */
+/** Looks up the style sheet's colors for drawing on a canvas. The cache is cleared when the theme changes. */
 export interface Colours {
   of(name: string): string;
 }
 
 export function pageColours(onChange: () => void): Colours {
-  let known = new Map<string, string>();
-  const forget = (): void => {
-    known = new Map();
+  let cache = new Map<string, string>();
+  const clearCache = (): void => {
+    cache = new Map();
     onChange();
   };
-  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', forget);
-  matchMedia('(prefers-contrast: more)').addEventListener('change', forget);
+  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', clearCache);
+  matchMedia('(prefers-contrast: more)').addEventListener('change', clearCache);
   return {
     of(name) {
-      const value = known.get(name) ?? getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
-      known.set(name, value);
+      const value = cache.get(name) ?? getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
+      cache.set(name, value);
       return value;
     },
   };

@@ -9,14 +9,14 @@ export interface ConnectionDependencies {
   readonly onLink: (state: LinkState) => void;
 }
 
-/** A beat comes every 2 s. */
+/** The coordinator sends a keep-alive every 2 s, so a connection that is silent for this long is dead. */
 const SILENCE_MS = 6_000;
 const FIRST_RETRY_MS = 500;
-const MOST_RETRY_MS = 5_000;
+const MAX_RETRY_MS = 5_000;
 
 /**
- * Reads the coordinator's server-sent events, and comes again for as long as the page is open. With `fetch` instead of EventSource,
- * which can send no token, gives up at the first refusal, and does not notice a dead link.
+ * Reads the coordinator's server-sent events, and reconnects for as long as the page is open. It uses `fetch`, because
+ * `EventSource` cannot send a token, gives up after an HTTP error, and does not detect a dead connection.
  */
 export function connect({ token, onMessage, onLink }: ConnectionDependencies): { readonly again: () => void } {
   let retryMs = FIRST_RETRY_MS;
@@ -27,13 +27,13 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
     const controller = new AbortController();
     current = controller;
     let silence: number | undefined;
-    const heard = (): void => {
+    const resetSilenceTimer = (): void => {
       clearTimeout(silence);
       silence = window.setTimeout(() => controller.abort(), SILENCE_MS);
     };
     let isLocked = false;
     try {
-      heard();
+      resetSilenceTimer();
       const response = await fetch('live', {
         headers: { accept: 'text/event-stream', ...authorised(token()) },
         cache: 'no-store',
@@ -41,7 +41,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
       });
       isLocked = response.status === 401;
       if (response.ok && response.body !== null) {
-        for await (const data of eventData(response.body, heard)) {
+        for await (const data of eventData(response.body, resetSilenceTimer)) {
           if (current !== controller) return;
           onMessage(JSON.parse(data) as FeedMessage);
           retryMs = FIRST_RETRY_MS;
@@ -49,7 +49,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
         }
       }
     } catch {
-      // The coordinator has gone, or the link: it is tried again below.
+      // The coordinator or the network is down. The code below retries.
     } finally {
       clearTimeout(silence);
     }
@@ -57,7 +57,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
     onLink(isLocked ? 'locked' : 'lost');
     if (isLocked) return;
     timer = window.setTimeout(() => void run(), retryMs);
-    retryMs = Math.min(MOST_RETRY_MS, 2 * retryMs);
+    retryMs = Math.min(MAX_RETRY_MS, 2 * retryMs);
   };
   const again = (): void => {
     clearTimeout(timer);
@@ -71,7 +71,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
   return { again };
 }
 
-/** The data of each event; lines that begin with a colon only say that somebody is there. */
+/** Yields the data of each server-sent event, and skips the keep-alive comments. */
 async function* eventData(body: ReadableStream<Uint8Array>, onBytes: () => void): AsyncGenerator<string> {
   const reader = body.pipeThrough(new TextDecoderStream() as TransformStream<Uint8Array, string>).getReader();
   let parts: string[] = [];
@@ -84,7 +84,7 @@ async function* eventData(body: ReadableStream<Uint8Array>, onBytes: () => void)
       if (index > 0) parts.push('\n');
       parts.push(line);
     });
-    // Joined once an event is whole: a long one comes in many pieces.
+    // A long event arrives in many chunks, which are joined only when a line ends.
     if (!value.includes('\n')) continue;
     const text = parts.join('');
     const events = text.split('\n\n');

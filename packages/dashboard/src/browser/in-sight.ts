@@ -1,22 +1,22 @@
-/** So far around the screen counts as seen: who scrolls there finds it drawn. */
-const AROUND = '200px';
+/** An element this close to the viewport counts as visible, so that it is drawn before the user scrolls to it. */
+const VIEWPORT_MARGIN = '200px';
 
-/** A drawing that is made when it can be seen: at once, else when it comes into sight. */
+/** Wraps a draw function so that it runs at once if the element is visible, and otherwise when it scrolls into view. */
 export function drawnInSight(root: Element, draw: () => void): () => void {
-  /** Until the browser has looked. */
-  let isInSight = true;
+  /** The element counts as visible until the observer first reports. */
+  let isVisible = true;
   let isStale = false;
   new IntersectionObserver(
     (entries) => {
-      isInSight = entries.at(-1)?.isIntersecting ?? true;
-      if (!isInSight || !isStale) return;
+      isVisible = entries.at(-1)?.isIntersecting ?? true;
+      if (!isVisible || !isStale) return;
       isStale = false;
       draw();
     },
-    { rootMargin: AROUND },
+    { rootMargin: VIEWPORT_MARGIN },
   ).observe(root);
   return () => {
-    if (isInSight) draw();
+    if (isVisible) draw();
     else isStale = true;
   };
 }

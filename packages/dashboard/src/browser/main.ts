@@ -25,9 +25,9 @@ const LINK: Readonly<Record<LinkState | 'over', string>> = {
 
 const page = pageState();
 const token = pageToken(location, history, sessionStorage);
-const say = (text: string): void => setText(byId('spoken'), text);
+const announce = (text: string): void => setText(byId('spoken'), text);
 const colours = pageColours(() => drawn.forEach((one) => one.repaint()));
-const plots = curves(colours, say);
+const plots = curves(colours, announce);
 const pairs = circle(colours);
 const step = timeline(colours);
 const drawn = [plots, pairs, step];
@@ -36,7 +36,7 @@ const load = async (path: string): Promise<Blob> => {
   if (!response.ok) throw new Error(`${path} answered ${response.status}`);
   return await response.blob();
 };
-const buttons = controls(token, say);
+const buttons = controls(token, announce);
 
 interface Panel {
   readonly parts: readonly Part[];
@@ -57,7 +57,7 @@ const panels: readonly Panel[] = [
   panel(['run'], footer()),
 ];
 
-/** Drawn together before the next frame, and not at all while nobody looks. */
+/** Outdated panels are redrawn together before the next frame, and never while the tab is hidden. */
 const stale = new Set<Panel>();
 const draw = (): void => {
   stale.forEach(({ show }) => show());
@@ -69,17 +69,19 @@ const changed = (parts: readonly Part[]): void => {
 };
 
 let sinceMs: number | null = null;
-const take = (message: FeedMessage): void => {
+const onMessage = (message: FeedMessage): void => {
   if (message.type === 'hello') {
     sinceMs ??= message.sinceMs;
-    // Another coordinator may have another run, and another page: nothing of this one stays.
+    // A new coordinator may serve another run or another version of this page, so the page reloads.
     if (sinceMs !== message.sinceMs) return location.reload();
   }
   changed(page.take(message));
 };
 
-/** For who finds that the coordinator has gone, with all that this page could ask. */
-const rescueText = (): string => {
+/**
+ * Returns the advice to show when the coordinator is lost. It is built here, because the page can no longer ask for it.
+ */
+const failoverAdvice = (): string => {
   const run = page.live?.run ?? null;
   return run === null
     ? ''
@@ -90,14 +92,14 @@ const rescueText = (): string => {
 const link = byId('link');
 const connection = connect({
   token: () => token.value,
-  onMessage: take,
+  onMessage: onMessage,
   onLink(linkState) {
-    // A coordinator goes with its run.
+    // The coordinator exits when its run ends, so a lost connection is expected then.
     const hasEnded = page.live !== null && isOver(page.live.status.phase);
     const state = linkState === 'lost' && hasEnded ? 'over' : linkState;
     setText(link, LINK[state]);
     setAttribute(link, 'data-state', state);
-    setText(byId('rescue'), state === 'lost' ? rescueText() : '');
+    setText(byId('rescue'), state === 'lost' ? failoverAdvice() : '');
     document.documentElement.classList.toggle('is-stale', state === 'lost');
     if (state !== 'locked') return;
     const problem = token.value === null ? '' : NOT_THE_TOKEN;

@@ -12,20 +12,20 @@ import {
 } from '../feed/messages.ts';
 import { type ThinnedSeries, thinnedSeries } from '../feed/thinned-series.ts';
 
-/** Of the page: those of the feed's state, and what is appended. */
+/** A part of the page's state that can change, and that panels subscribe to. */
 export type Part = keyof LiveState | 'steps' | 'events' | 'densities';
 
-/** What the page knows of the run, as the coordinator's own history is kept. */
+/** The browser's copy of the run's state, which it builds from the coordinator's messages. */
 export interface PageState {
   readonly live: LiveState | null;
   readonly steps: ThinnedSeries<typeof STEP_COLUMNS>;
   readonly events: readonly RunEvent[];
   readonly densities: readonly PairDensity[];
-  /** @returns what has changed */
+  /** Applies a message and returns the parts that have changed. */
   take(message: FeedMessage): readonly Part[];
 }
 
-/** Nothing more comes of the run. */
+/** Returns whether the run has ended. */
 export function isOver(phase: RunStatus['phase']): boolean {
   return phase === 'complete' || phase === 'stopped' || phase === 'failed';
 }

@@ -1,4 +1,7 @@
-/** The token of the run, for this tab only: from the address (`#token=…`, which no server sees) or as it was typed. */
+/**
+ * The run's token, stored for this tab only. It is typed in, or comes from the URL's `#token=…`, which is never sent to
+ * a server.
+ */
 export interface PageToken {
   readonly value: string | null;
   keep(value: string | null): void;
@@ -6,12 +9,12 @@ export interface PageToken {
 
 const KEY = 'circlet-token';
 
-export function pageToken(place: Location, past: History, storage: Storage): PageToken {
-  const [, fragment] = /^#token=(.+)$/.exec(place.hash) ?? [];
+export function pageToken(url: Location, tabHistory: History, storage: Storage): PageToken {
+  const [, fragment] = /^#token=(.+)$/.exec(url.hash) ?? [];
   if (fragment !== undefined) {
     storage.setItem(KEY, decodeURIComponent(fragment));
-    // Neither the address bar nor the history keeps it.
-    past.replaceState(null, '', place.pathname);
+    // This removes the token from the address bar and the history.
+    tabHistory.replaceState(null, '', url.pathname);
   }
   return {
     get value() {

@@ -1,16 +1,16 @@
-/** Numbers and times as people read them. */
+/** This file formats numbers and times for the dashboard. */
 
-/** Between a number and its unit, and between thousands. */
+/** A narrow no-break space separates a number from its unit, and groups of thousands. */
 export const THIN = '\u202f';
 
-/** `1 234 567`. */
+/** Formats an integer as `1 234 567`. */
 export function whole(value: number): string {
   return Math.round(value)
     .toString()
     .replaceAll(/\B(?=(\d{3})+$)/g, THIN);
 }
 
-/** Three or four significant digits: `41.02`, `0.0171`, `1 830`. */
+/** Formats a number with about three significant digits, such as `41.0`, `0.0171` or `1 830`. */
 export function figure(value: number): string {
   if (!Number.isFinite(value)) return '–';
   const size = Math.abs(value);
@@ -23,12 +23,12 @@ export function figure(value: number): string {
   return size === 0 ? '0' : value.toExponential(1);
 }
 
-/** With a minus sign as long as a plus. */
+/** Replaces the hyphen with a true minus sign. */
 export function minus(value: number | string): string {
   return String(value).replace('-', '−');
 }
 
-/** Three decimals, as the report has scores. */
+/** Formats a metric with three decimals, as the report does. */
 export function score(value: number): string {
   return Number.isFinite(value) ? minus(value.toFixed(3)) : '–';
 }
@@ -55,8 +55,8 @@ export function milliseconds(value: number): string {
   return value >= 1_000 ? `${(value / 1_000).toFixed(2)}${THIN}s` : `${figure(value)}${THIN}ms`;
 }
 
-export function percent(share: number): string {
-  return `${Math.round(100 * share)}${THIN}%`;
+export function percent(fraction: number): string {
+  return `${Math.round(100 * fraction)}${THIN}%`;
 }
 
 export function clock(ms: number): string {

@@ -1,19 +1,19 @@
-/** Of a list that was told before: how long it is now, and the rows that are others, by their place. */
+/** The difference between two versions of a list: its new length, and the changed rows with their indices. */
 export interface ChangedRows<T> {
   readonly length: number;
-  readonly rows: readonly (readonly [place: number, row: T])[];
+  readonly rows: readonly (readonly [index: number, row: T])[];
 }
 
-/** @param T flat: of values that `===` compares */
+/** Compares two versions of a list whose rows have only fields that `===` can compare. */
 export function changedRows<T extends object>(before: readonly T[], now: readonly T[]): ChangedRows<T> {
-  const rows = now.flatMap((row, place) => (isSame(before[place], row) ? [] : [[place, row] as const]));
+  const rows = now.flatMap((row, index) => (isSame(before[index], row) ? [] : [[index, row] as const]));
   return { length: now.length, rows };
 }
 
-/** The list as it is now; rows that have not changed are the same objects. */
+/** Applies a difference to a list. Unchanged rows keep their identity. */
 export function withChanges<T>(before: readonly T[], { length, rows }: ChangedRows<T>): readonly T[] {
   const now = before.slice(0, length);
-  for (const [place, row] of rows) now[place] = row;
+  for (const [index, row] of rows) now[index] = row;
   return now;
 }
 

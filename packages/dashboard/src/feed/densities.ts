@@ -1,8 +1,11 @@
 import { MAX_DENSITIES, type PairDensity } from './messages.ts';
 
-/** The frames so far and one more. Beyond `MAX_DENSITIES` every second of the older ones goes, so that they span the whole run. */
+/**
+ * Appends a frame of the similarity plot. At `MAX_DENSITIES` every second frame is dropped, so that the rest span the
+ * whole run.
+ */
 export function withDensity(frames: readonly PairDensity[], next: PairDensity): readonly PairDensity[] {
-  // Training went back to a checkpoint.
+  // Frames of later steps are dropped, because they exist only if training restarted from a checkpoint.
   const before = frames.filter(({ step }) => step < next.step);
   const kept = before.length < MAX_DENSITIES ? before : before.filter((_frame, index) => index % 2 === 0);
   return [...kept, next];

@@ -1,6 +1,6 @@
 import type { RunEvent } from './messages.ts';
 
-/** Events that are kept for late readers; the run's events.jsonl has them all. */
+/** A page that opens late gets this many recent events. The run's events.jsonl has them all. */
 export const MAX_EVENTS = 200;
 
 export function keptEvents(events: readonly RunEvent[], more: readonly RunEvent[]): readonly RunEvent[] {

@@ -1,7 +1,10 @@
 import type { ChangedRows } from './changed-rows.ts';
 import type { Row, SeriesData } from './thinned-series.ts';
 
-/** What is known of every step. `lossLeast` and `lossMost` are the loss until rows are merged; images a second are those of the last few steps. */
+/**
+ * The values that are recorded for each step, and how each is merged when a curve is thinned. `lossLeast` and
+ * `lossMost` are the minimum and maximum loss of the merged steps.
+ */
 export const STEP_COLUMNS = {
   step: 'last',
   loss: 'mean',
@@ -14,16 +17,16 @@ export const STEP_COLUMNS = {
 } as const;
 export type StepRow = Row<typeof STEP_COLUMNS>;
 
-/** Scores on unseen classes, 0 to 1. `step` counts those that were trained. */
+/** The validation metrics on held-out classes, from 0 to 1. `step` is the number of steps trained. */
 export const SCORE_COLUMNS = { step: 'last', recallAt1: 'last', recallAt8: 'last', mapAtR: 'last' } as const;
 export type ScoreRow = Row<typeof SCORE_COLUMNS>;
 
-/** Rows of a curve that are kept: about as many as it has pixels on the page, and half of that once neighbours have become one. */
+/** A curve keeps about as many rows as it has pixels on the page. Thinning halves that number. */
 export const MAX_STEP_ROWS = 256;
 export const MAX_SCORE_ROWS = 512;
 
 export interface RunFacts {
-  /** Of the recipe. */
+  /** The recipe's name. */
   readonly name: string;
   readonly description: string;
   readonly folder: string;
@@ -33,31 +36,31 @@ export interface RunFacts {
   readonly firstStep: number;
   readonly numParameters: number;
   readonly engine: string;
-  /** Of a global batch. */
+  /** The global batch size. */
   readonly images: number;
   readonly metrics: string;
-  /** Where the token for the buttons is, for the user of the run; empty: it is the one that readers have. */
+  /** The file with the token that the buttons need. It is empty if the readers' token serves for that too. */
   readonly tokenFile: string;
 }
 
-/** Where a pair loses nothing to the other: (s_n − centreNegative)² + (s_p − centrePositive)² = radius². */
+/** Circle loss's decision boundary: (s_n − centreNegative)² + (s_p − centrePositive)² = radius². */
 export interface Boundary {
   readonly centreNegative: number;
   readonly centrePositive: number;
   readonly radius: number;
-  /** O_n and O_p: where the loss draws pairs to. */
+  /** The paper's O_n and O_p, toward which the loss pulls the similarities. */
   readonly optimumNegative: number;
   readonly optimumPositive: number;
 }
 
 export interface RunStatus {
-  /** `waiting`: for workers; `preparing`: a generation forms. */
+  /** A run is `waiting` for workers, or `preparing` while its process group forms. */
   readonly phase: 'waiting' | 'preparing' | 'training' | 'draining' | 'complete' | 'stopped' | 'failed';
-  /** What everybody should know, in a sentence; empty: nothing. */
+  /** A status sentence for the user, which may be empty. */
   readonly text: string;
   readonly generation: number;
   readonly stopping: boolean;
-  /** Trained so far. */
+  /** The number of steps trained so far. */
   readonly steps: number;
   readonly epoch: number;
   readonly remainingSeconds: number;
@@ -67,101 +70,103 @@ export interface RunStatus {
 export type WorkerState = 'joining' | 'waiting' | 'training' | 'leaving' | 'lost' | 'finished';
 
 export interface WorkerFacts {
-  /** Of its connection. */
+  /** The ID of the worker's control connection. */
   readonly id: string;
-  /** −1: in none. */
+  /** The rank is −1 while the worker is in no process group. */
   readonly rank: number;
   readonly host: string;
   readonly pid: number;
   readonly state: WorkerState;
   readonly step: number;
   readonly phase: string;
-  /** How much of it is done, 0 to 1; 0: not known. */
+  /** The completed fraction of the phase, or 0 if it is unknown. */
   readonly shareDone: number;
   readonly memoryBytes: number;
-  /** Empty: not known yet. */
+  /** The device's name is empty until the worker has reported it. */
   readonly device: string;
-  /** Whether it can be asked to go without ending the run. */
+  /** Whether the worker can leave without ending the run. */
   readonly canDrain: boolean;
 }
 
-/** From a rank to the next of the ring. */
+/** The link from one rank to the next in the all-reduce ring. */
 export interface EdgeFacts {
   readonly from: number;
   readonly to: number;
-  /** What it carried, over the last seconds; null: nothing was told yet. */
+  /** The recent throughput, or null before the first report. */
   readonly bytesPerSecond: number | null;
-  /** Share of the time in which something was on its way, 0 to 1; 0 too where that cannot be seen, as within a host. */
+  /**
+   * The fraction of time in which the link had data in flight. It is 0 where that cannot be measured, as within a host.
+   */
   readonly busy: number;
-  /** Share of looks at which its receiver waited for it, 0 to 1. */
+  /** The fraction of samples in which the receiver was waiting for this link. */
   readonly waiting: number;
-  /** All ranks wait for it. */
+  /** Whether this link is the bottleneck of the all-reduce. */
   readonly isSlow: boolean;
 }
 
-/** A milestone in plain words. */
+/** An event of the run, such as a lost worker, described for the user. */
 export interface RunEvent {
-  /** From 1, in order. */
+  /** Events are numbered from 1. */
   readonly id: number;
   readonly timeMs: number;
   readonly kind: 'good' | 'info' | 'warning' | 'failure';
   readonly text: string;
-  /** Why; empty: nothing is known. */
+  /** The cause, or an empty string if it is unknown. */
   readonly reason: string;
-  /** What to do; empty: nothing. */
+  /** The remedy, or an empty string if none is needed. */
   readonly advice: string;
 }
 
-/** Where the membership changed, for the curves. */
+/** A mark on the curves where workers joined or left. */
 export interface Marker {
-  /** Trained before. */
+  /** The number of steps trained before the change. */
   readonly step: number;
   readonly text: string;
   readonly kind: 'joined' | 'lost' | 'changed';
 }
 
 /**
- * How (s_n, s_p) of a batch are distributed: counts over a grid of `bins` × `bins` cells of the square [least, 1]², row-major from
- * s_p = least and s_n = least upwards. Pairs outside are in the cells at the edge.
+ * A 2D histogram of a batch's (s_n, s_p) pairs, with `bins` × `bins` cells over [least, 1]². Rows run from the smallest
+ * s_p upward, and columns from the smallest s_n. Pairs outside the range count in the edge cells.
  */
 export interface PairDensity {
   readonly step: number;
   readonly pairs: number;
-  /** Of what: `images` with each other, or images with `classes`. */
+  /** This is `images` if images are compared with each other, or `classes` if they are compared with class weights. */
   readonly between: string;
-  /** Base64 of a byte for each cell: 255 · √(count / largest). */
+  /** One byte for each cell, 255 · √(count / largest), in base64. */
   readonly cells: string;
   readonly bins: number;
   readonly least: number;
 }
-/** Frames that are kept of the circle, thinned as the curves are. */
+/** The similarity plot keeps at most this many frames. */
 export const MAX_DENSITIES = 48;
 
-/** One bar of a step. */
+/** One bar in the timeline of a step. */
 export interface TimelineSpan {
   readonly kind: 'data' | 'forward' | 'backward' | 'passes' | 'sum' | 'apply' | 'bucket' | 'other';
   readonly name: string;
-  /** Since the beginning of the step on the first rank that began it. */
+  /** Times count from the moment at which the first rank began the step. */
   readonly beginMs: number;
   readonly endMs: number;
 }
 
-/** What all workers did in one step, on the coordinator's clock. */
+/** The timelines of all workers for one step, on the coordinator's clock. */
 export interface StepTimelineFacts {
   readonly step: number;
   readonly lengthMs: number;
   readonly rows: readonly {
     readonly rank: number;
-    /** How far off its times may be. */
+    /** The maximum error of this rank's times. */
     readonly uncertaintyMs: number;
     readonly spans: readonly TimelineSpan[];
   }[];
 }
 
-/** Queries of unseen classes with their nearest neighbours, as pictures in one file. */
+/** Held-out queries with their nearest neighbors, whose thumbnails are in one image file. */
 export interface GalleryFacts {
   readonly step: number;
-  /** Where the sheet is: a picture of `columns` tiles a row, a query and its neighbours each. */
+  /** The URL of that file. Each of its rows has `columns` tiles: a query and its neighbors. */
   readonly sheet: string;
   readonly tile: number;
   readonly columns: number;
@@ -171,7 +176,7 @@ export interface GalleryFacts {
   }[];
 }
 
-/** All that the page shows. */
+/** The state of the run that the dashboard shows. */
 export interface LiveState {
   readonly run: RunFacts | null;
   readonly status: RunStatus;
@@ -185,21 +190,21 @@ export interface LiveState {
   readonly gallery: GalleryFacts | null;
 }
 
-/** With a row for each worker, of which few change at a time. */
+/** These parts have a row for each worker, and only their changed rows are sent. */
 export type LongParts = Pick<LiveState, 'workers' | 'edges'>;
 
-/** What is told, a JSON object each. `hello` comes first on every connection. */
+/** A JSON message from the coordinator to the page. Every connection begins with `hello`. */
 export type FeedMessage =
   | {
       readonly type: 'hello';
-      /** When this coordinator began to tell: by it a page knows that it has come to another one. */
+      /** The coordinator's start time, by which a page notices that it has reconnected to another coordinator. */
       readonly sinceMs: number;
       readonly state: LiveState;
       readonly steps: SeriesData<typeof STEP_COLUMNS>;
       readonly events: readonly RunEvent[];
       readonly densities: readonly PairDensity[];
     }
-  /** Parts that have changed, each as a whole but for the long ones. */
+  /** The parts of the state that have changed. Each is sent whole, except for the `LongParts`. */
   | {
       readonly type: 'changed';
       readonly state: Partial<Omit<LiveState, keyof LongParts>>;

@@ -1,11 +1,11 @@
 import type { Columns, SeriesData } from './thinned-series.ts';
 
-/** Exact, each of them: a whole number times or over one of them is the number next to the decimal one. */
+/** These powers are exact doubles, so scaling an integer by one gives the double nearest to the decimal result. */
 const POWERS_OF_TEN = Array.from({ length: 23 }, (_, exponent) => 10 ** exponent);
 
 /**
- * With six digits, more than a curve can show and a third as long as JSON. By arithmetic: `toPrecision` takes several times as long, and
- * a series has tens of thousands.
+ * Rounds to six significant digits, which is more than a curve can show and makes the JSON a third as long. It uses
+ * arithmetic, because `toPrecision` is several times slower and a series has tens of thousands of values.
  */
 export function short(value: number): number {
   const exponent = 5 - Math.floor(Math.log10(Math.abs(value)));
@@ -15,8 +15,8 @@ export function short(value: number): number {
 }
 
 /**
- * The columns of a series, each shortened when it is its turn; but for the first, steps, which are whole numbers and must stay what
- * they are.
+ * Yields the columns of a series with rounded values, one column at a time. The first column has the steps, which stay
+ * exact.
  */
 export function* shortColumns<C extends Columns>(data: SeriesData<C>): Generator<[name: string, readonly number[]]> {
   const [steps, ...others] = Object.entries(data.columns as Record<string, readonly number[]>);

@@ -1,36 +1,38 @@
-/** How the values of a column are put together when several rows become one. */
+/** How a column's values are combined when rows are merged. `least` is the minimum, and `most` the maximum. */
 export type Merge = 'mean' | 'least' | 'most' | 'last';
 
-/** A column by its name, and how it is merged. The first is what the rows are ordered by, and is merged as `last`. */
+/**
+ * Maps each column to its merge rule. The first column is the sort key, such as the step, and is always merged as
+ * `last`.
+ */
 export type Columns = Readonly<Record<string, Merge>>;
 
 export type Row<C extends Columns> = Readonly<Record<keyof C & string, number>>;
 
-/** What is sent of a series: its columns, and how many rows each of its rows stands for. */
+/** A series as plain data. Each row covers `stride` original rows. */
 export interface SeriesData<C extends Columns> {
   readonly stride: number;
-  /** Of the last row, which may not be full yet. */
+  /** The number of original rows in the last row, which may not be full yet. */
   readonly lastCount: number;
   readonly columns: Readonly<Record<keyof C & string, readonly number[]>>;
 }
 
 /**
- * A curve that takes bounded memory, however long it grows: every row stands for `stride` steps, and where there would be more
- * than `maxRows` of them, each two neighbours become one and the stride doubles. So a run of up to `maxRows` steps is there
- * step by step, and one of 1,000,000 with `maxRows` 4,096 has at least 2,048 rows of 256 steps or fewer each: `mean` keeps the curve, `least` and `most`
- * what the curve hides.
+ * A curve in bounded memory. Each row covers `stride` steps. When there would be more than `maxRows` rows, neighbors
+ * are merged in pairs and the stride doubles. A mean column keeps the trend, and minimum and maximum columns keep the
+ * spikes.
  *
- * A row before the last one (training went back to a checkpoint) takes the place of all from there on.
+ * Pushing an earlier step, as after a restart from a checkpoint, first removes all rows from that step on.
  */
 export interface ThinnedSeries<C extends Columns> {
   readonly length: number;
   readonly stride: number;
   push(row: Row<C>): void;
-  /** Training goes on from there: what is after it goes. */
+  /** Removes the rows after the given key. */
   backTo(key: number): void;
-  /** Live, not a copy: [length]. */
+  /** Returns a column without copying it. */
   column(name: keyof C & string): readonly number[];
-  /** A copy. */
+  /** Returns a copy of the series. */
   data(): SeriesData<C>;
 }
 
@@ -47,19 +49,19 @@ export function thinnedSeries<C extends Columns>(
   >;
   let stride = from?.stride ?? 1;
   let lastCount = from?.lastCount ?? stride;
-  const of = (name: keyof C & string): number[] => values[name];
+  const valuesOf = (name: keyof C & string): number[] => values[name];
   const merged = (name: keyof C & string, a: number, numA: number, b: number, numB: number): number => {
-    // What is not known does not hide what is.
+    // A missing value (NaN) is ignored.
     if (Number.isNaN(a) || Number.isNaN(b)) return Number.isNaN(b) ? a : b;
-    const how = name === key ? 'last' : columns[name];
-    if (how === 'least') return Math.min(a, b);
-    if (how === 'most') return Math.max(a, b);
-    return how === 'last' ? b : (a * numA + b * numB) / (numA + numB);
+    const rule = name === key ? 'last' : columns[name];
+    if (rule === 'least') return Math.min(a, b);
+    if (rule === 'most') return Math.max(a, b);
+    return rule === 'last' ? b : (a * numA + b * numB) / (numA + numB);
   };
   const halve = (): void => {
-    const length = of(key).length;
+    const length = valuesOf(key).length;
     for (const name of names) {
-      const column = of(name);
+      const column = valuesOf(name);
       for (let index = 0; index < length; index += 2) {
         const last = index + 1 >= length;
         const countB = index + 1 === length - 1 ? lastCount : stride;
@@ -73,18 +75,18 @@ export function thinnedSeries<C extends Columns>(
     stride *= 2;
   };
   const cutFrom = (first: number): void => {
-    const keys = of(key);
+    const keys = valuesOf(key);
     let { length } = keys;
     while (length > 0 && (keys[length - 1] as number) >= first) length--;
     if (length === keys.length) return;
-    for (const name of names) of(name).length = length;
+    for (const name of names) valuesOf(name).length = length;
     lastCount = stride;
   };
-  // What was kept for a report has more rows than a page can show.
-  while (of(key).length > maxRows) halve();
+  // A series that was stored for the report has more rows than the dashboard keeps.
+  while (valuesOf(key).length > maxRows) halve();
   return {
     get length() {
-      return of(key).length;
+      return valuesOf(key).length;
     },
     get stride() {
       return stride;
@@ -92,22 +94,22 @@ export function thinnedSeries<C extends Columns>(
     backTo: (last) => cutFrom(last + 1),
     push(row) {
       cutFrom(row[key]);
-      const { length } = of(key);
+      const { length } = valuesOf(key);
       if (length > 0 && lastCount < stride) {
         for (const name of names) {
-          const column = of(name);
+          const column = valuesOf(name);
           column[length - 1] = merged(name, column[length - 1] as number, lastCount, row[name], 1);
         }
         lastCount++;
         return;
       }
-      for (const name of names) of(name).push(row[name]);
+      for (const name of names) valuesOf(name).push(row[name]);
       lastCount = 1;
       if (length + 1 > maxRows) halve();
     },
-    column: (name) => of(name),
+    column: (name) => valuesOf(name),
     data() {
-      const copies = names.map((name) => [name, of(name).slice()] as const);
+      const copies = names.map((name) => [name, valuesOf(name).slice()] as const);
       return { stride, lastCount, columns: Object.fromEntries(copies) as Record<keyof C & string, number[]> };
     },
   };

@@ -5,7 +5,7 @@ import { shown } from './promises.ts';
 import { describeFault } from './schedule.ts';
 import type { TrialResult } from './trial.ts';
 
-/** One line for one fault, when all is seen of it. */
+/** Formats the outcome of one injected fault, with its recovery times, as one line. */
 export function formatFault({ planned, step, result, ...recovery }: FaultOutcome, style: Style): string {
   const what = `step ${String(step).padStart(6)}  ${describeFault(planned.fault)}`;
   switch (result.kind) {
@@ -15,8 +15,8 @@ export function formatFault({ planned, step, result, ...recovery }: FaultOutcome
         ['next step', recovery.resumedMs],
         ['all together', recovery.wholeMs],
       ] as const;
-      const said = times.flatMap(([name, ms]) => (ms === null ? [] : [`${name} ${milliseconds(ms)}`]));
-      return `${what}: ${said.join(', ')}`;
+      const durations = times.flatMap(([name, ms]) => (ms === null ? [] : [`${name} ${milliseconds(ms)}`]));
+      return `${what}: ${durations.join(', ')}`;
     }
     case 'impossible':
       return style.dim(`${what}: not possible here: ${result.reason}`);
@@ -27,7 +27,7 @@ export function formatFault({ planned, step, result, ...recovery }: FaultOutcome
   }
 }
 
-/** The verdict first, then what it is about. */
+/** Formats the result of a `circlet chaos` trial: the verdict first, and then the measurements. */
 export function formatTrial(result: TrialResult, broken: readonly string[], style: Style): string {
   const { outcomes, audit, bits, growth, series, leftovers } = result;
   const recovered = outcomes.filter((outcome) => outcome.result.kind === 'recovered');
@@ -66,7 +66,7 @@ export function formatTrial(result: TrialResult, broken: readonly string[], styl
         ? 'not compared'
         : `${bits.bits} of weights and optimizer state compared: ${bits.differing.length === 0 ? 'equal' : 'they differ'}`,
     ),
-    ...growth.map((own) => row(own.who, growthLine(own))),
+    ...growth.map((entry) => row(entry.who, growthLine(entry))),
     row('/metrics', `${series.first} series at the start, ${series.last} at the end`),
     row('left', leftovers.length === 0 ? 'no process, socket, shared memory or temporary file' : leftovers.join(', ')),
   ].join('\n');

@@ -2,18 +2,18 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface BitComparison {
-  /** In both runs. */
+  /** The number of bits that were compared. */
   readonly bits: number;
-  /** Files in which some differ. */
+  /** The files whose contents differ. */
   readonly differing: readonly string[];
-  /** Files that only one of the runs has. */
+  /** The files that only one of the runs has. */
   readonly unmatched: readonly string[];
 }
 
-/** Holds what one run has come to, weights and optimiser, to what another has. */
+/** Compares the final weights and optimizer state of two run folders, byte by byte. */
 export function compareBits(one: string, other: string): BitComparison {
-  const names = [...new Set([...resultsOf(one), ...resultsOf(other)])];
-  const pairs = names.map((name) => ({ name, contents: [one, other].map((run) => contentOf(join(run, name))) }));
+  const names = [...new Set([...resultFiles(one), ...resultFiles(other)])];
+  const pairs = names.map((name) => ({ name, contents: [one, other].map((run) => readIfExists(join(run, name))) }));
   return {
     bits: 8 * pairs.reduce((sum, { contents }) => sum + Math.min(...contents.map((bytes) => bytes?.length ?? 0)), 0),
     differing: pairs
@@ -23,8 +23,8 @@ export function compareBits(one: string, other: string): BitComparison {
   };
 }
 
-/** The model, and the tensors of the last checkpoint. */
-function resultsOf(run: string): string[] {
+/** Lists a run's model file and the tensor files of its last checkpoint. */
+function resultFiles(run: string): string[] {
   const checkpoints = join(run, 'checkpoints');
   const steps = existsSync(checkpoints) ? readdirSync(checkpoints).filter((name) => /^step-\d+$/.test(name)) : [];
   const last = steps.toSorted().at(-1);
@@ -36,6 +36,6 @@ function resultsOf(run: string): string[] {
   ];
 }
 
-function contentOf(path: string): Buffer | null {
+function readIfExists(path: string): Buffer | null {
   return existsSync(path) ? readFileSync(path) : null;
 }

@@ -4,18 +4,18 @@ import { performFault, type Scene } from './perform-fault.ts';
 import type { PlannedFault } from './plan-faults.ts';
 import { breaksGeneration, type Recovery, watchRecovery } from './recovery.ts';
 
-/** What became of one fault. */
+/** The outcome of one injected fault. */
 export interface FaultOutcome extends Recovery {
   readonly planned: PlannedFault;
-  /** Steps applied when it was done. */
+  /** The number of steps that were applied when the fault was injected. */
   readonly step: number;
   readonly result:
     | { readonly kind: 'recovered'; readonly what: string }
-    /** The run did not come back in time, or ended. */
+    /** The run did not recover in time, or it ended. */
     | { readonly kind: 'stuck'; readonly what: string; readonly reason: string }
     | { readonly kind: 'impossible'; readonly reason: string }
     | { readonly kind: 'failed'; readonly reason: string }
-    /** The run was complete before its turn came, or before it was over. */
+    /** The run finished before the fault began or ended. */
     | { readonly kind: 'not reached' };
 }
 
@@ -24,20 +24,23 @@ export interface ConductOptions {
   readonly scene: Scene;
   readonly plan: readonly PlannedFault[];
   readonly workers: number;
-  /** A run that is not back after so long will not be. */
+  /** A run that has not recovered after this time counts as stuck. */
   readonly patienceMs: number;
-  /** After each fault, once nothing more is to be seen of it. */
+  /** Is called for each fault, once its outcome is known. */
   readonly report: (outcome: FaultOutcome) => Promise<void>;
 }
 
-const NEVER: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
+const NO_RECOVERY: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
 
-/** Does one fault of a plan after the other to a run that trains, each when it is due. Ends with the run at the latest. */
+/**
+ * Injects the planned faults into a running training, each at its step, and returns their outcomes. It ends with the
+ * run at the latest.
+ */
 export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> {
   const { run, plan, scene, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
-  const ofBrokenGenerations: Promise<FaultOutcome>[] = [];
-  const ofCoordinators: Promise<FaultOutcome>[] = [];
+  const groupFaults: Promise<FaultOutcome>[] = [];
+  const coordinatorFaults: Promise<FaultOutcome>[] = [];
   const finish = async (outcome: FaultOutcome): Promise<FaultOutcome> => {
     await report(outcome);
     return outcome;
@@ -45,10 +48,11 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
   for (const planned of plan) {
     const { step, fault, waitsForAll } = planned;
     if (waitsForAll) await Promise.all(outcomes);
-    // Frames and links go with their generation: of one that is falling apart, none may be left by the time a worker is asked.
+    // These faults need live connections between the ranks, so the run must first recover from faults that end its
+    // process group.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
-    if (needsLinks) await Promise.all(ofBrokenGenerations);
-    if (fault.kind === 'coordinator') await Promise.all(ofCoordinators);
+    if (needsLinks) await Promise.all(groupFaults);
+    if (fault.kind === 'coordinator') await Promise.all(coordinatorFaults);
     const victim = 'victim' in fault ? (fault.victim as number) : null;
     const isDue = await run.until(
       (view) =>
@@ -58,42 +62,42 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
         (victim === null || scene.processOf(victim) !== null),
     );
     if (!isDue) {
-      outcomes.push(finish({ planned, step: run.view.steps, ...NEVER, result: { kind: 'not reached' } }));
+      outcomes.push(finish({ planned, step: run.view.steps, ...NO_RECOVERY, result: { kind: 'not reached' } }));
       continue;
     }
     let performed: () => void = () => undefined;
     const isPerformed = new Promise<void>((resolve) => (performed = resolve));
-    const outcome = oneFault(options, planned, performed);
-    if (breaksGeneration(fault)) ofBrokenGenerations.push(outcome);
-    if (fault.kind === 'coordinator') ofCoordinators.push(outcome);
+    const outcome = injectAndWatch(options, planned, performed);
+    if (breaksGeneration(fault)) groupFaults.push(outcome);
+    if (fault.kind === 'coordinator') coordinatorFaults.push(outcome);
     outcomes.push(outcome.then(finish));
-    // A frame that is to be corrupted has to be sent before its worker may be killed, say.
+    // The next fault waits for this one. For example, a corrupt message must be sent before its worker is killed.
     await isPerformed;
   }
   return Promise.all(outcomes);
 }
 
-async function oneFault(
+async function injectAndWatch(
   { run, scene, workers, patienceMs }: ConductOptions,
   planned: PlannedFault,
   performed: () => void,
 ): Promise<FaultOutcome> {
   const step = run.view.steps;
   const watch = watchRecovery(planned.fault, workers, run.view.generation, performance.now());
-  let seen: () => void = () => undefined;
-  const isBack = new Promise<void>((resolve) => (seen = resolve));
-  // Events may come before the fault is known to be done.
+  let onRecovered: () => void = () => undefined;
+  const recovered = new Promise<void>((resolve) => (onRecovered = resolve));
+  // The listener is added first, because events can arrive before the injection has returned.
   const stop = run.onEvent((event, view) => {
     watch.event(event, view, performance.now());
-    if (watch.isDone) seen();
+    if (watch.isDone) onRecovered();
   });
   try {
     const done = await performFault(planned, scene).finally(performed);
-    if (done.kind !== 'done') return { planned, step, ...NEVER, result: done };
+    if (done.kind !== 'done') return { planned, step, ...NO_RECOVERY, result: done };
     void done.over.then(() => watch.over());
     const patience = new AbortController();
     const inTime = await Promise.race([
-      isBack.then(() => 'back' as const),
+      recovered.then(() => 'back' as const),
       run.ended.then(({ code }) => (code === 0 ? 'complete' : 'the run has ended')),
       sleep(patienceMs, `training made no progress within ${patienceMs / 1000} s`, { signal: patience.signal }),
     ]);

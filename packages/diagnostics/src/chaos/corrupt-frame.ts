@@ -1,20 +1,20 @@
 import { Push } from 'zeromq';
 
 /**
- * Flips one bit of the next frame that this process sends to another rank, as a bad cable or memory does on its way: behind
- * everything that is done with a frame before it is sent. Frames are what PUSH sockets send; nothing else here has one.
+ * Flips one bit of the next message that this process sends to another rank, like a bad cable. The flip comes after the
+ * checksum and encryption. Only the collective ops use PUSH sockets, so patching those affects nothing else.
  *
- * @param draw which bit, modulo the frame's length
- * @returns what was done
+ * @param draw - A random number that selects the bit.
+ * @returns A description of the flipped bit.
  */
 export function corruptNextFrame(draw: number): Promise<string> {
   return new Promise((resolve) => {
-    // The method is inherited and read-only; for one call PUSH sockets have one of their own.
+    // The inherited method is read-only, so it is shadowed on the prototype for one call.
     Object.defineProperty(Push.prototype, 'send', { value: sendCorrupted, configurable: true });
 
     function sendCorrupted(this: Push, message: Uint8Array | readonly Uint8Array[]): Promise<void> {
       Reflect.deleteProperty(Push.prototype, 'send');
-      // Copies: what was handed over is the sender's.
+      // The parts are copied, because the sender still owns them.
       const parts = [message].flat().map((part) => Buffer.from(part as Uint8Array));
       const what = flipBit(parts, draw);
       resolve(what);

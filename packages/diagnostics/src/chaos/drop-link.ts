@@ -2,27 +2,27 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { targetOf } from './processes.ts';
 
 /**
- * Ends one of the connections from other ranks to this process, in the kernel: both ends see it as they see a link that breaks.
- * Ranks of one host have connections by name, as the trial's are.
+ * Shuts down one incoming connection from another rank, which both ends see as a broken link. It finds only Unix
+ * sockets, which the ranks of a trial use because they share a host.
  *
- * @param draw which, modulo their number
- * @returns what was done
+ * @param draw - A random number that selects the connection.
+ * @returns A description of the connection.
  */
 export async function dropLink(draw: number): Promise<string> {
-  const links = ownLinks();
+  const links = acceptedLinks();
   const { default: koffi } = await import('koffi');
   const shutdown = koffi.load(null).func('int shutdown(int socket, int how)');
   const BOTH_WAYS = 2;
   const first = draw % Math.max(1, links.length);
   for (const { descriptor, lane } of [...links.slice(first), ...links.slice(0, first)]) {
-    // Else it has ended by itself since it was listed.
+    // A failure means that the connection has closed since it was listed, so the next one is tried.
     if (shutdown(descriptor, BOTH_WAYS) === 0) return `lane ${lane}, one of ${links.length} links`;
   }
   throw new Error('no other rank is connected to this one');
 }
 
-/** Connections that this process has accepted on sockets with names as `@circlet-PID-…-LANE`. */
-function ownLinks(): { readonly descriptor: number; readonly lane: string }[] {
+/** Lists the connections that this process has accepted on sockets named `@circlet-PID-…-LANE`. */
+function acceptedLinks(): { readonly descriptor: number; readonly lane: string }[] {
   const CONNECTED = '03';
   const laneOf = new Map<string, string>();
   for (const line of readFileSync('/proc/net/unix', 'latin1').split('\n')) {

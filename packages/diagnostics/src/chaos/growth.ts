@@ -3,8 +3,9 @@ import type { Vitals } from './vitals.ts';
 const MIB = 1_048_576;
 
 /**
- * What a process holds, with how much more of it is no growth: memory that is freed is not always given back at once, and programs of
- * another rank or size keep the views of the group that they had last, 32 MiB for each of its workers, though nothing is mapped there.
+ * The resources that are checked for leaks, each with the growth that is tolerated. Freed memory is not always returned
+ * at once. Graphs that were compiled for another world size also keep unmapped views of their last group, 32 MiB for
+ * each of its workers.
  */
 const QUANTITIES = [
   { name: 'resident memory', key: 'residentBytes', unit: 'MiB', slack: 24 * MIB },
@@ -19,32 +20,36 @@ const QUANTITIES = [
 /** These are compared without the pipes to running workers. A pipe that outlives its worker still counts. */
 const INCLUDING_PIPES: readonly (keyof Vitals)[] = ['descriptors', 'sockets', 'resources'];
 
-/** Of one quantity of one process of the run, whatever processes had its place. */
+/** The change of one resource of the coordinator or a worker slot over a trial, across restarts of its process. */
 export interface Growth {
   readonly who: string;
   readonly name: string;
   readonly unit: '' | 'MiB';
-  /** Median of the second quarter of what was taken, when all that grows at the start has grown, and of the last quarter. */
+  /**
+   * The median of the second quarter of the samples, which skips the warm-up. `late` is the median of the last quarter.
+   */
   readonly early: number;
   readonly late: number;
   readonly isGrown: boolean;
 }
 
 /**
- * With fewer there is no quarter to speak of: the first and the last are told, and nothing follows from them. What a process opens for
- * a moment, a checkpoint say, is among what is seen once.
+ * With fewer samples, the first and the last are reported but never count as a leak, because a single sample may catch
+ * a file that is open only briefly.
  */
-const ENOUGH = 8;
+const MIN_SAMPLES = 8;
 
-/** Holds what processes had to begin with to what they have in the end. Pure. */
+/** Detects leaks by comparing each process's early samples with its late ones. */
 export function growthOf(all: readonly Vitals[]): Growth[] {
   const names = [...new Set(all.map(({ who }) => who))].toSorted();
   return names.flatMap((who) => {
-    const own = all.filter((vitals) => vitals.who === who);
+    const samples = all.filter((vitals) => vitals.who === who);
     return QUANTITIES.map(({ name, key, unit, slack }): Growth => {
-      const values = own.map((vitals) => vitals[key] - (INCLUDING_PIPES.includes(key) ? (vitals.workerPipes ?? 0) : 0));
+      const values = samples.map(
+        (vitals) => vitals[key] - (INCLUDING_PIPES.includes(key) ? (vitals.workerPipes ?? 0) : 0),
+      );
       const quarter = values.length / 4;
-      const isEnough = values.length >= ENOUGH;
+      const isEnough = values.length >= MIN_SAMPLES;
       const early = isEnough
         ? median(values.slice(Math.floor(quarter), Math.ceil(2 * quarter)))
         : (values[0] as number);
@@ -55,7 +60,7 @@ export function growthOf(all: readonly Vitals[]): Growth[] {
   });
 }
 
-/** NaN of nothing. */
+/** Returns the upper median, or NaN for no values. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.floor(sorted.length / 2)] ?? NaN;

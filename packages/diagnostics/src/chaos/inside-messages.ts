@@ -1,16 +1,19 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 
-/** Variable with the folder in which every process of a trial listens, on a socket named by its process id. */
+/**
+ * This environment variable names the folder in which each process of a chaos trial listens on a socket named after its
+ * PID.
+ */
 export const INSIDE_FOLDER = 'CIRCLET_CHAOS_FOLDER';
 
 export type InsideRequest =
   | { readonly kind: 'memory' }
-  /** @see corruptNextFrame, dropLink */
+  /** Injects a fault with `corruptNextFrame` or `dropLink`. */
   | { readonly kind: 'corrupt' | 'drop'; readonly draw: number };
 
 export type InsideAnswer =
-  /** After a full collection, in bytes; and the open handles and requests of Node. */
+  /** The memory in bytes after a full garbage collection, and the number of Node's open handles and requests. */
   | {
       readonly kind: 'memory';
       readonly heapUsed: number;
@@ -22,7 +25,10 @@ export type InsideAnswer =
 
 const PATIENCE_MS = 20_000;
 
-/** Asks a process of a trial; null where it has gone, or says nothing for too long. */
+/**
+ * Sends a request to the agent inside a process (`inside.ts`). Returns null if the process has exited or does not
+ * answer in time.
+ */
 export function askInside(folder: string, pid: number, request: InsideRequest): Promise<InsideAnswer | null> {
   return new Promise((resolve) => {
     let text = '';

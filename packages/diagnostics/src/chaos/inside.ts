@@ -6,21 +6,21 @@ import { corruptNextFrame } from './corrupt-frame.ts';
 import { dropLink } from './drop-link.ts';
 import { INSIDE_FOLDER, type InsideAnswer, type InsideRequest } from './inside-messages.ts';
 
-// A trial of faults has Node load this into the processes of its run before their own programs (NODE_OPTIONS): what cannot be
-// done or seen from outside is done here. No other run has it, and until it is asked nothing is changed.
+// `circlet chaos` preloads this agent into the processes of its run, through NODE_OPTIONS. It injects the faults and
+// takes the measurements that are impossible from outside. It changes nothing until it gets a request.
 
 const folder = process.env[INSIDE_FOLDER];
-const isOfRun = /[/\\](coordinator|worker)[/\\]dist[/\\]main\.js$/.test(process.argv[1] ?? '');
-if (folder !== undefined && isOfRun) {
+const isCircletProcess = /[/\\](coordinator|worker)[/\\]dist[/\\]main\.js$/.test(process.argv[1] ?? '');
+if (folder !== undefined && isCircletProcess) {
   const server = createServer((socket) => {
-    // It must keep no process alive, and whoever asked may be gone.
+    // The socket must not keep the process alive, and the requester may have exited.
     socket.unref();
     socket.on('error', () => undefined);
     socket.setEncoding('utf8').once('data', (text: string) => void answerTo(text, socket));
   });
   server.on('error', () => undefined);
   server.listen(join(folder, String(process.pid))).unref();
-  // Of the trial's own child: nobody is left to end it.
+  // If `circlet chaos` dies, its coordinator kills itself, because no other process would end it.
   if (process.argv[2] === 'launch' || process.argv[2] === 'take-over') {
     process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
     process.channel?.unref();
@@ -38,7 +38,7 @@ async function answerTo(text: string, socket: Socket): Promise<void> {
 async function perform(request: InsideRequest): Promise<InsideAnswer> {
   switch (request.kind) {
     case 'memory':
-      collect();
+      collectGarbage();
       return { kind: 'memory', ...process.memoryUsage(), resources: process.getActiveResourcesInfo().length };
     case 'corrupt':
       return { kind: 'done', what: await corruptNextFrame(request.draw) };
@@ -47,8 +47,8 @@ async function perform(request: InsideRequest): Promise<InsideAnswer> {
   }
 }
 
-/** What is still held counts, not what waits for its collection. */
-function collect(): void {
+/** Forces a garbage collection, so that only live memory is counted. */
+function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
   (runInNewContext('gc') as () => void)();
 }

@@ -9,43 +9,46 @@ import { processesWith, send } from './processes.ts';
 import { afterEvent, initialView, type RunEvent, type RunView } from './run-view.ts';
 
 export interface LaunchOptions {
-  /** Of `circlet launch`. */
+  /** The arguments of `circlet launch`. */
   readonly args: readonly string[];
-  /** Where the run is kept. */
+  /** The run's folder. */
   readonly runFolder: string;
-  /** In which its processes listen, by process id; its name marks them as this run's too. */
+  /**
+   * The folder of the agents' sockets. Its name in a process's environment also identifies the process as part of this
+   * run.
+   */
   readonly inside: string;
-  /** Where its programs put what is temporary. */
+  /** The TMPDIR of the run's processes. */
   readonly temporary: string;
-  /** Variables besides this process's. */
+  /** Additional environment variables. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** A run of its own process, as another program sees it: by what it says. */
+/** A training run in a child process, observed through its JSON log. */
 export interface LaunchedRun extends AsyncDisposable {
-  /** Of its coordinator. */
+  /** The process ID of the current coordinator. */
   readonly pid: number;
   readonly view: RunView;
-  /** Every event, with the view behind it, until the listener is taken away by the function returned. */
+  /** Calls the listener with each event and the resulting view. The returned function removes the listener. */
   onEvent(listener: (event: RunEvent, view: RunView) => void): () => void;
-  /** Whether it has come to that before it ended. */
-  until(isSo: (view: RunView) => boolean): Promise<boolean>;
-  /** Kills the coordinator and has another one take over; null: the run has just ended. */
+  /** Waits until the condition holds. Resolves to false if the run ends first. */
+  until(condition: (view: RunView) => boolean): Promise<boolean>;
+  /** Kills the coordinator and starts `take-over`. Returns null if the run has already ended. */
   replaceCoordinator(): Replacement | null;
   readonly ended: Promise<RunEnd>;
 }
 
 export interface Replacement {
-  /** Process id of the coordinator that was. */
+  /** The process ID of the killed coordinator. */
   readonly killed: number;
-  /** Resolves when the other one speaks, or the run has ended. */
+  /** Resolves when the new coordinator logs its first event, or the run ends. */
   readonly replaced: Promise<void>;
 }
 
 export interface RunEnd {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** What it wrote to standard error. */
+  /** The coordinator's standard error. */
   readonly errors: string;
 }
 
@@ -63,12 +66,12 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
     listeners.add(listener);
     return () => void listeners.delete(listener);
   };
-  const until: LaunchedRun['until'] = (isSo) => {
-    if (isSo(view)) return Promise.resolve(true);
+  const until: LaunchedRun['until'] = (condition) => {
+    if (condition(view)) return Promise.resolve(true);
     if (isOver) return Promise.resolve(false);
     return new Promise((resolve) => {
       const stop = onEvent((_event, next) => {
-        if (!isSo(next)) return;
+        if (!condition(next)) return;
         stop();
         resolve(true);
       });
@@ -95,15 +98,15 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
     replaceCoordinator() {
       const before = coordinator;
       if (isOver || before.exitCode !== null) return null;
-      const hasGone = new Promise((resolve) => before.once('close', resolve));
-      // Not of its own accord: what follows is no end of the run.
+      const exited = new Promise((resolve) => before.once('close', resolve));
+      // This kill is deliberate, so its exit must not count as the end of the run.
       before.removeListener('close', onClose);
       before.kill('SIGKILL');
-      const replaced = hasGone.then(() => {
+      const replaced = exited.then(() => {
         coordinator = start(['take-over', '--log-format=json', '--skip-embeddings', runFolder]);
         let stop: () => void = () => undefined;
-        const speaks = new Promise<void>((resolve) => (stop = onEvent(() => resolve())));
-        return Promise.race([speaks, ended.then(() => undefined)]).finally(stop);
+        const firstEvent = new Promise<void>((resolve) => (stop = onEvent(() => resolve())));
+        return Promise.race([firstEvent, ended.then(() => undefined)]).finally(stop);
       });
       return { killed: before.pid ?? -1, replaced };
     },
@@ -111,17 +114,17 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
     async [Symbol.asyncDispose]() {
       if (isOver) return;
       coordinator.kill('SIGKILL');
-      // They would look for another coordinator for a while.
+      // The workers would otherwise wait for another coordinator.
       for (const { pid } of processesWith(inside)) send(pid, 'SIGKILL');
       await ended;
     },
   };
 
-  function start(words: readonly string[]): ChildProcess {
-    const child = spawn(process.execPath, [programPath('coordinator'), ...words], {
-      // By its channel it notices that this process has ended, however it did.
+  function start(commandArgs: readonly string[]): ChildProcess {
+    const child = spawn(process.execPath, [programPath('coordinator'), ...commandArgs], {
+      // The IPC channel lets the child notice when this process ends for any reason.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      // The user's Ctrl-C is for this program, which ends the run in its own way.
+      // Detaching keeps Ctrl-C from the child, because this process ends the run itself.
       detached: true,
       env: {
         ...process.env,
@@ -133,7 +136,7 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
     });
     child.stderr?.setEncoding('utf8').on('data', (text: string) => (errors += text));
     createInterface({ input: child.stdout as Readable }).on('line', (line) => {
-      // The last line of one that was killed may be cut off.
+      // The last line of a killed coordinator may be cut off.
       if (!line.endsWith('}')) return;
       const event = JSON.parse(line) as RunEvent;
       view = afterEvent(view, event);

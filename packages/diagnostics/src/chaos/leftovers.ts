@@ -2,18 +2,21 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { processesWith } from './processes.ts';
 
-/** What this host has of Circlet's that outlives a process: to be compared before and after a run. */
+/**
+ * A snapshot of Circlet's resources on this host that could outlive a process. It is compared before and after a run.
+ */
 export interface HostLook {
   readonly sharedMemory: ReadonlySet<string>;
-  /** Names of sockets, with and without a file. */
+  /** The names of Unix sockets, including abstract ones. */
   readonly sockets: ReadonlySet<string>;
 }
 
 export function lookAtHost(): HostLook {
-  const ofCirclet = (names: readonly string[]): Set<string> => new Set(names.filter((name) => /circlet/i.test(name)));
+  const circletNames = (names: readonly string[]): Set<string> =>
+    new Set(names.filter((name) => /circlet/i.test(name)));
   return {
-    sharedMemory: ofCirclet(existsSync('/dev/shm') ? readdirSync('/dev/shm') : []),
-    sockets: ofCirclet(
+    sharedMemory: circletNames(existsSync('/dev/shm') ? readdirSync('/dev/shm') : []),
+    sockets: circletNames(
       readFileSync('/proc/net/unix', 'latin1')
         .split('\n')
         .map((line) => line.trim().split(/\s+/)[7] ?? ''),
@@ -22,22 +25,22 @@ export function lookAtHost(): HostLook {
 }
 
 export interface LeftoverOptions {
-  /** Text in the environment of the run's processes and of nobody else's. */
+  /** A string that only the run's processes have in their environment. */
   readonly mark: string;
-  /** Where its programs put what is temporary. */
+  /** The TMPDIR of the run's processes. */
   readonly temporary: string;
   readonly before: HostLook;
-  /** Process ids that its workers have had. */
+  /** The process IDs of all workers that the run has had. */
   readonly pids: ReadonlySet<number>;
-  /** How long what was killed may take to be gone. Default 10 s. */
+  /** How long killed processes may take to disappear. The default is 10 s. */
   readonly goneMs?: number;
 }
 
-/** What a run has left behind, in words; empty: nothing. */
+/** Describes each process, socket, shared memory segment or temporary file that a run has left behind. */
 export async function leftoversOf(options: LeftoverOptions): Promise<string[]> {
   const { goneMs = 10_000 } = options;
   const end = performance.now() + goneMs;
-  // A process that ends has lost its environment, by which it is known, before its sockets are closed.
+  // The check is repeated, because an exiting process loses its environment before its sockets are closed.
   let left = leftNow(options);
   while (left.length > 0 && performance.now() < end) {
     await sleep(100);
@@ -48,7 +51,7 @@ export async function leftoversOf(options: LeftoverOptions): Promise<string[]> {
 
 function leftNow({ mark, temporary, before, pids }: LeftoverOptions): string[] {
   const after = lookAtHost();
-  // Other runs on this host have sockets as well, by the names of their own processes.
+  // Other runs on this host also have sockets, which are named after their own processes.
   const isOurs = (name: string): boolean => pids.has(Number(/^@circlet-(\d+)-/.exec(name)?.[1])) || name.includes(mark);
   return [
     ...processesWith(mark).map(({ pid, command }) => `process ${pid}: ${command}`),

@@ -5,30 +5,33 @@ import type { Replacement } from './launched-run.ts';
 import type { PlannedFault } from './plan-faults.ts';
 import { send } from './processes.ts';
 
-/** Where faults are done. */
+/** The running training into which faults are injected. */
 export interface Scene {
-  /** Folder in which the run's processes listen. */
+  /** The folder of the agents' sockets (`inside.ts`). */
   readonly inside: string;
-  /** The file system of its own that the run is kept on; null: it cannot be had here. */
+  /** The private tmpfs that holds the run, or null if none could be mounted. */
   readonly ownDisk: string | null;
-  /** Process of a worker by its slot; null: there is none now. */
+  /** Returns the process ID of the worker in a slot, or null if the slot is empty. */
   processOf(slot: number): number | null;
-  /** Kills the coordinator, whose place another one takes; null: the run has just ended. */
+  /** Kills the coordinator and starts its successor. Returns null if the run has already ended. */
   replaceCoordinator(): Replacement | null;
 }
 
 export type Done =
-  /** `over` resolves when what was done for a time is over. */
+  /** The fault was injected. `over` resolves when its duration has passed. */
   | { readonly kind: 'done'; readonly what: string; readonly over: Promise<void> }
   /** This machine does not permit it. */
   | { readonly kind: 'impossible'; readonly reason: string }
-  /** The worker ended in the meantime, or has nothing that could be done to it. */
+  /** The worker has exited, or has nothing to inject the fault into. */
   | { readonly kind: 'failed'; readonly reason: string };
 
-/** A turn of a slowed worker: shorter than anybody's patience, longer than the clock's grain. */
-const TURN_MS = 50;
+/**
+ * A slowed worker is stopped and continued within this period, which is below every timeout and above the timer's
+ * resolution.
+ */
+const DUTY_CYCLE_MS = 50;
 
-/** Does one fault, now. */
+/** Injects one fault now. */
 export async function performFault({ fault, draw }: PlannedFault, scene: Scene): Promise<Done> {
   if (fault.kind === 'fill') {
     if (scene.ownDisk === null) {
@@ -54,12 +57,12 @@ export async function performFault({ fault, draw }: PlannedFault, scene: Scene):
   if (pid === null) return { kind: 'failed', reason: `worker ${fault.victim} has no process` };
   switch (fault.kind) {
     case 'kill':
-      return signalled(pid, 'SIGKILL', Promise.resolve());
+      return injectSignal(pid, 'SIGKILL', Promise.resolve());
     case 'continue':
-      return signalled(pid, 'SIGCONT', Promise.resolve());
+      return injectSignal(pid, 'SIGCONT', Promise.resolve());
     case 'stop': {
       const { forMs } = fault;
-      return signalled(pid, 'SIGSTOP', forMs === null ? Promise.resolve() : continueAfter(pid, forMs));
+      return injectSignal(pid, 'SIGSTOP', forMs === null ? Promise.resolve() : continueAfter(pid, forMs));
     }
     case 'slow':
       return { kind: 'done', what: `process ${pid}`, over: slowDown(pid, fault.share, fault.forMs) };
@@ -73,7 +76,7 @@ export async function performFault({ fault, draw }: PlannedFault, scene: Scene):
   }
 }
 
-function signalled(pid: number, signal: NodeJS.Signals, over: Promise<void>): Done {
+function injectSignal(pid: number, signal: NodeJS.Signals, over: Promise<void>): Done {
   return send(pid, signal)
     ? { kind: 'done', what: `${signal} to process ${pid}`, over }
     : { kind: 'failed', reason: `process ${pid} has just ended` };
@@ -84,12 +87,12 @@ async function continueAfter(pid: number, ms: number): Promise<void> {
   send(pid, 'SIGCONT');
 }
 
-/** Stops and continues it in turns. */
-async function slowDown(pid: number, share: number, forMs: number): Promise<void> {
+/** Limits a process to a fraction of the time by alternating SIGSTOP and SIGCONT. */
+async function slowDown(pid: number, fraction: number, forMs: number): Promise<void> {
   const end = performance.now() + forMs;
   while (performance.now() < end && send(pid, 'SIGSTOP')) {
-    await sleep((1 - share) * TURN_MS);
+    await sleep((1 - fraction) * DUTY_CYCLE_MS);
     send(pid, 'SIGCONT');
-    await sleep(share * TURN_MS);
+    await sleep(fraction * DUTY_CYCLE_MS);
   }
 }

@@ -1,38 +1,38 @@
 import { type Random, seededRandom } from './random.ts';
 import type { Entry, Fault, FaultKind, Schedule } from './schedule.ts';
 
-/** One fault of a trial, and when it is due. */
+/** One fault of a chaos trial, with its step and its random choices made. */
 export interface PlannedFault {
-  /** Once so many steps have been applied. */
+  /** The fault is injected once this many steps have been applied. */
   readonly step: number;
   readonly fault: Fault & { readonly victim?: number };
-  /** It waits until all workers train together again: the one before it is over. */
+  /** Whether it waits until the run has recovered from the previous fault and all workers train again. */
   readonly waitsForAll: boolean;
-  /** Decides what the fault itself leaves open: which bit, which link. */
+  /** A random number for the fault's remaining choice, such as the bit to flip or the link to drop. */
   readonly draw: number;
 }
 
-/** Long enough for the others to notice a worker that stands still, and short enough that it comes back by itself. */
+/** A random stop is long enough for the other ranks to notice it, and short enough that the worker is not replaced. */
 const STOP_MS = { least: 1_000, most: 5_000 };
 const SLOW_MS = { least: 500, most: 3_000 };
 const FILL_MS = { least: 500, most: 3_000 };
 
-/** All faults of a schedule in the order in which they are due. The same for the same seed. */
+/** Expands a schedule into single faults, sorted by step. The same seed gives the same plan. */
 export function planFaults(
   schedule: Schedule,
   { seed, steps, workers }: { readonly seed: number; readonly steps: number; readonly workers: number },
 ): PlannedFault[] {
   const random = seededRandom(seed);
-  const settle = (fault: Fault): PlannedFault['fault'] =>
+  const chooseVictim = (fault: Fault): PlannedFault['fault'] =>
     'victim' in fault && fault.victim === 'any'
       ? { ...fault, victim: random.below(workers) }
       : (fault as PlannedFault['fault']);
   const draw = (): number => random.below(2 ** 31);
   const planned = schedule.flatMap((entry): PlannedFault[] => {
     const waitsForAll = entry.when !== 'at';
-    return duesOf(entry, steps, random).map((step) => ({
+    return stepsOf(entry, steps, random).map((step) => ({
       step,
-      fault: settle(entry.when === 'random' ? drawFault(random.pick(entry.kinds), random) : entry.fault),
+      fault: chooseVictim(entry.when === 'random' ? drawFault(random.pick(entry.kinds), random) : entry.fault),
       waitsForAll,
       draw: draw(),
     }));
@@ -40,8 +40,8 @@ export function planFaults(
   return planned.toSorted((a, b) => a.step - b.step);
 }
 
-/** Random faults are spread over the steps, so that each has its own part of the run. */
-function duesOf(entry: Entry, steps: number, random: Random): number[] {
+/** Returns the steps of an entry. Random faults are stratified, so that each falls into its own part of the run. */
+function stepsOf(entry: Entry, steps: number, random: Random): number[] {
   if (entry.when === 'at') return [entry.step];
   if (entry.when === 'every') {
     const count = Math.ceil((steps - entry.from) / entry.steps);

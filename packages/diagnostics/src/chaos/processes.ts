@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
-/** A process of this host. Linux only: everything here reads /proc. */
+/** The resources of a process, read from Linux's /proc. */
 export interface ProcessLook {
   readonly residentBytes: number;
   readonly descriptors: number;
-  /** Among the descriptors. */
+  /** How many of the descriptors are sockets. */
   readonly sockets: number;
   readonly threads: number;
 }
 
-/** Null where it has gone. */
+/** Reads a process's resources, or returns null if it has exited. */
 export function lookAt(pid: number): ProcessLook | null {
   try {
     const status = readFileSync(`/proc/${pid}/status`, 'latin1');
@@ -28,28 +28,28 @@ export function lookAt(pid: number): ProcessLook | null {
 
 /** The process id of the parent, or null if the process has ended. */
 export function parentOf(pid: number): number | null {
-  const parent = /^PPid:\s+(\d+)/m.exec(textOf(`/proc/${pid}/status`))?.[1];
+  const parent = /^PPid:\s+(\d+)/m.exec(readOrEmpty(`/proc/${pid}/status`))?.[1];
   return parent === undefined ? null : Number(parent);
 }
 
-/** The slot that a worker was started for; null: it is none, or has gone. */
+/** Returns a worker process's slot, or null if the process is no worker or has exited. */
 export function slotOf(pid: number): number | null {
-  const slot = /worker\/dist\/main\.js\0join\0.*--slot\0(\d+)/s.exec(textOf(`/proc/${pid}/cmdline`))?.[1];
+  const slot = /worker\/dist\/main\.js\0join\0.*--slot\0(\d+)/s.exec(readOrEmpty(`/proc/${pid}/cmdline`))?.[1];
   return slot === undefined ? null : Number(slot);
 }
 
-/** Processes that have this text in their environment and are alive, with what they run. */
+/** Lists the live processes whose environment contains `mark`, with their command lines. */
 export function processesWith(mark: string): { readonly pid: number; readonly command: string }[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
     .flatMap((name) => {
-      const isAlive = !/\) [ZX] /.test(textOf(`/proc/${name}/stat`));
-      if (!isAlive || !textOf(`/proc/${name}/environ`).includes(mark)) return [];
-      return [{ pid: Number(name), command: textOf(`/proc/${name}/cmdline`).split('\0').join(' ').trim() }];
+      const isAlive = !/\) [ZX] /.test(readOrEmpty(`/proc/${name}/stat`));
+      if (!isAlive || !readOrEmpty(`/proc/${name}/environ`).includes(mark)) return [];
+      return [{ pid: Number(name), command: readOrEmpty(`/proc/${name}/cmdline`).split('\0').join(' ').trim() }];
     });
 }
 
-/** Whether the process was there. */
+/** Sends a signal, and returns whether the process existed. */
 export function send(pid: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(pid, signal);
@@ -59,7 +59,7 @@ export function send(pid: number, signal: NodeJS.Signals): boolean {
   }
 }
 
-function textOf(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'latin1');
   } catch {
@@ -67,7 +67,7 @@ function textOf(path: string): string {
   }
 }
 
-/** What a link points to; empty where it has just gone. */
+/** Returns a symbolic link's target, or an empty string if the link has disappeared. */
 export function targetOf(path: string): string {
   try {
     return readlinkSync(path);

@@ -1,6 +1,9 @@
 import type { TrialResult } from './trial.ts';
 
-/** What a run under faults must keep and did not, a sentence each; empty: everything was kept. Pure. */
+/**
+ * Returns a sentence for each guarantee that the run violated during a chaos trial. An empty list means that the trial
+ * passed.
+ */
 export function brokenPromises({ outcomes, failure, audit, bits, growth, series, leftovers }: TrialResult): string[] {
   const unreached = outcomes.filter(({ result }) => result.kind === 'not reached').length;
   return [
@@ -22,17 +25,19 @@ export function brokenPromises({ outcomes, failure, audit, bits, growth, series,
       .map(({ who, name, early, late, unit }) =>
         `${who}: ${name} has grown from ${shown(early)} to ${shown(late)} ${unit}`.trimEnd(),
       ),
-    ...(series.last - series.first > MOST_NEW_SERIES
+    ...(series.last - series.first > MAX_NEW_SERIES
       ? [`/metrics has grown from ${series.first} to ${series.last} series`]
       : []),
     ...leftovers.map((what) => `left behind: ${what}`),
   ];
 }
 
-/** Those of outcomes that had not happened before the first look, of all kinds together. */
-const MOST_NEW_SERIES = 60;
+/**
+ * The metrics may gain this many series, because a label such as a failure's kind first appears when that event occurs.
+ */
+const MAX_NEW_SERIES = 60;
 
-/** Whole numbers as they are, others with one place. */
+/** Formats an integer as it is, and any other number with one decimal. */
 export function shown(value: number): string {
   return Number.isInteger(value) ? String(value) : value.toFixed(1);
 }

@@ -1,11 +1,11 @@
-/** Draws that follow from a seed alone. */
+/** A seeded random number generator for fault plans. */
 export interface Random {
-  /** From 0 up to `end`, which is left out. */
+  /** Returns an integer from 0 to `end` − 1. */
   below(end: number): number;
   pick<T>(choices: readonly [T, ...T[]] | readonly T[]): T;
 }
 
-/** Mulberry32: 32 bits of state are plenty for some thousand draws. */
+/** Creates a Mulberry32 generator, whose 32 bits of state suffice for a few thousand draws. */
 export function seededRandom(seed: number): Random {
   let state = seed >>> 0;
   const next = (): number => {

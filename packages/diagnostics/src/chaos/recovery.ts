@@ -1,49 +1,52 @@
 import type { RunEvent, RunView } from './run-view.ts';
 import type { Fault } from './schedule.ts';
 
-/** How long a run needed after one fault. Milliseconds from when it was done; null: that did not happen. */
+/** The recovery times after one fault, in milliseconds since its injection. A time is null if that stage never came. */
 export interface Recovery {
-  /** The others had noticed and thrown the step away. */
+  /** The other workers had noticed the fault and abandoned the step. */
   readonly noticedMs: number | null;
-  /** A step was applied again, by whoever was left. */
+  /** The remaining workers had applied a step. */
   readonly resumedMs: number | null;
-  /** All workers had applied a step together. */
+  /** All workers had applied a step together again. */
   readonly wholeMs: number | null;
 }
 
-/** Follows one fault. */
+/** Measures the recovery from one fault, from the run's events. */
 export interface RecoveryWatch {
   readonly recovery: Recovery;
-  /** Nothing more is to be seen. */
+  /** Whether the run has recovered as far as it can from this fault. */
   readonly isDone: boolean;
   event(event: RunEvent, view: RunView, nowMs: number): void;
-  /** What was done for a time is over. */
+  /** Signals that the fault's duration has passed. */
   over(): void;
 }
 
 /**
- * @param workers of the whole run
- * @param generation the last that was committed before the fault
+ * Starts to measure the recovery from a fault.
+ *
+ * @param workers - The run's full number of workers.
+ * @param generation - The number of the last process group that formed before the fault.
  */
 export function watchRecovery(fault: Fault, workers: number, generation: number, begunMs: number): RecoveryWatch {
   let recovery: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
-  // Until another coordinator speaks, what comes are the last words of the one before.
+  // After a coordinator is killed, its remaining events are ignored until its successor logs one.
   let isOver = fault.kind !== 'coordinator' && (!('forMs' in fault) || fault.forMs === null);
-  // One that is stopped for good may be replaced after half a minute, or be continued by a later line.
-  const endsWhole = !(fault.kind === 'stop' && fault.forMs === null);
+  // A worker that is stopped indefinitely is not awaited. It may be replaced later, or continued by another fault.
+  const expectsAllWorkers = !(fault.kind === 'stop' && fault.forMs === null);
   return {
     get recovery() {
       return recovery;
     },
     get isDone() {
-      return recovery.resumedMs !== null && (!endsWhole || recovery.wholeMs !== null);
+      return recovery.resumedMs !== null && (!expectsAllWorkers || recovery.wholeMs !== null);
     },
     event(event, view, nowMs) {
       const ms = nowMs - begunMs;
-      // That the one before was abandoned may never be told: another fault did that already, or took the coordinator that knew.
+      // The abandonment may never be logged, if another fault caused it first or killed the coordinator, so the
+      // generation is compared.
       const isFormedAgain = view.generation > generation;
       if (event.event === 'generation abandoned') {
-        // Whatever was seen before was of the generation that is gone.
+        // A resumption that was seen earlier belongs to the abandoned generation.
         recovery = {
           noticedMs: recovery.noticedMs ?? ms,
           resumedMs: isFormedAgain ? recovery.resumedMs : null,
@@ -51,20 +54,20 @@ export function watchRecovery(fault: Fault, workers: number, generation: number,
         };
       }
       if (event.event !== 'step') return;
-      const isAgain = recovery.noticedMs !== null || breaksGeneration(fault) ? isFormedAgain : isOver;
-      if (!isAgain) return;
-      const isWhole = isOver && view.workers === workers;
+      const hasResumed = recovery.noticedMs !== null || breaksGeneration(fault) ? isFormedAgain : isOver;
+      if (!hasResumed) return;
+      const hasAllWorkers = isOver && view.workers === workers;
       recovery = {
         ...recovery,
         resumedMs: recovery.resumedMs ?? ms,
-        wholeMs: recovery.wholeMs ?? (isWhole ? ms : null),
+        wholeMs: recovery.wholeMs ?? (hasAllWorkers ? ms : null),
       };
     },
     over: () => void (isOver = true),
   };
 }
 
-/** Whether no generation can outlive it. */
+/** Returns whether a fault always ends the current process group. */
 export function breaksGeneration(fault: Fault): boolean {
   return (
     fault.kind === 'kill' ||

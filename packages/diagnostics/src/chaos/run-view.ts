@@ -1,4 +1,4 @@
-/** One line that `launch --log-format=json` prints, as far as a trial looks at it. */
+/** The fields of a `launch --log-format=json` line that a chaos trial reads. */
 export interface RunEvent {
   readonly event: string;
   readonly step?: number;
@@ -11,27 +11,27 @@ export interface RunEvent {
   readonly reason?: string;
 }
 
-/** What is known of a run by what it says. Plain data; `afterEvent` is pure. */
+/** The state of a run as its log shows it. The pure function `afterEvent` updates it. */
 export interface RunView {
-  /** Of the generation that trains; 0: none does. */
+  /** The size of the current process group, or 0 while there is none. */
   readonly workers: number;
   readonly generation: number;
-  /** Process ids of workers that have joined and are not known to be lost, in the order in which they came. */
+  /** The process IDs of the workers that have joined and not left, in the order of their arrival. */
   readonly members: readonly number[];
-  /** Applied so far. */
+  /** The number of applied steps. */
   readonly steps: number;
-  /** Steps said to be applied for a second time: the run had gone back to a checkpoint. */
+  /** The number of steps that were repeated after a restart from a checkpoint. */
   readonly repeated: number;
-  /** Generations thrown away, each with the step that was under way. */
+  /** The number of abandoned process groups, each of which discarded one step in progress. */
   readonly abandoned: number;
   readonly checkpointsFailed: number;
-  /** Address of /metrics; empty: not known yet. */
+  /** The URL of /metrics, or an empty string until it is logged. */
   readonly metrics: string;
   readonly warnings: readonly string[];
 }
 
-/** The newest of them: a run may have many. */
-const MOST_WARNINGS = 20;
+/** Only this many recent warnings are kept. */
+const MAX_WARNINGS = 20;
 
 export function initialView(): RunView {
   return {
@@ -70,7 +70,7 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
     case 'checkpoint failed':
       return { ...view, checkpointsFailed: view.checkpointsFailed + 1 };
     case 'warning':
-      return { ...view, warnings: [...view.warnings, text].slice(-MOST_WARNINGS) };
+      return { ...view, warnings: [...view.warnings, text].slice(-MAX_WARNINGS) };
     case 'note':
       return { ...view, metrics: /\bmetrics at (\S+)/.exec(text)?.[1] ?? view.metrics };
     default:
@@ -78,7 +78,10 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
   }
 }
 
-/** A decision is on the disk before it is told: the last one of a coordinator that was killed is known from the next alone. */
+/**
+ * A coordinator saves a decision before it logs it, so a killed one's last decision may show only in its successor's
+ * first event.
+ */
 function afterTakeOver(view: RunView, { phase, generation = 0, workers = 0 }: RunEvent): RunView {
   if (phase === 'running') return generation > view.generation ? { ...view, generation, workers } : view;
   return view.workers > 0 && phase !== 'draining' ? afterEvent(view, { event: 'generation abandoned' }) : view;

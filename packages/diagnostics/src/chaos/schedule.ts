@@ -1,28 +1,28 @@
-/** A worker by its slot, which keeps its number when its process is started again; `any`: one by the seed. */
+/** The slot of the worker that a fault targets, which stays the same across restarts. `any` picks one by the seed. */
 export type Victim = number | 'any';
 
-/** What is done to a run. */
+/** A fault that `circlet chaos` can inject into a run. */
 export type Fault =
   | { readonly kind: 'kill'; readonly victim: Victim }
-  /** SIGSTOP; null: until it is continued. */
+  /** Suspends the worker with SIGSTOP. A null duration lasts until a `continue` fault. */
   | { readonly kind: 'stop'; readonly victim: Victim; readonly forMs: number | null }
   | { readonly kind: 'continue'; readonly victim: Victim }
-  /** It has a share of the time, from 0 to 1, in turns of a few milliseconds. */
+  /** Lets the worker run for only a fraction (`share`) of the time. */
   | { readonly kind: 'slow'; readonly victim: Victim; readonly share: number; readonly forMs: number }
-  /** One bit of the next frame that it sends to another rank. */
+  /** Flips one bit of the worker's next message to another rank. */
   | { readonly kind: 'corrupt'; readonly victim: Victim }
-  /** A connection from another rank to it ends, as when a link breaks. */
+  /** Closes a connection from another rank to the worker. */
   | { readonly kind: 'drop'; readonly victim: Victim }
-  /** SIGKILL to the coordinator; another one takes its place. */
+  /** Kills the coordinator with SIGKILL, and starts its successor. */
   | { readonly kind: 'coordinator' }
-  /** No byte is left where the run is kept. */
+  /** Leaves no free space on the run's disk. */
   | { readonly kind: 'fill'; readonly forMs: number };
 
 export type FaultKind = Fault['kind'];
 
-/** One line of a schedule: when, and what. */
+/** One line of a fault schedule. */
 export type Entry = {
-  /** In the file, from 1. */
+  /** The line number, counted from 1. */
   readonly line: number;
 } & (
   | { readonly when: 'at'; readonly step: number; readonly fault: Fault }
@@ -31,7 +31,7 @@ export type Entry = {
       readonly when: 'random';
       readonly count: number;
       readonly from: number;
-      /** None is due from this step on: time for the last ones to be over. */
+      /** No fault starts at or after this step, which leaves the last ones time to end. */
       readonly to: number;
       readonly kinds: readonly FaultKind[];
     }
@@ -39,7 +39,7 @@ export type Entry = {
 
 export type Schedule = readonly Entry[];
 
-/** As a sentence of a schedule says it. */
+/** Formats a fault in the syntax of a schedule. */
 export function describeFault(fault: Fault): string {
   switch (fault.kind) {
     case 'kill':

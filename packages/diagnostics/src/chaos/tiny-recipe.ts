@@ -5,27 +5,27 @@ const IMAGES_PER_CLASS = 4;
 const SIDE = 16;
 
 /**
- * The smallest training there is, for trials that need many steps of little work: a net of a few thousand weights, a shard of two
- * images for each worker, the same bits for any number of them.
+ * Writes a tiny data set and recipe, for chaos trials that need many cheap steps. The network has a few thousand
+ * weights, each worker gets a micro-batch of two images, and the run is deterministic for any number of workers.
  *
- * @returns the recipe's file
+ * @returns The path of the recipe.
  */
 export function writeTinyRecipe(folder: string, workers: number, steps: number): string {
   const images = join(folder, 'images');
-  // Every other class is trained, so many of them in a batch as there are workers.
+  // Half of the classes are trained, and a batch needs one class for each worker.
   const numClasses = Math.max(12, 2 * workers);
   for (let label = 0; label < numClasses; label++) {
-    const ofClass = join(images, `class-${String(label).padStart(2, '0')}`);
-    mkdirSync(ofClass, { recursive: true });
+    const classFolder = join(images, `class-${String(label).padStart(2, '0')}`);
+    mkdirSync(classFolder, { recursive: true });
     for (let index = 0; index < IMAGES_PER_CLASS; index++)
-      writeFileSync(join(ofClass, `${index}.pgm`), image(label, index));
+      writeFileSync(join(classFolder, `${index}.pgm`), image(label, index));
   }
   const path = join(folder, 'tiny.yaml');
   writeFileSync(path, recipe(images, workers, steps));
   return path;
 }
 
-/** Every class has a pattern of its own, every image a shift of it. */
+/** Draws a PGM image. Each class has its own pattern, which `index` shifts. */
 function image(label: number, index: number): Buffer {
   const pixels = Uint8Array.from({ length: SIDE * SIDE }, (_, at) => {
     const [x, y] = [(at % SIDE) + index, Math.floor(at / SIDE)];

@@ -12,28 +12,28 @@ import { slotOf } from './processes.ts';
 import { countSeries, takeVitals, type Vitals } from './vitals.ts';
 
 export interface TrialOptions {
-  /** Everything is kept in it. */
+  /** The folder for all files of the trial. */
   readonly folder: string;
-  /** File system for the run under trial alone; null: none. */
+  /** A private tmpfs for the run with faults, or null. */
   readonly ownDisk: string | null;
-  /** Of `launch`: what is trained, by how many. */
+  /** The arguments of `launch`. */
   readonly args: readonly string[];
   readonly workers: number;
   readonly plan: readonly PlannedFault[];
-  /** Whether the same is trained without any fault first, and the bits are compared. */
+  /** Whether to train a reference run without faults first, and compare the weights bit for bit. */
   readonly compares: boolean;
   readonly environment: Readonly<Record<string, string>>;
   readonly patienceMs: number;
   readonly progress: TrialProgress;
-  /** Aborted: the trial is given up. */
+  /** Aborting this signal cancels the trial. */
   readonly stop: AbortSignal;
 }
 
-/** The runs' folders. */
+/** The folder names of the reference run and of the run with faults. */
 export const UNDISTURBED = 'undisturbed';
 export const DISTURBED = 'disturbed';
 
-/** What is told while a trial goes on. */
+/** The callbacks that report a trial's progress. */
 export interface TrialProgress {
   say(text: string): void;
   step(run: 'undisturbed' | 'disturbed', steps: number): void;
@@ -41,32 +41,32 @@ export interface TrialProgress {
   vitals(vitals: readonly Vitals[]): void;
 }
 
-/** Everything that was seen. What follows from it is said by `brokenPromises`. */
+/** All measurements of a trial. `brokenPromises` decides from them whether it passed. */
 export interface TrialResult {
   readonly outcomes: readonly FaultOutcome[];
   readonly steps: number;
-  /** Steps under way that were thrown away: one for each generation that was. */
+  /** The number of steps that were discarded in progress, one for each abandoned process group. */
   readonly stepsAbandoned: number;
-  /** Steps applied a second time, because all workers that had applied them were lost. */
+  /** The number of steps that were repeated, because all workers that had applied them were lost. */
   readonly stepsRepeated: number;
   readonly generations: number;
   readonly seconds: number;
-  /** How the run failed; null: it came to its end. */
+  /** The run's error, or null if it finished. */
   readonly failure: string | null;
-  /** Null: the run left no ledger. */
+  /** The audit of the trained samples, or null if the run left no ledger. */
   readonly audit: Audit | null;
-  /** Null: not compared. */
+  /** The comparison with the reference run, or null if there was none. */
   readonly bits: BitComparison | null;
   readonly growth: readonly Growth[];
-  /** Series of the coordinator's /metrics, in the beginning and in the end. */
+  /** The number of series on the coordinator's /metrics page, at the start and at the end. */
   readonly series: { readonly first: number; readonly last: number };
   readonly leftovers: readonly string[];
 }
 
 /**
- * Trains twice, once without and once with faults, and looks at everything that must be as if there had been none. Null where it
- * was given up.
- * @throws Error where even the run without faults fails
+ * Runs a chaos trial: it trains once without and once with injected faults, and collects the evidence that the faults
+ * changed nothing. Returns null if the trial was cancelled.
+ * @throws Error if the run without faults fails.
  */
 export async function holdTrial(options: TrialOptions): Promise<TrialResult | null> {
   const { folder, ownDisk, compares, progress, stop } = options;
@@ -78,7 +78,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const runFolder = join(ownDisk ?? folder, DISTURBED);
   [inside, temporary].forEach((path) => mkdirSync(path));
   await using run = launchRun({ ...options, runFolder, inside, temporary });
-  using _giveUp = endedBy(stop, run);
+  using _cancellation = killOnAbort(stop, run);
   const pids = new Set<number>();
   run.onEvent((event, view) => {
     view.members.forEach((pid) => pids.add(pid));
@@ -87,7 +87,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const begun = performance.now();
   const vitals: Vitals[] = [];
   const series: number[] = [];
-  const look = async (): Promise<void> => {
+  const sampleResources = async (): Promise<void> => {
     const { members, workers, steps, metrics } = run.view;
     if (workers !== options.workers) return;
     const taken = await takeVitals(inside, run.pid, members, steps);
@@ -95,8 +95,8 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
     vitals.push(...taken);
     progress.vitals(taken);
   };
-  await run.until(({ steps }) => steps >= FIRST_LOOK);
-  await look();
+  await run.until(({ steps }) => steps >= FIRST_SAMPLE_STEP);
+  await sampleResources();
   const outcomes = await conduct({
     ...options,
     run,
@@ -108,11 +108,11 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
     },
     async report(outcome) {
       progress.fault(outcome);
-      await look();
+      await sampleResources();
     },
   });
   const isStuck = outcomes.some(({ result }) => result.kind === 'stuck');
-  // What does not go on would be waited for in vain.
+  // A stuck run would never end by itself.
   if (isStuck) await run[Symbol.asyncDispose]();
   const { code, signal, errors } = await run.ended;
   if (stop.aborted) return null;
@@ -135,10 +135,10 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   };
 }
 
-/** Steps before what processes hold is looked at first. */
-const FIRST_LOOK = 10;
+/** The processes' resources are first sampled after this many steps. */
+const FIRST_SAMPLE_STEP = 10;
 
-/** @returns the run's folder @throws Error where even that fails */
+/** Trains the reference run without faults and returns its folder. @throws Error if it fails. */
 async function trainUndisturbed({ folder, args, environment, progress, stop }: TrialOptions): Promise<string> {
   const [inside, temporary, path] = ['inside-undisturbed', 'tmp-undisturbed', UNDISTURBED].map((name) =>
     join(folder, name),
@@ -146,7 +146,7 @@ async function trainUndisturbed({ folder, args, environment, progress, stop }: T
   [inside, temporary].forEach((made) => mkdirSync(made));
   progress.say('Training a reference run without faults first, to compare the weights bit for bit.');
   await using run = launchRun({ args, runFolder: path, inside, temporary, environment });
-  using _giveUp = endedBy(stop, run);
+  using _cancellation = killOnAbort(stop, run);
   run.onEvent((event, { steps }) => {
     if (event.event === 'step') progress.step('undisturbed', steps);
   });
@@ -155,8 +155,8 @@ async function trainUndisturbed({ folder, args, environment, progress, stop }: T
   return path;
 }
 
-/** Ends a run when the trial is given up. */
-function endedBy(stop: AbortSignal, run: LaunchedRun): Disposable {
+/** Kills the run when the trial is cancelled. */
+function killOnAbort(stop: AbortSignal, run: LaunchedRun): Disposable {
   const end = (): void => void run[Symbol.asyncDispose]();
   if (stop.aborted) end();
   stop.addEventListener('abort', end);

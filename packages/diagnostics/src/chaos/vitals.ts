@@ -4,15 +4,15 @@ import { WORKER_PIPES } from '@circlet/common';
 import { askInside } from './inside-messages.ts';
 import { lookAt, parentOf, slotOf } from './processes.ts';
 
-/** What one process of a run holds at one moment. */
+/** One sample of the resources that a process of the run holds, for leak detection. */
 export interface Vitals {
-  /** `coordinator` or `worker 2`, by slot. */
+  /** The process's role, such as `coordinator` or `worker 2`. */
   readonly who: string;
   readonly pid: number;
-  /** Applied by then. */
+  /** The number of applied steps at the time of the sample. */
   readonly step: number;
   readonly residentBytes: number;
-  /** V8's, and what hangs on it outside, after a full collection. */
+  /** V8's heap after a full garbage collection. `externalBytes` is the memory of its buffers. */
   readonly heapBytes: number;
   readonly externalBytes: number;
   readonly descriptors: number;
@@ -27,7 +27,7 @@ export interface Vitals {
   readonly workerPipes?: number;
 }
 
-/** Of all that are there. */
+/** Samples the coordinator and every worker that is still alive. */
 export async function takeVitals(
   inside: string,
   coordinator: number,
@@ -37,21 +37,21 @@ export async function takeVitals(
   const taken = await Promise.all(
     [coordinator, ...workers].map(async (pid): Promise<Vitals | null> => {
       const memory = await askInside(inside, pid, { kind: 'memory' });
-      const look = lookAt(pid);
-      if (look === null || memory?.kind !== 'memory') return null;
+      const usage = lookAt(pid);
+      if (usage === null || memory?.kind !== 'memory') return null;
       const who = pid === coordinator ? 'coordinator' : `worker ${slotOf(pid)}`;
       const { heapUsed: heapBytes, external: externalBytes, resources } = memory;
       const workerPipes = WORKER_PIPES.length * workers.filter((worker) => parentOf(worker) === pid).length;
-      return { who, pid, step, ...look, heapBytes, externalBytes, resources, workerPipes };
+      return { who, pid, step, ...usage, heapBytes, externalBytes, resources, workerPipes };
     }),
   );
   return taken.filter((vitals) => vitals !== null);
 }
 
-/** Of a metrics page: lines that are no comment. Each is a name with labels, which must not become more and more. */
+/** Counts the series on a Prometheus page, whose number must not grow without bound. */
 export async function countSeries(address: string): Promise<number> {
   try {
-    // Not by fetch, which is loaded when it is first called: a run of small steps would be past its first faults by then.
+    // `fetch` is loaded on first use, which would take so long that a fast run passes its first faults.
     const page = await text(
       await new Promise<IncomingMessage>((resolve, reject) =>
         get(address, { agent: false }, resolve).on('error', reject),

@@ -1,6 +1,6 @@
 import { CircletError } from '@circlet/common';
 
-/** The doctor that leads the examination of several hosts is not to be had. */
+/** The `circlet doctor` on the first host, which leads the network checks, cannot be reached. */
 export class PeerUnreachableError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_PEER_UNREACHABLE';
 

@@ -1,19 +1,19 @@
 export type Severity = 'ok' | 'warning' | 'error';
 
-/** What one check has found out: one sentence, which says what to do where something is to be done. */
+/** One result of `circlet doctor`. Its text is a sentence that includes the remedy, if one is needed. */
 export interface Finding {
-  /** What was examined: `memory`, `reachability`. */
+  /** The name of the check, such as `memory` or `reachability`. */
   readonly check: string;
   readonly severity: Severity;
   readonly text: string;
 }
 
-/** Makes the findings of one check. */
+/** Creates the findings of one named check. */
 export interface Check {
   ok(text: string): Finding;
-  /** Training works, but slower or at a risk. */
+  /** Training works, but it is slower or at risk. */
   warning(text: string): Finding;
-  /** Training as it is meant cannot work. */
+  /** Training cannot work as intended. */
   error(text: string): Finding;
 }
 

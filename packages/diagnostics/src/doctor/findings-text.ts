@@ -2,22 +2,26 @@ import type { Style } from '@circlet/common';
 import { readable } from '@circlet/protocol';
 import { type Finding, hasError } from './finding.ts';
 
-/** As other messages have it. */
-const MOST_CHARACTERS = 1_500;
+/** A finding is cut to this length, like other messages. */
+const MAX_CHARACTERS = 1_500;
 
-/** The verdict first, then what is wrong, then what is well. Findings quote other hosts, and programs of other users. */
+/**
+ * Formats the verdict, then errors, warnings and passed checks. The text is sanitized, because it quotes other hosts
+ * and programs.
+ */
 export function formatFindings(findings: readonly Finding[], style: Style): string {
-  const of = (wanted: Finding['severity']): Finding[] => findings.filter(({ severity }) => severity === wanted);
-  const [errors, warnings, fine] = [of('error'), of('warning'), of('ok')];
+  const withSeverity = (wanted: Finding['severity']): Finding[] =>
+    findings.filter(({ severity }) => severity === wanted);
+  const [errors, warnings, passed] = [withSeverity('error'), withSeverity('warning'), withSeverity('ok')];
   const nameOf = ({ check }: Finding): string => readable(check, 40);
   const width = Math.max(...findings.map((finding) => nameOf(finding).length)) + 2;
   const row = (finding: Finding): string =>
-    `  ${nameOf(finding).padEnd(width)}${readable(finding.text, MOST_CHARACTERS)}`;
+    `  ${nameOf(finding).padEnd(width)}${readable(finding.text, MAX_CHARACTERS)}`;
   return [
     style.bold(verdict(findings, errors.length, warnings.length)),
     ...errors.map((finding) => style.warning(`error  ${row(finding)}`)),
     ...warnings.map((finding) => style.warning(`warning${row(finding)}`)),
-    ...fine.map((finding) => style.dim(`ok     ${row(finding)}`)),
+    ...passed.map((finding) => style.dim(`ok     ${row(finding)}`)),
   ].join('\n');
 }
 

@@ -1,4 +1,4 @@
-/** What belongs to each key, in the order in which keys and values come. */
+/** Groups values by key, and keeps the order of both. */
 export function grouped<K, V>(entries: Iterable<readonly [K, V]>): Map<K, V[]> {
   const groups = new Map<K, V[]>();
   for (const [key, value] of entries) {

@@ -6,57 +6,59 @@ import { at } from './picture.ts';
 
 export interface AxisOptions {
   readonly label: string;
-  /** Default linear. */
+  /** The default scale is linear. */
   readonly scale?: 'linear' | 'log';
-  /** Default: as far as the values reach, rounded outwards. */
+  /** The default is the range of the values, rounded outward. */
   readonly domain?: readonly [number, number];
-  /** Default: three digits. */
+  /** The default format has three significant digits. */
   readonly format?: (value: number) => string;
-  /** Which values are named. Default: round ones. */
+  /** The values that get a label. The default is round numbers. */
   readonly ticks?: readonly number[];
 }
 
-/** From values to places in the drawing. */
+/** Maps a data value to a coordinate in the drawing. */
 export interface Axis {
   (value: number): number;
   readonly ticks: readonly { readonly value: number; readonly text: string }[];
   readonly label: string;
 }
 
-/** @param values that are to have a place; those that are not finite, or not above 0 on a logarithmic axis, have none */
+/**
+ * Creates an axis that covers `values`. It ignores those that are not finite, or not positive on a logarithmic scale.
+ */
 export function axisOf(
-  { label, scale = 'linear', domain, format = figure, ticks: named }: AxisOptions,
+  { label, scale = 'linear', domain, format = figure, ticks: givenTicks }: AxisOptions,
   values: Iterable<number>,
   range: readonly [number, number],
   numTicks: number,
 ): Axis {
-  const [least, most] = domain ?? extent(values, scale === 'log');
-  const made = scale === 'log' ? scaleLog([least, most], [...range]) : scaleLinear([least, most], [...range]);
-  if (domain === undefined) made.nice(numTicks);
-  const ticks = named ?? made.ticks(numTicks);
-  // Of a logarithmic axis only the powers of ten, where there are enough of them.
+  const [min, max] = domain ?? extent(values, scale === 'log');
+  const d3Scale = scale === 'log' ? scaleLog([min, max], [...range]) : scaleLinear([min, max], [...range]);
+  if (domain === undefined) d3Scale.nice(numTicks);
+  const ticks = givenTicks ?? d3Scale.ticks(numTicks);
+  // A logarithmic axis labels only the powers of ten, if it has at least two.
   const powers = ticks.filter((value) => Number.isInteger(Math.log10(value)));
-  const kept = named === undefined && scale === 'log' && powers.length >= 2 ? powers : ticks;
-  return Object.assign((value: number): number => made(value), {
+  const kept = givenTicks === undefined && scale === 'log' && powers.length >= 2 ? powers : ticks;
+  return Object.assign((value: number): number => d3Scale(value), {
     ticks: kept.map((value) => ({ value, text: format(value) })),
     label,
   });
 }
 
 function extent(values: Iterable<number>, isLog: boolean): readonly [number, number] {
-  let [least, most] = [Infinity, -Infinity];
+  let [min, max] = [Infinity, -Infinity];
   for (const value of values) {
     if (!Number.isFinite(value) || (isLog && value <= 0)) continue;
-    if (value < least) least = value;
-    if (value > most) most = value;
+    if (value < min) min = value;
+    if (value > max) max = value;
   }
-  if (least > most) return isLog ? [0.1, 1] : [0, 1];
-  // A curve of one value has room above and below.
-  if (least === most) {
-    const room = Math.abs(least) / 2 || 0.5;
-    return isLog ? [least / 2, most * 2] : [least - room, most + room];
+  if (min > max) return isLog ? [0.1, 1] : [0, 1];
+  // A constant curve gets a margin above and below.
+  if (min === max) {
+    const room = Math.abs(min) / 2 || 0.5;
+    return isLog ? [min / 2, max * 2] : [min - room, max + room];
   }
-  return [least, most];
+  return [min, max];
 }
 
 export interface Plot {
@@ -66,12 +68,12 @@ export interface Plot {
   readonly bottom: number;
 }
 
-/** Grid, figures and names of both axes. */
+/** Draws the grid lines, tick labels and titles of both axes. */
 export function axes(x: Axis, y: Axis, { left, right, top, bottom }: Plot, palette: Palette): Markup {
   const style = `font-size="11.5" fill="${palette('muted')}"`;
   const rows = y.ticks.map(({ value, text }) => {
-    const place = y(value);
-    return markup`<line x1="${left}" x2="${right}" y1="${at(place)}" y2="${at(place)}" stroke="${palette('hairline')}"/><text x="${left - 8}" y="${at(place + 4)}" text-anchor="end">${text}</text>`;
+    const coordinate = y(value);
+    return markup`<line x1="${left}" x2="${right}" y1="${at(coordinate)}" y2="${at(coordinate)}" stroke="${palette('hairline')}"/><text x="${left - 8}" y="${at(coordinate + 4)}" text-anchor="end">${text}</text>`;
   });
   const columns = x.ticks.map(
     ({ value, text }) => markup`<text x="${at(x(value))}" y="${bottom + 18}" text-anchor="middle">${text}</text>`,

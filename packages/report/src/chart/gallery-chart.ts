@@ -9,9 +9,12 @@ const ROW = SIDE + 34;
 const FIRST = 4;
 const GAP = 30;
 const STEP = SIDE + 22;
-const MOST_LETTERS = 12;
+const MAX_LABEL_LENGTH = 12;
 
-/** Queries with their nearest neighbours: a ring says right, a cross says wrong. @param firstTile of the first query in the sheet */
+/**
+ * Draws queries with their nearest neighbors, each marked as correct or wrong. `firstTile` is the first query's index
+ * in the sprite sheet.
+ */
 export function galleryChart(
   rows: readonly GalleryRow[],
   sheet: Sheet,
@@ -28,10 +31,10 @@ export function galleryChart(
       const colour = palette(neighbour.isRight ? 'good' : 'bad');
       const picture = framed(tileOf(id, sheet, index++, { x, y, side: SIDE, name: neighbour.name }), x, y, colour);
       return markup`${picture}<text x="${at(x)}" y="${y + SIDE + 14}" fill="${colour}">${neighbour.isRight ? '✓' : '✗'} ${neighbour.cosine.toFixed(2)}</text>${
-        neighbour.isRight ? null : markup`<text x="${at(x)}" y="${y + SIDE + 26}">${short(neighbour.name)}</text>`
+        neighbour.isRight ? null : markup`<text x="${at(x)}" y="${y + SIDE + 26}">${truncate(neighbour.name)}</text>`
       }`;
     });
-    return markup`${query}<text x="${FIRST}" y="${y + SIDE + 14}">${short(name)}</text>${found}`;
+    return markup`${query}<text x="${FIRST}" y="${y + SIDE + 14}">${truncate(name)}</text>${found}`;
   });
   const content = markup`<g font-size="10.5" fill="${palette('muted')}">${drawn}</g>`;
   return { width: CHART_WIDTH, height: rows.length * ROW + 4, content };
@@ -41,6 +44,6 @@ function framed(picture: Markup, x: number, y: number, colour: string): Markup {
   return markup`${picture}<rect x="${at(x)}" y="${y}" width="${SIDE}" height="${SIDE}" rx="4" fill="none" stroke="${colour}" stroke-width="2"/>`;
 }
 
-function short(name: string): string {
-  return name.length > MOST_LETTERS ? `${name.slice(0, MOST_LETTERS - 1)}…` : name;
+function truncate(name: string): string {
+  return name.length > MAX_LABEL_LENGTH ? `${name.slice(0, MAX_LABEL_LENGTH - 1)}…` : name;
 }

@@ -9,26 +9,26 @@ export interface LegendEntry {
 }
 
 const ROW_HEIGHT = 20;
-/** A letter's width at this size, on average: no type face is at hand to measure it. */
+/** This average character width at the legend's size is an estimate, because no font is available to measure text. */
 const LETTER_WIDTH = 6.6;
-const MOST_LETTERS = 44;
+const MAX_LABEL_LENGTH = 44;
 
 export interface Legend {
   readonly height: number;
   draw(palette: Palette): Markup;
 }
 
-/** What the lines stand for, in rows above the chart; for one line there is room for half of the topmost number alone. */
+/** Lays out the legend in rows above a chart. A single line gets no legend, only a margin for the top tick label. */
 export function legendOf(entries: readonly LegendEntry[], left: number): Legend {
   if (entries.length < 2) return { height: 8, draw: () => markup`` };
   let [x, row] = [left, 0];
   const placed = entries.map((entry) => {
-    const name = entry.name.length > MOST_LETTERS ? `${entry.name.slice(0, MOST_LETTERS - 1)}…` : entry.name;
+    const name = entry.name.length > MAX_LABEL_LENGTH ? `${entry.name.slice(0, MAX_LABEL_LENGTH - 1)}…` : entry.name;
     const width = 30 + LETTER_WIDTH * name.length + 14;
     if (x + width > CHART_WIDTH && x > left) [x, row] = [left, row + 1];
-    const place = { ...entry, name, x, y: row * ROW_HEIGHT + 12 };
+    const positioned = { ...entry, name, x, y: row * ROW_HEIGHT + 12 };
     x += width;
-    return place;
+    return positioned;
   });
   return {
     height: (row + 1) * ROW_HEIGHT + 6,

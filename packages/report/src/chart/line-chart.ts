@@ -5,16 +5,16 @@ import { legendOf } from './legend.ts';
 import { band, line } from './path.ts';
 import { at, CHART_WIDTH, type Drawing } from './picture.ts';
 
-/** A curve over x. Where y is not finite, nothing is known there and the line goes on to the next place. */
+/** One curve of a chart. Points whose y is not finite are skipped. */
 export interface Line {
   readonly name: string;
   readonly colour: Colour;
   readonly dash?: string;
   readonly x: readonly number[];
   readonly y: readonly number[];
-  /** Whether each value is a dot: where there are few, and nothing is known between them. */
+  /** Draws a dot at each point, for curves with few points. */
   readonly hasDots?: boolean;
-  /** What lies around it, the widest first. */
+  /** Shaded bands around the curve, widest first. */
   readonly bands?: readonly { readonly low: readonly number[]; readonly high: readonly number[] }[];
 }
 
@@ -22,9 +22,9 @@ export interface LineChart {
   readonly x: AxisOptions;
   readonly y: AxisOptions;
   readonly lines: readonly Line[];
-  /** Where something changed. */
+  /** Vertical lines at the steps where the workers changed. */
   readonly markers?: readonly { readonly step: number; readonly text: string }[];
-  /** Values to be compared with. */
+  /** Horizontal reference lines, such as baselines. */
   readonly levels?: readonly { readonly y: number; readonly text: string; readonly colour: Colour }[];
 }
 
@@ -55,11 +55,11 @@ export function lineChart(chart: LineChart, palette: Palette): Drawing {
   )}${levels.map(
     (level) =>
       markup`<line x1="${LEFT}" x2="${right}" y1="${at(y(level.y))}" y2="${at(y(level.y))}" stroke="${palette(level.colour)}" stroke-dasharray="5 4"/><text x="${right}" y="${at(y(level.y) - 5)}" text-anchor="end" font-size="11.5" fill="${palette(level.colour)}">${level.text}</text>`,
-  )}${lines.map((entry) => drawn(entry, x, y, palette))}`;
+  )}${lines.map((entry) => drawLine(entry, x, y, palette))}`;
   return { width: CHART_WIDTH, height: bottom + BELOW, content };
 }
 
-function drawn(entry: Line, x: Axis, y: Axis, palette: Palette): Markup {
+function drawLine(entry: Line, x: Axis, y: Axis, palette: Palette): Markup {
   const colour = palette(entry.colour);
   const { bands = [], dash = '', hasDots = false } = entry;
   const around = bands.map(

@@ -8,17 +8,19 @@ const PAD = 16;
 const HEIGHT = 560;
 const TILE = 20;
 
-/** Images where a projection has put them, each as a small picture. @param id of the sheet's definition */
+/**
+ * Draws a 2D projection of embeddings, with a thumbnail at each point. `id` names the sprite sheet of the thumbnails.
+ */
 export function mapChart(
   { classes, sheet }: ImageMap,
-  places: Places,
+  points: Places,
   labels: readonly [x: string, y: string],
   id: string,
   palette: Palette,
 ): Drawing {
-  const x = scaled(places.x, PAD + 14, CHART_WIDTH - PAD - TILE);
-  // Upwards.
-  const y = scaled(places.y, HEIGHT - PAD - TILE - 14, PAD);
+  const x = scaled(points.x, PAD + 14, CHART_WIDTH - PAD - TILE);
+  // The y axis points upward.
+  const y = scaled(points.y, HEIGHT - PAD - TILE - 14, PAD);
   const tiles = classes.map((name, index) =>
     tileOf(id, sheet, index, { x: x[index] ?? 0, y: y[index] ?? 0, side: TILE, name }),
   );
@@ -27,8 +29,8 @@ export function mapChart(
 }
 
 function scaled(values: readonly number[], from: number, to: number): readonly number[] {
-  const least = values.reduce((a, b) => Math.min(a, b), Infinity);
-  const most = values.reduce((a, b) => Math.max(a, b), -Infinity);
-  const span = most - least;
-  return values.map((value) => (span > 0 ? from + ((value - least) / span) * (to - from) : (from + to) / 2));
+  const min = values.reduce((a, b) => Math.min(a, b), Infinity);
+  const max = values.reduce((a, b) => Math.max(a, b), -Infinity);
+  const span = max - min;
+  return values.map((value) => (span > 0 ? from + ((value - min) / span) * (to - from) : (from + to) / 2));
 }

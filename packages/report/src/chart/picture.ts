@@ -1,14 +1,14 @@
 import type { Markup } from '../markup.ts';
 import type { Palette } from '../palette.ts';
 
-/** A drawing of the report: in the page, and as files of its own. */
+/** A figure of the report, which is both inlined in the page and saved as a file. */
 export interface Picture {
-  /** Of its files. */
+  /** The name of its files, without an extension. */
   readonly name: string;
   readonly title: string;
-  /** What is to be seen, in a sentence, for those who do not see it. */
+  /** The caption, which is also the alternative text. */
   readonly summary: string;
-  /** Where it takes small pictures from. */
+  /** The sprite sheet of its thumbnails, if it has any. */
   readonly sheet?: SheetDefinition;
   draw(palette: Palette): Drawing;
 }
@@ -16,19 +16,19 @@ export interface Picture {
 export interface Drawing {
   readonly width: number;
   readonly height: number;
-  /** Elements of SVG. */
+  /** The SVG elements. */
   readonly content: Markup;
 }
 
-/** Of all charts, in the units of their drawing. */
+/** All charts have this width in SVG units. */
 export const CHART_WIDTH = 640;
 
-/** Two digits behind the point: a hundredth of a pixel. */
+/** Formats a coordinate with at most two decimals. */
 export function at(value: number): string {
   return String(Math.round(100 * value) / 100);
 }
 
-/** A sheet that drawings take pictures from: stated once in a page, and in every file that needs it. */
+/** A sprite sheet of thumbnails, which is defined once in the page and in each file that uses it. */
 export interface SheetDefinition {
   readonly id: string;
   readonly content: Markup;

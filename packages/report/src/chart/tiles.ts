@@ -2,15 +2,15 @@ import { markup, type Markup } from '../markup.ts';
 import type { Sheet } from '../model-summary.ts';
 import { at, type SheetDefinition } from './picture.ts';
 
-/** @param id of this sheet within a page @param numTiles that are in it */
+/** Defines a sprite sheet of `numTiles` thumbnails under an ID that is unique in the page. */
 export function sheetDefinition(id: string, { jpeg, tile, columns }: Sheet, numTiles: number): SheetDefinition {
   const [width, height] = [columns * tile, Math.ceil(numTiles / columns) * tile];
-  // Base64 has no other characters; whoever writes a summary is not us.
+  // The summary file is untrusted, so anything but base64 is removed.
   const data = `data:image/jpeg;base64,${jpeg.replaceAll(/[^A-Za-z0-9+/=]/g, '')}`;
   return { id, content: markup`<image id="${id}" width="${width}" height="${height}" href="${data}"/>` };
 }
 
-/** One picture of it, in a square. */
+/** Draws one thumbnail of a sprite sheet in a square. */
 export function tileOf(
   id: string,
   { tile, columns }: Sheet,

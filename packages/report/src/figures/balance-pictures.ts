@@ -4,12 +4,15 @@ import { score } from '../numbers.ts';
 import { SERIES_STYLES } from '../palette.ts';
 import type { BalancePanel, BalanceRun } from './figure-facts.ts';
 
-const WORDS = {
+const LABELS = {
   class: { name: 'similarities-class', title: 's_p and s_n over training, to class weights' },
   pair: { name: 'similarities-pair', title: 's_p and s_n over training, between images' },
 } as const;
 
-/** Fig. 4: the mean s_p of each loss as a line, its mean s_n dashed. Losses that mean something else by them are in another picture. */
+/**
+ * Plots the paper's Fig. 4: each loss's mean s_p (solid) and s_n (dashed) over training. Class-level and pair-level
+ * losses get separate figures.
+ */
 export function balancePictures(panels: readonly BalancePanel[]): readonly Picture[] {
   return panels.flatMap(({ level, runs }) => {
     const known = runs.filter(({ meanPositive }) => meanPositive.some(Number.isFinite));
@@ -25,18 +28,18 @@ function pictureOf(level: BalancePanel['level'], runs: readonly BalanceRun[]): P
       { name: `${run.name}: s_n`, colour, dash: '4 3', x: run.step, y: run.meanNegative },
     ];
   });
-  const told = runs.map((run) => {
+  const descriptions = runs.map((run) => {
     const { meanPositive, meanNegative } = endOf(run);
     return `${run.name} s_p ${score(meanPositive)}, s_n ${score(meanNegative)}`;
   });
   return {
-    ...WORDS[level],
-    summary: `Over the last steps ${told.join('; ')}.`,
+    ...LABELS[level],
+    summary: `Over the last steps ${descriptions.join('; ')}.`,
     draw: (palette) => lineChart({ x: { label: 'step' }, y: { label: 'mean cosine of a batch' }, lines }, palette),
   };
 }
 
-/** Of a run's steps the last tenth, at least one: a single batch says little. */
+/** Averages a run's s_p and s_n over the last tenth of its steps, because a single batch is noisy. */
 export function endOf({ meanPositive, meanNegative }: BalanceRun): { meanPositive: number; meanNegative: number } {
   const from = Math.min(meanPositive.length - 1, Math.floor(0.9 * meanPositive.length));
   const mean = (values: readonly number[]): number => {

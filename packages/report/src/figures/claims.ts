@@ -3,8 +3,8 @@ import { endOf } from './balance-pictures.ts';
 import type { BalancePanel, Sweep } from './figure-facts.ts';
 
 /**
- * What the paper claims, and whether these runs bear it out: a sentence each, by their numbers alone. Claims of which nothing was trained
- * are left out.
+ * Checks the paper's claims against the trained runs, and returns a sentence for each. A claim without runs is left
+ * out.
  */
 export function claims(sweeps: readonly Sweep[], panels: readonly BalancePanel[]): readonly string[] {
   return [...sweeps.flatMap(robustness), ...panels.flatMap(best), ...panels.flatMap(balance)];
@@ -12,22 +12,26 @@ export function claims(sweeps: readonly Sweep[], panels: readonly BalancePanel[]
 
 const NAMES = { gamma: 'γ', margin: 'm' } as const;
 
-/** By the spread of the scores: the paper has Circle loss keep its score at values of γ and m at which others lose theirs. */
+/**
+ * The paper claims that Circle loss is more robust to γ and m than other losses. This compares the ranges of their
+ * Recall@1.
+ */
 function robustness({ parameter, lines }: Sweep): string[] {
   const [circle, ...others] = lines.filter(({ points }) => points.length > 0);
   if (circle === undefined || circle !== lines[0] || circle.points.length < 2) return [];
-  const own = spread(circle);
+  const circleResult = spread(circle);
   const numValues = circle.points.length;
-  const said = `Over ${numValues} values of ${NAMES[parameter]} the Recall@1 of ${circle.name} spans ${score(own)}`;
-  if (others.length === 0) return [`${said}.`];
+  const intro = `Over ${numValues} values of ${NAMES[parameter]} the Recall@1 of ${circle.name} spans ${score(circleResult)}`;
+  if (others.length === 0) return [`${intro}.`];
   return others.map((other) => {
-    const most = Math.max(...scoresOf(other));
+    const otherBest = Math.max(...scoresOf(other));
     if (other.points.length === 1) {
-      const numAbove = scoresOf(circle).filter((value) => value > most).length;
-      return `${said}; at ${numAbove} of them it is above the ${score(most)} of ${other.name}.`;
+      const numAbove = scoresOf(circle).filter((value) => value > otherBest).length;
+      return `${intro}; at ${numAbove} of them it is above the ${score(otherBest)} of ${other.name}.`;
     }
-    const outcome = own < spread(other) ? 'it is the more robust one here' : 'it is not the more robust one here';
-    return `${said}, that of ${other.name} ${score(spread(other))}: ${outcome}.`;
+    const outcome =
+      circleResult < spread(other) ? 'it is the more robust one here' : 'it is not the more robust one here';
+    return `${intro}, that of ${other.name} ${score(spread(other))}: ${outcome}.`;
   });
 }
 
@@ -43,26 +47,26 @@ function best({ runs }: BalancePanel): string[] {
   const scored = runs.filter(({ recallAt1 }) => Number.isFinite(recallAt1));
   if (scored.length < 2 || !scored.some(({ isCircle }) => isCircle)) return [];
   const [first, second] = scored.toSorted((a, b) => b.recallAt1 - a.recallAt1);
-  const told = `${first?.name ?? ''} reaches ${score(first?.recallAt1)}, ${second?.name ?? ''} ${score(second?.recallAt1)}`;
+  const comparison = `${first?.name ?? ''} reaches ${score(first?.recallAt1)}, ${second?.name ?? ''} ${score(second?.recallAt1)}`;
   return [
     first?.isCircle === true
-      ? `Circle loss has the best Recall@1 of these: ${told}.`
-      : `Circle loss does not have the best Recall@1 of these: ${told}.`,
+      ? `Circle loss has the best Recall@1 of these: ${comparison}.`
+      : `Circle loss does not have the best Recall@1 of these: ${comparison}.`,
   ];
 }
 
-/** The paper has Circle loss end with a higher s_p and a lower s_n. */
+/** The paper claims that Circle loss ends with a higher s_p and a lower s_n. */
 function balance({ level, runs }: BalancePanel): string[] {
   const circle = runs.find(({ isCircle }) => isCircle);
   if (circle === undefined) return [];
-  const own = endOf(circle);
+  const circleResult = endOf(circle);
   const where = level === 'class' ? 'to class weights' : 'between images';
   return runs
     .filter((run) => run !== circle && Number.isFinite(endOf(run).meanPositive))
     .map((run) => {
       const theirs = endOf(run);
-      const higher = own.meanPositive > theirs.meanPositive ? 'a higher' : 'no higher';
-      const lower = own.meanNegative < theirs.meanNegative ? 'a lower' : 'no lower';
-      return `Circle loss ends with ${higher} s_p than ${run.name} (${score(own.meanPositive)}, ${score(theirs.meanPositive)}) and with ${lower} s_n (${score(own.meanNegative)}, ${score(theirs.meanNegative)}), ${where}.`;
+      const higher = circleResult.meanPositive > theirs.meanPositive ? 'a higher' : 'no higher';
+      const lower = circleResult.meanNegative < theirs.meanNegative ? 'a lower' : 'no lower';
+      return `Circle loss ends with ${higher} s_p than ${run.name} (${score(circleResult.meanPositive)}, ${score(theirs.meanPositive)}) and with ${lower} s_n (${score(circleResult.meanNegative)}, ${score(theirs.meanNegative)}), ${where}.`;
     });
 }

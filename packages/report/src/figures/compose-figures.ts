@@ -7,7 +7,7 @@ import { figuresPage } from './figures-page.ts';
 import { gradientPicture } from './gradient-picture.ts';
 import { robustnessPictures } from './robustness-pictures.ts';
 
-/** The paper's figures as one page and its pictures. */
+/** Builds the page of `circlet figures`, which redraws the paper's figures, and each figure as a file. */
 export function composeFigures(
   facts: FigureFacts,
   options: Pick<ComposeOptions, 'styleSheet' | 'made'>,

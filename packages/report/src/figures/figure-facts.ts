@@ -1,19 +1,19 @@
 import type { Fact } from '../run-facts.ts';
 
-/** What the paper's figures are drawn from. NaN: not known. */
+/** The data from which the paper's figures are redrawn. NaN marks a missing value. */
 export interface FigureFacts {
-  /** What was trained on what, in words; empty where nothing was. */
+  /** The training setup as name and value pairs. It is empty if nothing was trained. */
   readonly facts: readonly Fact[];
   readonly gradients: GradientFacts;
-  /** Recall@1 on classes never seen over γ and over m; runs that are not there yet are left out. */
+  /** The held-out Recall@1 over γ and over m, for the runs that exist so far. */
   readonly robustness: readonly Sweep[];
-  /** s_p and s_n over training, of losses that mean the same by them. */
+  /** The mean s_p and s_n over training, grouped by the level of the loss. */
   readonly balance: readonly BalancePanel[];
-  /** Runs that are planned and not there. */
+  /** The names of the planned runs that are not trained yet. */
   readonly missing: readonly string[];
 }
 
-/** Of losses over states (s_n, s_p). */
+/** The gradients of several losses over the plane of (s_n, s_p), and at a few marked points. */
 export interface GradientFacts {
   readonly states: readonly { readonly name: string; readonly positive: number; readonly negative: number }[];
   readonly losses: readonly GradientLoss[];
@@ -21,7 +21,7 @@ export interface GradientFacts {
 
 interface GradientLoss {
   readonly name: string;
-  /** ∂L/∂s_p and ∂L/∂s_n, row after row of one s_p from the least. */
+  /** The gradients ∂L/∂s_p and ∂L/∂s_n on a grid, with one row for each s_p in ascending order. */
   readonly map: PairValues;
   readonly atStates: PairValues;
 }
@@ -33,7 +33,7 @@ interface PairValues {
 
 export interface Sweep {
   readonly parameter: 'gamma' | 'margin';
-  /** The first is Circle loss. */
+  /** The first line is Circle loss. */
   readonly lines: readonly SweepLine[];
   readonly rawPixels: number | null;
 }
@@ -44,7 +44,7 @@ export interface SweepLine {
 }
 
 export interface BalancePanel {
-  /** `class`: cosines to class weights; `pair`: between images. */
+  /** Similarities are to the class weights (`class`) or between images (`pair`). */
   readonly level: 'class' | 'pair';
   readonly runs: readonly BalanceRun[];
 }

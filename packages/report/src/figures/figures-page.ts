@@ -15,13 +15,16 @@ export interface FiguresPageOptions {
   readonly balance: readonly Picture[];
 }
 
-/** The paper's figures from runs of ours, with their numbers and what they bear out, whole in one file. */
+/**
+ * Renders the self-contained page with the paper's figures from Circlet's runs, their tables, and the checks of the
+ * paper's claims.
+ */
 export function figuresPage(facts: FigureFacts, options: FiguresPageOptions): string {
   const { styleSheet, made, gradients, robustness, balance } = options;
-  const said = claims(facts.robustness, facts.balance);
+  const checkedClaims = claims(facts.robustness, facts.balance);
   const content = markup`<header class="top"><h1>The figures of the Circle loss paper</h1><p class="about">Sun et al., Circle Loss: A Unified Perspective of Pair Similarity Optimization, CVPR 2020: Fig. 2, 3 and 4, drawn from the losses and runs of Circlet.</p></header>
 <main>
-${said.length === 0 ? null : markup`<section class="card"><h2>The paper’s claims, checked against these runs</h2><ul>${said.map((text) => markup`<li>${text}</li>`)}</ul><p class="aside">Each result comes from one run with one seed. Before you trust a difference, repeat it with --set=seed=2 in another folder.</p></section>`}
+${checkedClaims.length === 0 ? null : markup`<section class="card"><h2>The paper’s claims, checked against these runs</h2><ul>${checkedClaims.map((text) => markup`<li>${text}</li>`)}</ul><p class="aside">Each result comes from one run with one seed. Before you trust a difference, repeat it with --set=seed=2 in another folder.</p></section>`}
 ${section('Fig. 2: gradients', [gradients])}
 ${atStates(facts.gradients)}
 ${section('Fig. 3: robustness', robustness)}

@@ -3,16 +3,16 @@ import type { Picture } from '../chart/picture.ts';
 import { figure } from '../numbers.ts';
 import type { GradientFacts } from './figure-facts.ts';
 
-/** Fig. 2: how hard each loss pulls s_p up and presses s_n down, over the plane of both. */
+/** Plots the paper's Fig. 2: the gradient of each loss with respect to s_p and s_n, over the plane of both. */
 export function gradientPicture({ states, losses }: GradientFacts): Picture {
   const [state] = states;
-  const told = losses.map(({ name, atStates: { positive, negative } }) => {
+  const descriptions = losses.map(({ name, atStates: { positive, negative } }) => {
     return `${name} ${figure(-(positive[0] ?? NaN))} and ${figure(negative[0])}`;
   });
   return {
     name: 'gradients',
     title: 'Gradients of losses over s_n and s_p',
-    summary: `−∂L/∂s_p and ∂L/∂s_n at ${state?.name ?? ''} (s_n ${figure(state?.negative)}, s_p ${figure(state?.positive)}): ${told.join('; ')}.`,
+    summary: `−∂L/∂s_p and ∂L/∂s_n at ${state?.name ?? ''} (s_n ${figure(state?.negative)}, s_p ${figure(state?.positive)}): ${descriptions.join('; ')}.`,
     draw: (palette) =>
       fieldChart(
         {

@@ -4,12 +4,12 @@ import { figure, score } from '../numbers.ts';
 import { SERIES_STYLES } from '../palette.ts';
 import type { Sweep, SweepLine } from './figure-facts.ts';
 
-const WORDS = {
+const LABELS = {
   gamma: { name: 'robustness-gamma', title: 'Recall@1 over the scale γ', label: 'γ', scale: 'log' },
   margin: { name: 'robustness-margin', title: 'Recall@1 over the margin m', label: 'm', scale: 'linear' },
 } as const;
 
-/** Fig. 3: what becomes of the score when γ or m is another. A sweep of which nothing was trained is left out. */
+/** Plots the paper's Fig. 3: Recall@1 over the scale γ and over the margin m. A sweep without runs is left out. */
 export function robustnessPictures(sweeps: readonly Sweep[]): readonly Picture[] {
   return sweeps.flatMap((sweep) => {
     const lines = sweep.lines.filter(({ points }) => points.length > 0);
@@ -18,7 +18,7 @@ export function robustnessPictures(sweeps: readonly Sweep[]): readonly Picture[]
 }
 
 function pictureOf({ parameter, lines, rawPixels }: Sweep): Picture {
-  const { name, title, label, scale } = WORDS[parameter];
+  const { name, title, label, scale } = LABELS[parameter];
   const drawn = lines.map(({ name: loss, points }, index): Line => {
     const style = SERIES_STYLES[index % SERIES_STYLES.length];
     return {
@@ -45,15 +45,17 @@ function pictureOf({ parameter, lines, rawPixels }: Sweep): Picture {
   };
 }
 
-/** `Circle from 0.412 (γ 1,024) to 0.534 (γ 80)`. */
+/** Describes a line's range, such as `Circle from 0.412 (γ 1,024) to 0.534 (γ 80)`. */
 function rangeOf({ name, points }: SweepLine, label: string): string {
   const sorted = points.toSorted((a, b) => a.recallAt1 - b.recallAt1);
-  const [least, most] = [sorted[0], sorted.at(-1)];
-  const told = (point: typeof least): string => `${score(point?.recallAt1)} (${label} ${figure(point?.value)})`;
-  return least === most ? `${name} ${told(least)}` : `${name} from ${told(least)} to ${told(most)}`;
+  const [lowest, highest] = [sorted[0], sorted.at(-1)];
+  const describe = (point: typeof lowest): string => `${score(point?.recallAt1)} (${label} ${figure(point?.value)})`;
+  return lowest === highest
+    ? `${name} ${describe(lowest)}`
+    : `${name} from ${describe(lowest)} to ${describe(highest)}`;
 }
 
 function roundedUp(lines: readonly Line[], rawPixels: number | null): number {
-  const most = Math.max(rawPixels ?? 0, ...lines.flatMap(({ y }) => y.filter(Number.isFinite)));
-  return Math.min(1, Math.ceil(10 * most + 0.5) / 10);
+  const highest = Math.max(rawPixels ?? 0, ...lines.flatMap(({ y }) => y.filter(Number.isFinite)));
+  return Math.min(1, Math.ceil(10 * highest + 0.5) / 10);
 }

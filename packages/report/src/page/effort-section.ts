@@ -56,7 +56,7 @@ export function effortSection(runs: readonly RunFacts[], hourlyPrice: number | n
   ])}<ul class="aside"><li>Rates and fractions cover the whole training, including waits, validations, checkpoints and compilation.</li><li>Throughput counts the convolutions and matrix multiplications of applied steps. The peak is what large matrix multiplications reach on the same threads or GPU in the same precision, as the best of three trials at the start.</li><li>CPU seconds count the worker processes, but not the processes that decode images.</li>${hourlyPrice === null ? markup`<li>To see the cost in money, pass the price of one worker as <code>--hourly-price=PRICE</code>.</li>` : null}</ul>${phases(runs)}</section>`;
 }
 
-/** Where rank 0 was in its steps, as shares. */
+/** Shows the fraction of rank 0's step time that each phase took. */
 function phases(runs: readonly RunFacts[]): Markup | null {
   const names = [...new Set(runs.flatMap(({ work }) => work.phases.map(({ phase }) => phase)))];
   if (names.length === 0) return null;
@@ -64,8 +64,10 @@ function phases(runs: readonly RunFacts[]): Markup | null {
     name: phase,
     cells: runs.map(({ work }) => {
       const all = work.phases.reduce((sum, { seconds }) => sum + seconds, 0);
-      const own = work.phases.find((entry) => entry.phase === phase)?.seconds;
-      return own === undefined || all === 0 ? '–' : `${percent(own / all)} (${duration(own)})`;
+      const phaseSeconds = work.phases.find((entry) => entry.phase === phase)?.seconds;
+      return phaseSeconds === undefined || all === 0
+        ? '–'
+        : `${percent(phaseSeconds / all)} (${duration(phaseSeconds)})`;
     }),
   }));
   return markup`<h3 class="aside">Time of rank 0 by phase</h3>${runTable(

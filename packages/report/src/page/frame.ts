@@ -5,18 +5,18 @@ import { STYLE } from './style.ts';
 
 export interface PageFrame {
   readonly title: string;
-  /** The colours of the live page. */
+  /** The style sheet with the dashboard's colors. */
   readonly styleSheet: string;
-  /** By which program, and when: the last line. */
+  /** The footer, which names the program and the time. */
   readonly made: string;
   readonly content: Markup;
 }
 
-/** Nothing is loaded from anywhere, and nothing in it can become a program. */
+/** This policy forbids all scripts and network requests. */
 const CONTENT_POLICY =
   "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'";
 
-/** What every page of this package is in, whole in one file. */
+/** Wraps content in a self-contained HTML page. */
 export function pageOf({ title, styleSheet, made, content }: PageFrame): string {
   return markup`<!doctype html>
 <html lang="en">

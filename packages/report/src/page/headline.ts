@@ -32,7 +32,7 @@ export function figures(run: RunFacts): Markup {
     ...(pretrained === null ? [] : [`pretrained ${score(pretrained['recallAt1'])}`]),
     ...(rawPixels === null ? [] : [`raw pixels ${score(rawPixels['recallAt1'])}`]),
   ];
-  const said: readonly (readonly [string, string, string])[] = [
+  const entries: readonly (readonly [string, string, string])[] = [
     ['Recall@1', score(scores?.['recallAt1']), baselines.join(', ') || 'validation'],
     ...(threshold === null ? [] : [['Threshold', String(threshold.value), 'cosine similarity for a match'] as const]),
     ['Loss', figure(lastLoss), 'in the last steps'],
@@ -41,7 +41,7 @@ export function figures(run: RunFacts): Markup {
     ['Training time', duration(work.trainSeconds), 'with validations and checkpoints'],
     ['Fraction of peak (MFU)', percent(speed.shareOfLimit), 'of the measured matrix multiplication rate'],
   ];
-  return markup`<dl class="figures">${said
+  return markup`<dl class="figures">${entries
     .slice(0, NUM_FIGURES)
     .map(
       ([name, value, note]) => markup`<div><dt>${name}</dt><dd>${value}</dd><dd class="note">${note}</dd></div>`,

@@ -13,11 +13,11 @@ import { runTable } from './table.ts';
 import { thresholdSection } from './threshold-section.ts';
 
 export interface PageOptions {
-  /** The colours of the live page. */
+  /** The style sheet with the dashboard's colors. */
   readonly styleSheet: string;
-  /** Of one worker; null: not told. */
+  /** The hourly price of one worker, or null if the user gave none. */
   readonly hourlyPrice: number | null;
-  /** Of this program, and when: the last line. */
+  /** The footer, which names the program and the time. */
   readonly made: string;
   readonly curves: readonly Picture[];
   readonly embeddings: readonly Picture[];
@@ -38,7 +38,7 @@ ${thresholdSection(runs)}
 ${curveSection(curves)}
 ${embeddingSection(runs)}
 ${figuresOf('Embeddings', embeddings)}
-${factsSection(runs)}
+${setupSection(runs)}
 ${effortSection(runs, hourlyPrice)}
 ${historySection(runs)}
 ${recipeSection(runs)}
@@ -58,8 +58,8 @@ function figuresOf(label: string, pictures: readonly Picture[]): Markup | null {
   return markup`<section aria-label="${label}" class="pair">${pictures.map(figureOf)}</section>`;
 }
 
-/** What was trained on what, with what. */
-function factsSection(runs: readonly RunFacts[]): Markup {
+/** Shows the training setup of each run: its model, data and versions. */
+function setupSection(runs: readonly RunFacts[]): Markup {
   const names = [...new Set(runs.flatMap(({ facts }) => facts.map(({ name }) => name)))];
   const rows = names.map((name) => ({
     name,
@@ -84,7 +84,7 @@ function factsSection(runs: readonly RunFacts[]): Markup {
   )}${notes.length === 0 ? null : markup`<ul class="aside">${notes.map((note) => markup`<li>${note}</li>`)}</ul>`}</section>`;
 }
 
-/** What happened to the cluster: how often, and of each run what and when. */
+/** Shows the counts of cluster events such as lost workers, and each run's list of events. */
 function historySection(runs: readonly RunFacts[]): Markup {
   const names = [...new Set(runs.flatMap(({ history }) => history.counts.map(({ name }) => name)))];
   const counts = names.map((name) => ({
@@ -108,7 +108,7 @@ function events({ history }: RunFacts): Markup {
   )}</ol>`;
 }
 
-/** The effective recipe of every run, and of several where they differ. */
+/** Shows each run's effective recipe, and the keys in which several differ. */
 function recipeSection(runs: readonly RunFacts[]): Markup {
   return markup`<section class="card"><h2>${runs.length === 1 ? 'Effective recipe' : 'Effective recipes'}</h2>${runs.length === 1 ? null : difference(runs)}${runs.map(
     ({ name, recipe }) =>

@@ -1,4 +1,4 @@
-/** The look of the live page, for reading and for paper. Its colours come from there. */
+/** The report's CSS for screen and print. It follows the dashboard, whose style sheet defines the colors. */
 export const STYLE = `
 *{box-sizing:border-box}
 html{background:var(--ground);color:var(--ink);font:15px/1.5 Inter,system-ui,sans-serif;-webkit-text-size-adjust:100%}

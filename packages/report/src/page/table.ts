@@ -1,13 +1,16 @@
 import { markup, type Markup } from '../markup.ts';
 
-/** A row: its name, and a value for each run. */
+/** A table row with a name and one cell for each run. */
 export interface TableRow {
   readonly name: string;
   readonly cells: readonly (string | Markup)[];
   readonly isCode?: boolean;
 }
 
-/** A table with a column for each run, named where there are several. Wide ones are scrolled, by keys too. */
+/**
+ * Renders a table with a column for each run, and a header if there are several. A wide table scrolls, also by
+ * keyboard.
+ */
 export function runTable(caption: string, runs: readonly string[], rows: readonly TableRow[]): Markup {
   const head =
     runs.length < 2

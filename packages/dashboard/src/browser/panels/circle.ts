@@ -7,15 +7,15 @@ import { minus, score, whole } from '../words.ts';
 import { canvasIn } from './canvas.ts';
 import { withAlpha } from './curve.ts';
 
-const STEPS = ['density-0', 'density-1', 'density-2', 'density-3', 'density-4'];
-/** Of the way from one frame to the next. */
-const GLIDE_MS = 450;
-/** Around the plot, for its axes; page.css has them too. */
-const EDGE = { left: 40, right: 12, top: 12, bottom: 38 };
+const COLOR_STOPS = ['density-0', 'density-1', 'density-2', 'density-3', 'density-4'];
+/** One frame fades into the next over this time. */
+const FADE_MS = 450;
+/** These margins hold the axes. page.css repeats them. */
+const MARGIN = { left: 40, right: 12, top: 12, bottom: 38 };
 
 /**
- * Where the pairs of a batch lie, over the decision boundary: Circle loss draws them from everywhere to the corner of s_n = 0, s_p = 1,
- * and is content with what is inside the arc.
+ * Plots the density of a batch's (s_n, s_p) pairs over Circle loss's decision boundary. The loss pulls pairs toward s_n
+ * = 0 and s_p = 1, and pairs inside the arc are already well separated.
  */
 export function circle(colours: Colours): { show(page: PageState): void; repaint(): void } {
   const picture = element('div', { class: 'square', role: 'img' });
@@ -31,13 +31,13 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   const scrub = element('div', { class: 'scrub' }, from, range, to);
   const kind = element('span');
   const means = [element('span'), element('span')] as const;
-  const words = element('p', { class: 'aside' }, kind, symbol('p'), means[0], symbol('n'), means[1]);
+  const caption = element('p', { class: 'aside' }, kind, symbol('p'), means[0], symbol('n'), means[1]);
   const empty = element('p', { class: 'empty' }, 'No pairs have been sampled yet.');
-  byId('circle').append(words, picture, scrub, empty);
+  byId('circle').append(caption, picture, scrub, empty);
   const [before, now] = [element('canvas', { class: 'density' }), element('canvas', { class: 'density' })];
   picture.append(before, now);
   const canvas = canvasIn(picture, () => draw());
-  const still = matchMedia('(prefers-reduced-motion: reduce)');
+  const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
   let frames: readonly PairDensity[] = [];
   let boundary: Boundary | null = null;
@@ -46,44 +46,44 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   let shown: PairDensity | null = null;
 
   const frameShown = (): PairDensity | undefined => frames[isAtEnd ? frames.length - 1 : Number(range.value)];
-  /** The next frame comes up over the one before. */
-  const aim = (): void => {
+  /** Paints the selected frame and fades it in over the previous one. */
+  const showSelectedFrame = (): void => {
     const next = frameShown();
     if (next === undefined || next === shown) return;
     setText(to, `step ${whole(next.step)}`);
     setAttribute(range, 'aria-valuetext', `step ${next.step}`);
-    if (shown !== null && !still.matches) {
+    if (shown !== null && !reducedMotion.matches) {
       paintDensity(before, shown, colours);
-      now.animate({ opacity: [0, 1] }, { duration: GLIDE_MS, easing: 'ease-out' });
+      now.animate({ opacity: [0, 1] }, { duration: FADE_MS, easing: 'ease-out' });
     }
     paintDensity(now, next, colours);
     shown = next;
   };
   range.addEventListener('input', () => {
     isAtEnd = Number(range.value) === frames.length - 1;
-    aim();
+    showSelectedFrame();
   });
 
   const draw = (): void => {
     const { context, width, height } = canvas.clear();
-    const { least = -0.5 } = shown ?? {};
-    const side = Math.min(width - EDGE.left - EDGE.right, height - EDGE.top - EDGE.bottom);
+    const { least: minimum = -0.5 } = shown ?? {};
+    const side = Math.min(width - MARGIN.left - MARGIN.right, height - MARGIN.top - MARGIN.bottom);
     if (side <= 0) return;
-    const x = (negative: number): number => EDGE.left + (side * (negative - least)) / (1 - least);
-    const y = (positive: number): number => EDGE.top + side - (side * (positive - least)) / (1 - least);
+    const x = (negative: number): number => MARGIN.left + (side * (negative - minimum)) / (1 - minimum);
+    const y = (positive: number): number => MARGIN.top + side - (side * (positive - minimum)) / (1 - minimum);
     context.save();
     context.beginPath();
-    context.roundRect(x(least), y(1), side, side, 6);
+    context.roundRect(x(minimum), y(1), side, side, 6);
     context.clip();
-    drawAxes(context, colours, x, y, least);
+    drawAxes(context, colours, x, y, minimum);
     if (boundary !== null) drawBoundary(context, colours, x, y, boundary);
     drawPath(context, colours, x, y, path);
     context.restore();
-    drawLabels(context, colours, x, y, least);
+    drawLabels(context, colours, x, y, minimum);
     drawTarget(context, colours, x(0), y(1));
   };
   const redraw = drawnInSight(picture, () => {
-    aim();
+    showSelectedFrame();
     draw();
   });
   return {
@@ -92,7 +92,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       frames = densities;
       boundary = live.boundary;
       const hasFrames = frames.length > 0;
-      for (const part of [picture, scrub, words]) part.hidden = !hasFrames;
+      for (const part of [picture, scrub, caption]) part.hidden = !hasFrames;
       empty.hidden = hasFrames;
       if (!hasFrames) return;
       range.max = String(frames.length - 1);
@@ -124,43 +124,46 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   };
 }
 
-/** A similarity of the paper: an s with an index. */
+/** Returns the paper's symbol s with a subscript. */
 function symbol(index: string): HTMLElement {
   return element('i', {}, 's', element('sub', {}, index));
 }
 
 type Scale = (value: number) => number;
 
-/** Each cell takes a little of its neighbours (1–2–1, both ways): a batch has few positives, and the eye is to see where they lie. */
+/**
+ * Decodes a frame's cells and smooths them with a 1–2–1 kernel, because a batch has too few positives to show their
+ * density.
+ */
 function cellsOf({ cells, bins }: PairDensity): Float32Array {
   const raw = Float32Array.from(atob(cells), (character) => character.charCodeAt(0) / 255);
-  return softened(softened(raw, bins, 1), bins, bins);
+  return smooth(smooth(raw, bins, 1), bins, bins);
 }
 
-function softened(cells: Float32Array, bins: number, stride: number): Float32Array {
+function smooth(cells: Float32Array, bins: number, stride: number): Float32Array {
   return cells.map((value, index) => {
-    const place = Math.floor(index / stride) % bins;
-    const before = place === 0 ? value : (cells[index - stride] as number);
-    const after = place === bins - 1 ? value : (cells[index + stride] as number);
+    const position = Math.floor(index / stride) % bins;
+    const before = position === 0 ? value : (cells[index - stride] as number);
+    const after = position === bins - 1 ? value : (cells[index + stride] as number);
     return (before + 2 * value + after) / 4;
   });
 }
 
-/** A pixel for each cell, which the page shows large and soft. The lowest row is the least s_p. */
+/** Paints one pixel for each cell, which CSS then scales up smoothly. The bottom row has the smallest s_p. */
 function paintDensity(canvas: HTMLCanvasElement, frame: PairDensity, colours: Colours): void {
   const { bins } = frame;
   canvas.width = canvas.height = bins;
   const context = canvas.getContext('2d') as CanvasRenderingContext2D;
   const image = context.createImageData(bins, bins);
-  const stops = STEPS.map((name) => rgbOf(colours.of(name)));
+  const stops = COLOR_STOPS.map((name) => rgbOf(colours.of(name)));
   cellsOf(frame).forEach((value, index) => {
-    const place = value * (stops.length - 1);
-    const low = Math.min(stops.length - 2, Math.floor(place));
-    const share = place - low;
+    const position = value * (stops.length - 1);
+    const low = Math.min(stops.length - 2, Math.floor(position));
+    const fraction = position - low;
     const pixel = 4 * ((bins - 1 - Math.floor(index / bins)) * bins + (index % bins));
     const [a, b] = [stops[low] as number[], stops[low + 1] as number[]];
     for (let channel = 0; channel < 3; channel++) {
-      image.data[pixel + channel] = (a[channel] as number) * (1 - share) + (b[channel] as number) * share;
+      image.data[pixel + channel] = (a[channel] as number) * (1 - fraction) + (b[channel] as number) * fraction;
     }
     image.data[pixel + 3] = 255;
   });
@@ -171,13 +174,13 @@ function rgbOf(colour: string): number[] {
   return [1, 3, 5].map((at) => Number.parseInt(colour.slice(at, at + 2), 16));
 }
 
-function drawAxes(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, least: number): void {
+function drawAxes(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, minimum: number): void {
   context.strokeStyle = withAlpha(colours.of('muted'), 0.35);
   context.lineWidth = 1;
   context.beginPath();
-  context.moveTo(x(0), y(least));
+  context.moveTo(x(0), y(minimum));
   context.lineTo(x(0), y(1));
-  context.moveTo(x(least), y(0));
+  context.moveTo(x(minimum), y(0));
   context.lineTo(x(1), y(0));
   context.stroke();
 }
@@ -198,7 +201,7 @@ function drawBoundary(context: CanvasRenderingContext2D, colours: Colours, x: Sc
   context.setLineDash([]);
 }
 
-/** The way of the mean pair, from its first step to the last. */
+/** Draws the trajectory of the mean (s_n, s_p) from the first step to the last. */
 function drawPath(
   context: CanvasRenderingContext2D,
   colours: Colours,
@@ -241,28 +244,28 @@ function drawTarget(context: CanvasRenderingContext2D, colours: Colours, x: numb
   context.fill();
 }
 
-function drawLabels(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, least: number): void {
+function drawLabels(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, minimum: number): void {
   const font = 'Inter, system-ui, sans-serif';
   context.fillStyle = colours.of('muted');
   context.font = `11px ${font}`;
-  for (const at of [-0.5, 0, 0.5, 1].filter((value) => value >= least)) {
+  for (const at of [-0.5, 0, 0.5, 1].filter((value) => value >= minimum)) {
     context.textAlign = 'center';
     context.textBaseline = 'top';
-    context.fillText(minus(at), x(at), y(least) + 6);
+    context.fillText(minus(at), x(at), y(minimum) + 6);
     context.textAlign = 'right';
     context.textBaseline = 'middle';
-    context.fillText(minus(at), x(least) - 6, y(at));
+    context.fillText(minus(at), x(minimum) - 6, y(at));
   }
   context.fillStyle = colours.of('ink');
   context.font = `italic 12px ${font}`;
   context.textAlign = 'center';
   context.textBaseline = 'top';
-  context.fillText('s', x((1 + least) / 2) - 3, y(least) + 20);
+  context.fillText('s', x((1 + minimum) / 2) - 3, y(minimum) + 20);
   context.font = `9px ${font}`;
-  context.fillText('n', x((1 + least) / 2) + 4, y(least) + 25);
+  context.fillText('n', x((1 + minimum) / 2) + 4, y(minimum) + 25);
   context.font = `italic 12px ${font}`;
   context.textBaseline = 'middle';
-  context.fillText('s', x(least) - 30, y((1 + least) / 2) - 2);
+  context.fillText('s', x(minimum) - 30, y((1 + minimum) / 2) - 2);
   context.font = `9px ${font}`;
-  context.fillText('p', x(least) - 23, y((1 + least) / 2) + 3);
+  context.fillText('p', x(minimum) - 23, y((1 + minimum) / 2) + 3);
 }

@@ -3,7 +3,7 @@ import { isOver, type PageState } from '../page-state.ts';
 import { authorised, type PageToken } from '../token.ts';
 import type { WorkerFacts } from '../../feed/messages.ts';
 
-interface Question {
+interface Confirmation {
   readonly title: string;
   readonly text: string;
   readonly yes: string;
@@ -14,23 +14,26 @@ interface Question {
 export interface Controls {
   show(page: PageState): void;
   drain(worker: WorkerFacts): void;
-  /** The page's readers need a token. @param problem of the one before; empty: there was none */
+  /** Asks for the token that readers need. `problem` says why the previous token failed, and is empty at first. */
   unlock(problem: string, onToken: () => void): void;
 }
 
 export const NOT_THE_TOKEN = 'That is not the token of this run.';
 
-/** The buttons that change something: each asks first, and needs the token of the run. */
-export function controls(token: PageToken, say: (text: string) => void): Controls {
+/**
+ * Creates the buttons that stop the run, save a checkpoint or drain a worker. Each asks for confirmation and needs the
+ * run's token.
+ */
+export function controls(token: PageToken, announce: (text: string) => void): Controls {
   const dialog = byId('ask') as HTMLDialogElement;
   let tokenFile = '';
   let isLocked = false;
-  // Escape closes any dialog, and behind this one is nothing.
+  // Escape closes any dialog, so it is reopened while the page is locked.
   dialog.addEventListener('close', () => isLocked && dialog.showModal());
-  const button = (text: string, question: () => Question): HTMLButtonElement => {
-    const made = element('button', { type: 'button', disabled: true }, text);
-    made.addEventListener('click', () => ask(question()));
-    return made;
+  const button = (text: string, question: () => Confirmation): HTMLButtonElement => {
+    const created = element('button', { type: 'button', disabled: true }, text);
+    created.addEventListener('click', () => ask(question()));
+    return created;
   };
   const checkpoint = button('Checkpoint now', () => ({
     title: 'Save a checkpoint now?',
@@ -68,7 +71,7 @@ export function controls(token: PageToken, say: (text: string) => void): Control
     if (!dialog.open) dialog.showModal();
     focus.focus();
   };
-  const ask = (question: Question, problem = ''): void => {
+  const ask = (question: Confirmation, problem = ''): void => {
     const { root, input } = field();
     const needsToken = token.value === null;
     const no = element('button', { type: 'button', class: 'quiet' }, 'Cancel');
@@ -94,7 +97,7 @@ export function controls(token: PageToken, say: (text: string) => void): Control
     });
     open(question.title, [form], needsToken ? input : no);
   };
-  const send = async (question: Question): Promise<void> => {
+  const send = async (question: Confirmation): Promise<void> => {
     let status = 0;
     let text = 'the coordinator does not answer; try again later';
     try {
@@ -106,14 +109,14 @@ export function controls(token: PageToken, say: (text: string) => void): Control
       status = response.status;
       text = (await response.text()).trim();
     } catch {
-      // Said above.
+      // `text` already says that the coordinator does not answer.
     }
     if (status === 401) {
       token.keep(null);
       ask(question, NOT_THE_TOKEN);
     } else if (status === 200) {
       dialog.close();
-      say(text);
+      announce(text);
     } else {
       ask(question, text);
     }

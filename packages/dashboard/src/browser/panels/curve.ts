@@ -7,58 +7,61 @@ import { whole } from '../words.ts';
 
 export interface CurveOptions {
   readonly title: string;
-  /** A colour of page.css. */
+  /** The name of a color in page.css. */
   readonly colour: string;
   readonly colours: Colours;
   readonly format: (value: number) => string;
-  /** Null: as the values are. */
+  /** The limits of the y axis, or null to fit the values. */
   readonly range: readonly [number, number] | null;
   readonly startsAtZero?: boolean;
-  /** Few points, each of which counts. */
+  /** Draws a dot for each value, for curves with few points. */
   readonly hasPoints?: boolean;
-  /** Rows may say between what their values lay. */
+  /** Shades the range between the minimum and maximum of merged steps. */
   readonly hasBand?: boolean;
   readonly empty: string;
-  /** Said to those who move the cursor by keys. */
+  /** Announces the value to a screen reader when the cursor is moved with the keys. */
   readonly say: (text: string) => void;
 }
 
 export interface CurveData {
   readonly steps: readonly number[];
   readonly values: readonly number[];
-  /** Between which the values of merged rows lie. */
+  /** The minimum and maximum of the steps that each row merges. */
   readonly least?: readonly number[];
   readonly most?: readonly number[];
   readonly markers: readonly Marker[];
-  /** A line across, with its name. */
+  /** A labelled horizontal line, such as a baseline. */
   readonly level?: { readonly value: number; readonly name: string };
-  /** Steps from and up to which the axis goes: of curves side by side the same. */
+  /** The limits of the x axis, which all curves share. */
   readonly span: readonly [first: number, last: number];
 }
 
 export interface Curve {
   readonly root: HTMLElement;
   show(data: CurveData): void;
-  /** Light and dark have changed. */
+  /** Redraws the curve after the theme has changed. */
   repaint(): void;
 }
 
-/** A curve over steps as a card: its value in the head, a cursor by pointer and by keys, markers where the membership changed. */
+/**
+ * Creates a card with one metric plotted over steps, a cursor for mouse and keyboard, and markers where the workers
+ * changed.
+ */
 export function curve(options: CurveOptions): Curve {
   const { title, colour, colours, format, range, hasPoints = false, hasBand = false, say } = options;
   const value = element('span', { class: 'now' });
   const at = element('span', { class: 'at' });
-  const place = element('div', { class: 'plot', tabindex: 0, role: 'img' });
+  const container = element('div', { class: 'plot', tabindex: 0, role: 'img' });
   const empty = element('p', { class: 'empty' }, options.empty);
   const root = element(
     'figure',
     { class: 'card curve', 'data-curve': colour },
     element('figcaption', {}, element('h2', {}, title), at, value),
-    place,
+    container,
     empty,
   );
   let data: CurveData = { steps: [], values: [], markers: [], span: [0, 1] };
-  /** What is to be drawn. */
+  /** The newest data. `data` is what was last drawn. */
   let latest = data;
   let plot: uPlot | null = null;
   let now = NaN;
@@ -95,8 +98,8 @@ export function curve(options: CurveOptions): Curve {
     };
     return new uPlot(
       {
-        ...sizeOf(place),
-        // On the right, half of the last step's number.
+        ...sizeOf(container),
+        // The right padding leaves room for half of the last tick label.
         padding: [10, 20, 0, 0],
         legend: { show: false },
         cursor: {
@@ -132,11 +135,11 @@ export function curve(options: CurveOptions): Curve {
         hooks: { draw: [drawMarkers], setCursor: [() => readout()] },
       },
       columnsOf(data, hasBand),
-      place,
+      container,
     );
   };
-  /** What is new would move nothing by a pixel: another step of a long run. */
-  const looksAlike = ({ scales, width }: uPlot, next: CurveData): boolean => {
+  /** Returns whether the new data would move nothing by a whole pixel, as is usual for one more step of a long run. */
+  const looksUnchanged = ({ scales, width }: uPlot, next: CurveData): boolean => {
     const { markers, level, span, steps, values } = next;
     if (markers !== data.markers || level?.value !== data.level?.value) return false;
     const [step = NaN, value = NaN, drawn = NaN] = [steps.at(-1), values.at(-1), data.steps.at(-1)];
@@ -189,11 +192,11 @@ export function curve(options: CurveOptions): Curve {
     ctx.restore();
   };
   new ResizeObserver(() => {
-    const size = sizeOf(place);
-    if (plot === null || place.clientWidth === 0) return;
+    const size = sizeOf(container);
+    if (plot === null || container.clientWidth === 0) return;
     if (plot.width !== size.width || plot.height !== size.height) plot.setSize(size);
-  }).observe(place);
-  place.addEventListener('keydown', (event) => {
+  }).observe(container);
+  container.addEventListener('keydown', (event) => {
     const last = data.steps.length - 1;
     if (plot === null || last < 0) return;
     const now = plot.cursor.idx ?? last;
@@ -210,7 +213,7 @@ export function curve(options: CurveOptions): Curve {
     readout();
     say(`${title}: ${format(data.values[index] ?? NaN)} at step ${data.steps[index]}`);
   });
-  const draw = drawnInSight(place, () => {
+  const draw = drawnInSight(container, () => {
     data = copied(latest);
     if (plot === null) plot = make();
     else plot.setData(columnsOf(data, hasBand));
@@ -223,8 +226,8 @@ export function curve(options: CurveOptions): Curve {
       if (isEmpty) return;
       now = next.values.at(-1) ?? NaN;
       latest = next;
-      if (plot === null || !looksAlike(plot, next)) {
-        place.setAttribute(
+      if (plot === null || !looksUnchanged(plot, next)) {
+        container.setAttribute(
           'aria-label',
           `${title} over ${whole(next.steps.at(-1) ?? 0)} steps: first ${format(next.values[0] ?? NaN)}, now ${format(now)}. Arrow keys read other steps.`,
         );
@@ -239,13 +242,13 @@ export function curve(options: CurveOptions): Curve {
   };
 }
 
-/** A series goes on to grow; what is drawn stays as it was. */
+/** Copies the arrays, because the series keeps growing after it was drawn. */
 function copied(data: CurveData): CurveData {
   const { steps, values, least = [], most = [] } = data;
   return { ...data, steps: [...steps], values: [...values], least: [...least], most: [...most] };
 }
 
-/** The edge of a band. */
+/** An invisible series that bounds the shaded band. */
 const HIDDEN: uPlot.Series = { width: 0, stroke: 'transparent', points: { show: false } };
 
 function sizeOf({ clientWidth, clientHeight }: HTMLElement): { width: number; height: number } {
@@ -256,7 +259,7 @@ function columnsOf({ steps, values, least = [], most = [] }: CurveData, hasBand:
   return (hasBand ? [steps, most, least, values] : [steps, values]) as unknown as uPlot.AlignedData;
 }
 
-/** Under the line, thinner towards the axis. */
+/** Returns the fill under the line, which fades toward the axis. */
 function fading(u: uPlot, colour: string): CanvasGradient {
   const { top, height } = u.bbox;
   const gradient = u.ctx.createLinearGradient(0, top, 0, top + height);
@@ -265,7 +268,7 @@ function fading(u: uPlot, colour: string): CanvasGradient {
   return gradient;
 }
 
-/** @param colour `#rrggbb` */
+/** Adds an opacity to a `#rrggbb` color. */
 export function withAlpha(colour: string, alpha: number): string {
   return `${colour}${Math.round(255 * alpha)
     .toString(16)

@@ -4,7 +4,7 @@ import type { PageState } from '../page-state.ts';
 import { figure, score } from '../words.ts';
 import { type Curve, type CurveData, curve } from './curve.ts';
 
-/** Loss, recall, speed and rate over steps, side by side. */
+/** Shows the loss, validation Recall@1, throughput and learning rate over steps. */
 export function curves(
   colours: Colours,
   say: (text: string) => void,
@@ -26,7 +26,7 @@ export function curves(
   const show = ({ live, steps }: PageState): void => {
     if (live === null) return;
     const { markers, scores, rawPixels, run, status } = live;
-    // The axis shows how far there is to go once a tenth of it is done.
+    // Once a tenth of the run is done, the axis extends to its last step.
     const total = run?.totalSteps ?? 0;
     const trained = steps.column('step');
     const first = trained[0] ?? 0;

@@ -10,7 +10,7 @@ const SIGNS: Readonly<Record<RunEvent['kind'], readonly [sign: string, name: str
   failure: ['✕', 'Failure'],
 };
 
-/** What happened, the newest first, with the reason and what to do. */
+/** Lists the run's events, newest first, each with its reason and advice. */
 export function events(): (page: PageState) => void {
   const list = element('ol');
   const log = element(

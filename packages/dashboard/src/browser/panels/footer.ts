@@ -1,7 +1,7 @@
 import { byId, element } from '../element.ts';
 import type { PageState } from '../page-state.ts';
 
-/** Where the rest is: the run's folder, and its metrics for Prometheus. */
+/** Shows the run's folder and the address of its Prometheus metrics. */
 export function footer(): (page: PageState) => void {
   const root = byId('foot');
   return ({ live }) => {

@@ -3,59 +3,59 @@ import { byId, element, setText } from '../element.ts';
 import type { PageState } from '../page-state.ts';
 import { whole } from '../words.ts';
 
-/** Images of classes that training never saw, each with its nearest neighbours: right and wrong by mark and colour. */
+/** Shows held-out query images with their nearest neighbors, each marked as a correct or wrong match. */
 export function gallery(load: (path: string) => Promise<Blob>): (page: PageState) => void {
-  const words = element('p', { class: 'aside' });
+  const caption = element('p', { class: 'aside' });
   const list = element('ul', { class: 'lookups' });
   const empty = element('p', { class: 'empty' }, 'No validation has run yet.');
-  byId('gallery').append(words, element('div', { class: 'shown' }, list), empty);
+  byId('gallery').append(caption, element('div', { class: 'shown' }, list), empty);
   let shown = '';
   let url = '';
   return ({ live }) => {
-    const facts = live?.gallery ?? null;
-    empty.hidden = facts !== null;
-    if (facts === null || facts.sheet === shown) return;
-    shown = facts.sheet;
-    load(facts.sheet)
+    const retrievals = live?.gallery ?? null;
+    empty.hidden = retrievals !== null;
+    if (retrievals === null || retrievals.sheet === shown) return;
+    shown = retrievals.sheet;
+    load(retrievals.sheet)
       .then((blob) => {
         const next = URL.createObjectURL(blob);
-        list.replaceChildren(...facts.queries.map((_query, row) => lookup(facts, row, next)));
+        list.replaceChildren(...retrievals.queries.map((_query, row) => lookup(retrievals, row, next)));
         URL.revokeObjectURL(url);
         url = next;
-        const all = facts.queries.flatMap(({ neighbours }) => neighbours.slice(0, 1));
+        const all = retrievals.queries.flatMap(({ neighbours }) => neighbours.slice(0, 1));
         const right = all.filter(({ isRight }) => isRight).length;
         setText(
-          words,
-          `After step ${whole(facts.step)}, ` +
+          caption,
+          `After step ${whole(retrievals.step)}, ` +
             `the nearest neighbour is right for ${right} of these ${all.length} queries. ` +
             'Each query is followed by its five nearest neighbours.',
         );
       })
-      // The next evaluation brings another.
+      // If the images cannot be loaded, the next update tries again.
       .catch(() => (shown = ''));
   };
 }
 
-function lookup(facts: GalleryFacts, row: number, url: string): HTMLElement {
-  const { name = '', neighbours = [] } = facts.queries[row] ?? {};
+function lookup(retrievals: GalleryFacts, row: number, url: string): HTMLElement {
+  const { name = '', neighbours = [] } = retrievals.queries[row] ?? {};
   const tile = (column: number, kind: string, label: string): HTMLElement => {
-    const made = element('div', { class: `tile ${kind}`, role: 'img', 'aria-label': label, title: label });
-    const { columns, queries } = facts;
-    made.style.backgroundImage = `url("${url}")`;
-    made.style.backgroundSize = `${100 * columns}% ${100 * queries.length}%`;
-    const share = (index: number, count: number): number => (count === 1 ? 0 : (100 * index) / (count - 1));
-    made.style.backgroundPosition = `${share(column, columns)}% ${share(row, queries.length)}%`;
-    return made;
+    const created = element('div', { class: `tile ${kind}`, role: 'img', 'aria-label': label, title: label });
+    const { columns, queries } = retrievals;
+    created.style.backgroundImage = `url("${url}")`;
+    created.style.backgroundSize = `${100 * columns}% ${100 * queries.length}%`;
+    const offsetPercent = (index: number, count: number): number => (count === 1 ? 0 : (100 * index) / (count - 1));
+    created.style.backgroundPosition = `${offsetPercent(column, columns)}% ${offsetPercent(row, queries.length)}%`;
+    return created;
   };
   const found = neighbours.map((neighbour, index) => {
     const verdict = neighbour.isRight ? 'right' : 'wrong';
-    const made = tile(
+    const created = tile(
       index + 1,
       verdict,
       `${index + 1}: ${neighbour.name}, ${verdict}, cosine ${neighbour.cosine.toFixed(2)}`,
     );
-    made.append(element('span', { class: 'mark', 'aria-hidden': 'true' }, neighbour.isRight ? '✓' : '✕'));
-    return made;
+    created.append(element('span', { class: 'mark', 'aria-hidden': 'true' }, neighbour.isRight ? '✓' : '✕'));
+    return created;
   });
   return element(
     'li',

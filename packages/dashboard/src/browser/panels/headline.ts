@@ -13,7 +13,7 @@ const PHASES: Readonly<Record<RunStatus['phase'], string>> = {
   failed: 'failed',
 };
 
-/** What everybody asks first: is it learning, is it fast, is it healthy? */
+/** Shows the run's name, phase and progress, with its key figures such as the loss and the throughput. */
 export function headline(): (page: PageState) => void {
   const tab = document.querySelector('title') as HTMLTitleElement;
   const name = byId('run-name');
@@ -21,11 +21,11 @@ export function headline(): (page: PageState) => void {
   const state = element('span', { class: 'pill' });
   const done = element('div', { class: 'done' });
   const bar = element('div', { class: 'bar' }, done);
-  const along = element('p', { class: 'along' });
+  const progressText = element('p', { class: 'along' });
   bar.setAttribute('role', 'progressbar');
   bar.setAttribute('aria-label', 'Steps trained');
   bar.setAttribute('aria-valuemin', '0');
-  byId('progress').append(bar, along);
+  byId('progress').append(bar, progressText);
   const figures = new Map(
     ['Loss', 'Recall@1', 'Images per second', 'Learning rate', 'Workers', 'Time left'].map((title) => {
       const value = element('dd', { id: `figure-${title.toLowerCase().replaceAll(/[^a-z0-9]+/g, '-')}` });
@@ -50,15 +50,15 @@ export function headline(): (page: PageState) => void {
     setText(about, aboutText(live));
     setText(tab, `${run === null ? '' : `${run.name} · `}${PHASES[status.phase]} · Circlet`);
     const total = run?.totalSteps ?? 0;
-    const share = total === 0 ? 0 : Math.min(1, status.steps / total);
-    // In thousandths: less cannot be seen.
-    done.style.transform = `scaleX(${share.toFixed(3)})`;
+    const fraction = total === 0 ? 0 : Math.min(1, status.steps / total);
+    // Three decimals are finer than a pixel of the bar.
+    done.style.transform = `scaleX(${fraction.toFixed(3)})`;
     setAttribute(bar, 'aria-valuemax', String(total));
     setAttribute(bar, 'aria-valuenow', String(status.steps));
     setAttribute(bar, 'aria-valuetext', `${status.steps} of ${total} steps`);
     const epochs = run === null ? 0 : run.totalSteps / run.stepsPerEpoch;
     setText(
-      along,
+      progressText,
       run === null
         ? ''
         : `step ${whole(status.steps)} of ${whole(total)} · epoch ${status.epoch.toFixed(1)} of ${Number(epochs.toFixed(1))} · generation ${status.generation}`,
@@ -71,14 +71,14 @@ export function headline(): (page: PageState) => void {
     show('Learning rate', figure(last('learningRate')));
     const numOf = (state: WorkerState): number => live.workers.filter((worker) => worker.state === state).length;
     const lost = numOf('lost');
-    // After the end they leave one by one.
+    // After the run has ended the workers exit one by one, so their count means nothing.
     if (isOver(status.phase)) show('Workers', '–', 'all have left');
     else show('Workers', whole(numOf('training')), lost > 0 ? `${plural(lost, 'worker')} lost` : 'training');
     show('Time left', timeLeft(status, total), checkpointNote(status));
   };
 }
 
-/** Before the first step nobody knows. */
+/** Formats the remaining time, which is unknown before the first step. */
 function timeLeft({ phase, steps, remainingSeconds }: RunStatus, totalSteps: number): string {
   const isKnown = remainingSeconds > 0 || (totalSteps > 0 && steps >= totalSteps);
   return isKnown && !isOver(phase) ? duration(remainingSeconds) : '–';
@@ -91,8 +91,8 @@ function aboutText({ run, status }: LiveState): string {
 }
 
 function lossNote(losses: readonly number[]): string {
-  const least = losses.reduce((a, b) => Math.min(a, b), Infinity);
-  return Number.isFinite(least) ? `lowest ${figure(least)}` : '';
+  const lowest = losses.reduce((a, b) => Math.min(a, b), Infinity);
+  return Number.isFinite(lowest) ? `lowest ${figure(lowest)}` : '';
 }
 
 function checkpointNote({ lastCheckpointStep }: RunStatus): string {

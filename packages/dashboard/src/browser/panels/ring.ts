@@ -5,42 +5,43 @@ import { bytes, percent, plural } from '../words.ts';
 
 const SIZE = 320;
 const MIDDLE = SIZE / 2;
-/** With more ranks than this, names would lie upon each other. */
-const MOST_NAMED = 24;
-/** With more, there is no room to say at every edge what it carries. */
-const MOST_LABELLED = 6;
-/** Said below the ring where its edges are not labelled. */
-const MOST_SAID = 3;
-/** Of the mark at the slowest edge where the ring has no room for it. */
-const LEAST_ARC = Math.PI / 24;
+/** Above this many ranks, their numbers would overlap and are left out. */
+const MAX_NUMBERED_RANKS = 24;
+/** Above this many ranks, the links have no room for their throughput labels. */
+const MAX_LABELLED_RANKS = 6;
+/** This many of the slowest links are listed below a ring without labels. */
+const NUM_LISTED_LINKS = 3;
+/** In a crowded ring, the mark beside the slowest link spans this angle. */
+const MARK_ANGLE = Math.PI / 24;
 
-/** Who sends to whom, what the edges carry, and which one the others wait at. */
+/** Draws the all-reduce ring, with the throughput of each link and the link that the ranks wait for. */
 export function ring(): (page: PageState) => void {
-  const words = element('p', { class: 'aside' });
+  const caption = element('p', { class: 'aside' });
   const root = element('div', { class: 'ring', role: 'img' });
-  const lines = Array.from({ length: MOST_SAID }, () => element('li'));
+  const lines = Array.from({ length: NUM_LISTED_LINKS }, () => element('li'));
   const slow = element('div', { class: 'aside' }, 'Slowest links:', element('ul', { class: 'edges' }, ...lines));
-  byId('ring').append(words, root, slow);
+  byId('ring').append(caption, root, slow);
   let drawn = '';
   return ({ live }) => {
     if (live === null) return;
     const ranks = live.workers.filter(({ rank, state }) => rank >= 0 && state !== 'lost' && state !== 'waiting');
     const lost = live.workers.filter(({ state }) => state === 'lost');
     const slowest = live.edges.find(({ isSlow }) => isSlow) ?? null;
-    const told = textOf(ranks.length, lost, live.edges, slowest);
-    setText(words, told);
-    setAttribute(root, 'aria-label', `The all-reduce ring of the workers. ${told}`);
-    slow.hidden = ranks.length <= MOST_LABELLED || live.edges.every(({ bytesPerSecond }) => bytesPerSecond === null);
+    const summary = textOf(ranks.length, lost, live.edges, slowest);
+    setText(caption, summary);
+    setAttribute(root, 'aria-label', `The all-reduce ring of the workers. ${summary}`);
+    slow.hidden =
+      ranks.length <= MAX_LABELLED_RANKS || live.edges.every(({ bytesPerSecond }) => bytesPerSecond === null);
     if (!slow.hidden)
       slowestFirst(live.edges).forEach((edge, index) => setText(lines[index] as Element, edgeText(edge)));
-    const isNamed = ranks.length <= MOST_NAMED;
-    // What it shows to the pointer, and what describes it to whoever does not see it.
+    const isNamed = ranks.length <= MAX_NUMBERED_RANKS;
+    // The title is both the tooltip and the description for screen readers.
     setAttribute(root, 'title', isNamed ? live.edges.map(edgeText).join('\n') : '');
-    // As long as nothing that is drawn has changed, nothing is drawn. Of many ranks no edge shows what it carries.
+    // The ring is redrawn only if something visible has changed. A large ring shows no throughputs.
     const key = JSON.stringify([ranks.map(({ rank, state }) => [rank, state]), isNamed ? live.edges : slowest?.from]);
     if (key === drawn) return;
     drawn = key;
-    root.replaceChildren(picture(ranks, live.edges, slowest));
+    root.replaceChildren(drawRing(ranks, live.edges, slowest));
   };
 }
 
@@ -60,7 +61,7 @@ function textOf(
   return `${plural(numRanks, 'worker')}.${carried}${gone}${slow}`;
 }
 
-/** The one that is known to be slow, then those that are waited for most; of edges alike, those that carry least. */
+/** Returns the slowest links: the one flagged as slow, then by waiting time, by busy time and by lowest throughput. */
 function slowestFirst(edges: readonly EdgeFacts[]): EdgeFacts[] {
   return edges
     .toSorted(
@@ -70,14 +71,14 @@ function slowestFirst(edges: readonly EdgeFacts[]): EdgeFacts[] {
         b.busy - a.busy ||
         (a.bytesPerSecond ?? Infinity) - (b.bytesPerSecond ?? Infinity),
     )
-    .slice(0, MOST_SAID);
+    .slice(0, NUM_LISTED_LINKS);
 }
 
 function edgeText(edge: EdgeFacts): string {
-  return `${edge.from} → ${edge.to}: ${edgeWords(edge).join(', ')} of the time`;
+  return `${edge.from} → ${edge.to}: ${edgeLabels(edge).join(', ')} of the time`;
 }
 
-function edgeWords({ bytesPerSecond, busy, waiting }: EdgeFacts): string[] {
+function edgeLabels({ bytesPerSecond, busy, waiting }: EdgeFacts): string[] {
   return [
     ...(bytesPerSecond === null ? [] : [`${bytes(bytesPerSecond)}/s`]),
     ...(busy === 0 ? [] : [`busy ${percent(busy)}`]),
@@ -85,9 +86,13 @@ function edgeWords({ bytesPerSecond, busy, waiting }: EdgeFacts): string[] {
   ];
 }
 
-function picture(ranks: readonly WorkerFacts[], edges: readonly EdgeFacts[], slowest: EdgeFacts | null): SVGSVGElement {
+function drawRing(
+  ranks: readonly WorkerFacts[],
+  edges: readonly EdgeFacts[],
+  slowest: EdgeFacts | null,
+): SVGSVGElement {
   const svg = shape('svg', { viewBox: `0 0 ${SIZE} ${SIZE * 0.94}`, 'aria-hidden': 'true' });
-  const isNamed = ranks.length <= MOST_NAMED;
+  const isNamed = ranks.length <= MAX_NUMBERED_RANKS;
   const radius = isNamed ? 112 : 128;
   const nodeRadius = isNamed
     ? Math.min(19, (radius * Math.PI) / ranks.length / 1.35)
@@ -97,7 +102,7 @@ function picture(ranks: readonly WorkerFacts[], edges: readonly EdgeFacts[], slo
     MIDDLE + r * Math.cos(a),
     MIDDLE * 0.94 + r * Math.sin(a),
   ];
-  const most = edges.reduce((largest, { bytesPerSecond }) => Math.max(largest, bytesPerSecond ?? 0), 0);
+  const maxRate = edges.reduce((largest, { bytesPerSecond }) => Math.max(largest, bytesPerSecond ?? 0), 0);
   const gap = (nodeRadius + 5) / radius;
   for (const edge of edges) {
     const { from, bytesPerSecond } = edge;
@@ -107,7 +112,7 @@ function picture(ranks: readonly WorkerFacts[], edges: readonly EdgeFacts[], slo
     const [x1, y1] = at(begin, radius);
     const [x2, y2] = at(end, radius);
     const isSlowest = edge === slowest;
-    const width = isNamed ? 1.5 + 3 * (most === 0 ? 0 : (bytesPerSecond ?? 0) / most) : 1.5;
+    const width = isNamed ? 1.5 + 3 * (maxRate === 0 ? 0 : (bytesPerSecond ?? 0) / maxRate) : 1.5;
     const isLong = end - begin > Math.PI ? 1 : 0;
     svg.append(
       shape('path', {
@@ -127,9 +132,9 @@ function picture(ranks: readonly WorkerFacts[], edges: readonly EdgeFacts[], slo
         d: `M${tipX} ${tipY}L${leftX} ${leftY}L${rightX} ${rightY}Z`,
       }),
     );
-    if (isSlowest || ranks.length <= MOST_LABELLED) {
+    if (isSlowest || ranks.length <= MAX_LABELLED_RANKS) {
       const [x, y] = at((begin + end) / 2, radius - 34);
-      const lines = edgeWords(edge);
+      const lines = edgeLabels(edge);
       svg.append(
         shape(
           'text',
@@ -139,10 +144,13 @@ function picture(ranks: readonly WorkerFacts[], edges: readonly EdgeFacts[], slo
       );
     }
   }
-  /** Of many ranks an element for all of a state: the browser goes through each whenever a word beside the ring changes. */
+  /**
+   * In a large ring, all ranks with one state share one path element, because every element adds to the cost of a
+   * layout.
+   */
   const dots = new Map<WorkerState, string>();
   for (const { rank, state } of ranks) {
-    const [x, y] = at(angle(rank), radius).map((place) => place.toFixed(1)) as [string, string];
+    const [x, y] = at(angle(rank), radius).map((coordinate) => coordinate.toFixed(1)) as [string, string];
     const r = nodeRadius.toFixed(1);
     if (!isNamed) {
       const half = `a${r} ${r} 0 1 1`;
@@ -163,10 +171,10 @@ function picture(ranks: readonly WorkerFacts[], edges: readonly EdgeFacts[], slo
   if (isNamed) return svg;
   svg.append(shape('text', { x: MIDDLE, y: MIDDLE * 0.94, 'text-anchor': 'middle' }, plural(ranks.length, 'worker')));
   if (slowest !== null) {
-    // Between dots that touch each other nothing can be seen: a mark beside them, with its name inside.
+    // The dots touch each other, so the slowest link gets a mark outside the ring and a label inside.
     const middle = angle(slowest.from + 0.5);
-    const [x1, y1] = at(middle - LEAST_ARC / 2, radius + 9);
-    const [x2, y2] = at(middle + LEAST_ARC / 2, radius + 9);
+    const [x1, y1] = at(middle - MARK_ANGLE / 2, radius + 9);
+    const [x2, y2] = at(middle + MARK_ANGLE / 2, radius + 9);
     const [x, y] = at(middle, radius - 30);
     svg.append(
       shape('path', {

@@ -11,23 +11,23 @@ const KINDS: readonly (readonly [kind: TimelineSpan['kind'], name: string])[] = 
   ['data', 'waiting for data'],
   ['forward', 'forward'],
   ['backward', 'backward'],
-  // Where nobody can say when the loss was there: on GPUs, and in the deterministic mode.
+  // On GPUs and in deterministic mode, the end of the forward pass cannot be timed.
   ['passes', 'forward and backward'],
   ['bucket', 'gradient buckets'],
   ['sum', 'exposed all-reduce'],
   ['apply', 'optimizer step'],
 ];
-/** With more ranks than this a row is a thin line. */
-const MOST_TALL = 16;
+/** Above this many ranks, each row shrinks to a thin line. */
+const MAX_TALL_ROWS = 16;
 const LEFT = 52;
 const RIGHT = 10;
 const BOTTOM = 26;
-/** Said one by one to those who cannot see them. */
-const MOST_SAID = 16;
+/** Screen readers get a sentence for at most this many ranks. */
+const MAX_DESCRIBED_RANKS = 16;
 
-/** What all workers did in one step, on one clock. */
+/** Draws the phases of one step for every worker, on a common time axis. */
 export function timeline(colours: Colours): { show(page: PageState): void; repaint(): void } {
-  const words = element('p', { class: 'aside' });
+  const caption = element('p', { class: 'aside' });
   const picture = element('div', { class: 'step', role: 'img' });
   const entries = KINDS.map(([kind, name]) => {
     const patch = element('i');
@@ -36,23 +36,23 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
   });
   const legend = element('ul', { class: 'legend' }, ...entries.map(({ item }) => item));
   const note = element('p', { class: 'aside' });
-  const said = element('ul', { class: 'unseen' });
+  const descriptions = element('ul', { class: 'unseen' });
   const empty = element('p', { class: 'empty' }, 'A step is drawn here every few seconds during training.');
-  byId('timeline').append(words, picture, legend, note, said, empty);
+  byId('timeline').append(caption, picture, legend, note, descriptions, empty);
   const canvas = canvasIn(picture, () => draw());
-  let facts: StepTimelineFacts | null = null;
+  let shownStep: StepTimelineFacts | null = null;
   let pointer: { readonly x: number; readonly y: number } | null = null;
 
   const rowHeight = (): number => {
-    const numRows = facts?.rows.length ?? 0;
-    return numRows <= MOST_TALL ? 36 : Math.max(3, Math.min(14, 420 / numRows));
+    const numRows = shownStep?.rows.length ?? 0;
+    return numRows <= MAX_TALL_ROWS ? 36 : Math.max(3, Math.min(14, 420 / numRows));
   };
   const draw = (): void => {
-    if (facts === null) return;
+    if (shownStep === null) return;
     const { context, width } = canvas.clear();
-    const { rows, lengthMs } = facts;
+    const { rows, lengthMs } = shownStep;
     const tall = rowHeight();
-    const isTall = rows.length <= MOST_TALL;
+    const isTall = rows.length <= MAX_TALL_ROWS;
     const bottom = rows.length * tall;
     const x = (ms: number): number => LEFT + ((width - LEFT - RIGHT) * ms) / lengthMs;
     context.font = '11px Inter, system-ui, sans-serif';
@@ -72,7 +72,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
       if (isTall || index % Math.ceil(14 / tall) === 0) {
         context.fillStyle = colours.of('muted');
         context.textAlign = 'right';
-        // Of thin rows the first name would stand above the picture.
+        // With thin rows, the first label would be cut off at the top.
         context.fillText(isTall ? `rank ${rank}` : String(rank), LEFT - 8, Math.max(6, top + tall / 2));
       }
       for (const { kind, beginMs, endMs } of spans) {
@@ -90,13 +90,13 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
       }
     });
   };
-  const pointed = (): string => {
-    if (facts === null || pointer === null) return '';
+  const hoverText = (): string => {
+    if (shownStep === null || pointer === null) return '';
     const { x, y } = pointer;
     const tall = rowHeight();
-    const row = facts.rows[Math.floor(y / tall)];
-    const ms = ((x - LEFT) / (picture.clientWidth - LEFT - RIGHT)) * facts.lengthMs;
-    const isLow = facts.rows.length <= MOST_TALL && y % tall > 22;
+    const row = shownStep.rows[Math.floor(y / tall)];
+    const ms = ((x - LEFT) / (picture.clientWidth - LEFT - RIGHT)) * shownStep.lengthMs;
+    const isLow = shownStep.rows.length <= MAX_TALL_ROWS && y % tall > 22;
     const span = row?.spans.find(
       ({ kind, beginMs, endMs }) => (kind === 'bucket' || kind === 'other') === isLow && beginMs <= ms && ms <= endMs,
     );
@@ -104,44 +104,46 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
       ? ''
       : ` · rank ${row.rank}: ${phaseWords(span.name)} ${milliseconds(span.endMs - span.beginMs)}`;
   };
-  const tell = (): void => {
-    if (facts === null) return;
-    const worst = facts.rows.reduce((most, { uncertaintyMs }) => Math.max(most, uncertaintyMs), 0);
+  const updateCaption = (): void => {
+    if (shownStep === null) return;
+    const worst = shownStep.rows.reduce((largest, { uncertaintyMs }) => Math.max(largest, uncertaintyMs), 0);
     setText(
-      words,
-      `Step ${whole(facts.step)}, ${milliseconds(facts.lengthMs)}, all workers on one clock (± ${milliseconds(worst)})${pointed()}`,
+      caption,
+      `Step ${whole(shownStep.step)}, ${milliseconds(shownStep.lengthMs)}, all workers on one clock (± ${milliseconds(worst)})${hoverText()}`,
     );
   };
   picture.addEventListener('pointermove', ({ offsetX: x, offsetY: y }) => {
     pointer = { x, y };
-    tell();
+    updateCaption();
   });
   picture.addEventListener('pointerleave', () => {
     pointer = null;
-    tell();
+    updateCaption();
   });
   const redraw = drawnInSight(picture, draw);
   return {
     show({ live }) {
-      facts = live?.timeline ?? null;
-      empty.hidden = facts !== null;
-      for (const part of [words, picture, legend, note, said]) part.hidden = facts === null;
-      if (facts === null) return;
-      const drawn = new Set(facts.rows.flatMap(({ spans }) => spans.map(({ kind }) => kind)));
-      const leavesOut = facts.rows.length > MOST_TALL && drawn.delete('bucket');
+      shownStep = live?.timeline ?? null;
+      empty.hidden = shownStep !== null;
+      for (const part of [caption, picture, legend, note, descriptions]) part.hidden = shownStep === null;
+      if (shownStep === null) return;
+      const drawn = new Set(shownStep.rows.flatMap(({ spans }) => spans.map(({ kind }) => kind)));
+      const leavesOut = shownStep.rows.length > MAX_TALL_ROWS && drawn.delete('bucket');
       for (const { kind, item } of entries) item.hidden = !drawn.has(kind);
       const notes = [
         drawn.has('passes') ? 'Forward and backward are one bar on a GPU and in the deterministic mode.' : '',
-        leavesOut ? `Gradient buckets are drawn for up to ${MOST_TALL} ranks.` : '',
+        leavesOut ? `Gradient buckets are drawn for up to ${MAX_TALL_ROWS} ranks.` : '',
       ];
       setText(note, notes.join(' ').trim());
-      picture.style.height = `${facts.rows.length * rowHeight() + BOTTOM}px`;
+      picture.style.height = `${shownStep.rows.length * rowHeight() + BOTTOM}px`;
       picture.setAttribute(
         'aria-label',
-        `The timeline of each worker in step ${facts.step}. The list after it gives the same in words.`,
+        `The timeline of each worker in step ${shownStep.step}. The list after it gives the same in words.`,
       );
-      said.replaceChildren(...facts.rows.slice(0, MOST_SAID).map((row) => element('li', {}, sentence(row))));
-      tell();
+      descriptions.replaceChildren(
+        ...shownStep.rows.slice(0, MAX_DESCRIBED_RANKS).map((row) => element('li', {}, sentence(row))),
+      );
+      updateCaption();
       redraw();
     },
     repaint: draw,
@@ -156,13 +158,13 @@ function sentence({ rank, spans }: StepTimelineFacts['rows'][number]): string {
   return `Rank ${rank}: ${sums.join(', ')}.`;
 }
 
-/** All of an axis in one unit, and round: 1.2 s, not 1.20. */
+/** Formats a tick in the unit of the whole axis, without trailing zeros. */
 function tickText(ms: number, lengthMs: number): string {
   const [unit, name] = lengthMs >= 1_000 ? [1_000, 's'] : [1, 'ms'];
   return `${Number((ms / unit).toPrecision(3))}${THIN}${name}`;
 }
 
-/** Round times with room between them. */
+/** Returns round tick times that are at least 90 pixels apart. */
 function ticks(lengthMs: number, width: number): number[] {
   const room = (lengthMs * 90) / Math.max(90, width - LEFT - RIGHT);
   const power = 10 ** Math.floor(Math.log10(room));

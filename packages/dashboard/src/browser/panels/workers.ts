@@ -15,25 +15,25 @@ const STATES: Readonly<Record<WorkerState, string>> = {
   finished: 'finished',
 };
 
-/** Rows that the browser lays out, paints and looks for together: one by one, hundreds of them cost more than what they say. */
+/** Rows are laid out and observed in groups of this size, because observing hundreds of single rows is slow. */
 const GROUP = 8;
 
-/** Rows out of sight that are brought up to date with each update, those first that have waited longest. */
-const OUT_OF_SIGHT_AT_ONCE = 4;
+/** Each update also refreshes this many off-screen rows, the most outdated first. */
+const OFFSCREEN_ROWS_PER_UPDATE = 4;
 
 interface WorkerRow {
-  /** What is known. */
+  /** The worker's latest status. */
   worker: WorkerFacts;
-  /** What its cells say. */
+  /** The status that the cells currently show. */
   shown: WorkerFacts | null;
   readonly root: HTMLTableRowElement;
   readonly cells: readonly HTMLElement[];
   readonly drain: HTMLButtonElement;
 }
 
-/** A row for each worker; on a narrow screen a card. */
+/** Shows a table with a row for each worker, or a card for each on a narrow screen. */
 export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageState) => void {
-  // The roles are said because its rows are laid out as grids, for which some browsers forget that it is a table.
+  // The ARIA roles are explicit, because some browsers stop treating a table as one when its rows are CSS grids.
   const count = element('p', { class: 'aside' });
   const table = element(
     'table',
@@ -58,13 +58,13 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
   byId('workers').append(count, scroll);
   const rows = new Map<string, WorkerRow>();
   const groups: HTMLElement[] = [];
-  /** Groups on the screen, and those that the browser has not looked for yet. */
-  const seen = new Set<Element | null>();
-  /** Whose cells say what was. Each word that changes costs, seen or not. */
-  const late = new Set<WorkerRow>();
+  /** The row groups that are visible, or that the observer has not reported on yet. */
+  const visibleGroups = new Set<Element | null>();
+  /** The rows whose cells are outdated. Changing text costs time even off screen, so they are updated lazily. */
+  const outdatedRows = new Set<WorkerRow>();
 
   const update = (row: WorkerRow): void => {
-    late.delete(row);
+    outdatedRows.delete(row);
     if (row.shown !== row.worker) fill(row);
   };
   const newRow = (worker: WorkerFacts): WorkerRow => {
@@ -79,43 +79,44 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
   const newGroup = (): HTMLElement => {
     const group = element('tbody', { role: 'rowgroup' });
     table.append(group);
-    seen.add(group);
-    sight.observe(group);
+    visibleGroups.add(group);
+    observer.observe(group);
     return group;
   };
-  const updateSeen = (): void => [...late].filter(({ root }) => seen.has(root.parentElement)).forEach(update);
-  // What the browser lays out, for it may soon be scrolled to, is several times as much.
-  const sight = new IntersectionObserver((entries) => {
-    for (const { target, isIntersecting } of entries) seen[isIntersecting ? 'add' : 'delete'](target);
-    updateSeen();
+  const updateVisible = (): void =>
+    [...outdatedRows].filter(({ root }) => visibleGroups.has(root.parentElement)).forEach(update);
+  // Only visible groups are updated at once, although the browser lays out several times as many.
+  const observer = new IntersectionObserver((entries) => {
+    for (const { target, isIntersecting } of entries) visibleGroups[isIntersecting ? 'add' : 'delete'](target);
+    updateVisible();
   });
   return ({ live }) => {
     if (live === null) return;
     const latest = live.workers;
-    const here = new Set(latest.map(({ id }) => id));
+    const currentIds = new Set(latest.map(({ id }) => id));
     for (const [id, row] of rows) {
-      if (here.has(id)) continue;
+      if (currentIds.has(id)) continue;
       row.root.remove();
       rows.delete(id);
-      late.delete(row);
+      outdatedRows.delete(row);
     }
     latest.forEach((worker, index) => {
       const row = rows.get(worker.id) ?? newRow(worker);
       rows.set(worker.id, row);
       row.worker = worker;
       if (row.shown?.state !== worker.state) update(row);
-      else if (row.shown !== worker) late.add(row);
+      else if (row.shown !== worker) outdatedRows.add(row);
       const group = (groups[Math.floor(index / GROUP)] ??= newGroup());
-      const place = group.children[index % GROUP] ?? null;
-      if (place !== row.root) group.insertBefore(row.root, place);
+      const occupant = group.children[index % GROUP] ?? null;
+      if (occupant !== row.root) group.insertBefore(row.root, occupant);
     });
     for (const group of groups.splice(Math.ceil(latest.length / GROUP))) {
-      sight.unobserve(group);
-      seen.delete(group);
+      observer.unobserve(group);
+      visibleGroups.delete(group);
       group.remove();
     }
-    updateSeen();
-    [...late].slice(0, OUT_OF_SIGHT_AT_ONCE).forEach(update);
+    updateVisible();
+    [...outdatedRows].slice(0, OFFSCREEN_ROWS_PER_UPDATE).forEach(update);
     const byState = new Map<WorkerState, number>();
     latest.forEach(({ state }) => byState.set(state, (byState.get(state) ?? 0) + 1));
     setText(

@@ -1,15 +1,15 @@
 import { execFileSync } from 'node:child_process';
 
-/** How the wall clock went beside the monotonic one, which nobody sets. */
+/** The drift of the wall clock against the monotonic clock, which cannot be set. */
 export interface ClockFacts {
   readonly seconds: number;
-  /** By how much the wall clock went ahead of the other in that time. */
+  /** How far the wall clock gained during those seconds. */
   readonly aheadMs: number;
-  /** Whether the system says that it is kept by NTP; null where it says nothing. */
+  /** Whether the clock is synchronized by NTP, or null if the system does not report it. */
   readonly isSynchronised: boolean | null;
 }
 
-/** Begins to watch; the call it returns says what was seen. */
+/** Starts to measure the drift. The returned function reads the result. */
 export function watchClock(): () => ClockFacts {
   const begin = { wallMs: Date.now(), monotonicMs: performance.now() };
   return () => {

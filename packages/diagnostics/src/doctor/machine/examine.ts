@@ -18,11 +18,14 @@ import { probeMemory, probeTensorflow } from './worker-probe.ts';
 
 export interface Examination {
   readonly findings: readonly Finding[];
-  /** What other hosts compare with their own. */
+  /** The versions and devices of this host, which the doctor compares between hosts. */
   readonly card: Pick<HostCard, 'circlet' | 'node' | 'tensorflow' | 'cudnn' | 'processor' | 'gpus'>;
 }
 
-/** Looks at this machine and tries what a training needs of it: TensorFlow, memory between two workers, sockets. */
+/**
+ * Runs `circlet doctor`'s checks of this machine. It reads its resources, and tries TensorFlow, shared memory and
+ * sockets.
+ */
 export async function examineMachine(environment: NodeJS.ProcessEnv, runs: string): Promise<Examination> {
   const readClock = watchClock();
   const { gpus, failure } = await gpuFacts(environment);
@@ -35,25 +38,25 @@ export async function examineMachine(environment: NodeJS.ProcessEnv, runs: strin
   const tensorflow = await Promise.all(
     (devices.length === 0 ? [null] : devices).map(async (gpu) => ({ gpu, probed: await probeTensorflow(gpu) })),
   );
-  // One after the other: what one takes of the machine must not slow the other.
+  // These run one at a time, so that neither slows the other's measurement.
   const memory = await probeMemory();
   const loopback = await loopbackFinding();
-  const facts = machineFacts({ cache: cacheFolder(environment), runs, clock: readClock() });
+  const info = machineFacts({ cache: cacheFolder(environment), runs, clock: readClock() });
   const [found] = tensorflow.flatMap(({ probed }) => ('found' in probed ? probed.found : []));
   const version = found?.version ?? null;
   const findings = [
     ...tensorflowFindings(tensorflow),
     ...gpuFindings(gpus, failure, selection),
-    ...machineFindings(facts, version !== null),
+    ...machineFindings(info, version !== null),
     memoryFinding(memory, sizeOf('/dev/shm')),
     loopback,
   ];
-  const level = `${facts.arch} ${levelOf(facts.processorFlags)}`;
+  const level = `${info.arch} ${levelOf(info.processorFlags)}`;
   return {
     findings,
     card: {
       circlet: CIRCLET_VERSION,
-      node: facts.node,
+      node: info.node,
       tensorflow: version,
       cudnn: found?.cuda?.cudnn,
       processor: level,
@@ -62,7 +65,7 @@ export async function examineMachine(environment: NodeJS.ProcessEnv, runs: strin
   };
 }
 
-/** @param host for tests: an address of this host */
+/** Checks that ZeroMQ can connect to this host. Tests pass another local address. */
 export async function loopbackFinding(host = '127.0.0.1'): Promise<Finding> {
   const loopback = check('loopback');
   let attempt: Attempt;
@@ -70,7 +73,7 @@ export async function loopbackFinding(host = '127.0.0.1'): Promise<Finding> {
     using echo = await startEcho(host, () => Date.now());
     attempt = await tryEdge(tcpAddress(host, echo.port));
   } catch (error) {
-    // Too many files may be open for another socket, or the interface may not have this address: the doctor is there to say so.
+    // The process may be out of file descriptors, or the interface may lack this address.
     const { message } = ((error as Error).cause ?? error) as Error;
     return loopback.error(
       `ZeroMQ cannot open a socket on ${host} (${message}); check that address and the limit of open files`,
@@ -84,7 +87,7 @@ export async function loopbackFinding(host = '127.0.0.1'): Promise<Finding> {
       );
 }
 
-/** Where TensorFlow's libraries and rasterised images are kept (packages/tensorflow/src/install/location.ts). */
+/** Returns Circlet's cache folder, as packages/tensorflow/src/install/location.ts does. */
 function cacheFolder(environment: NodeJS.ProcessEnv): string {
   const xdg = environment['XDG_CACHE_HOME'] ?? '';
   return join(xdg === '' ? join(homedir(), '.cache') : xdg, 'circlet');

@@ -5,20 +5,23 @@ import { capability, version } from 'zeromq';
 import type { ClockFacts } from './clock-watch.ts';
 import { type FolderFacts, folderFacts } from './folder.ts';
 
-/** What this machine says of itself, without anything being started. Null: it does not say. */
+/**
+ * The properties of this machine that can be read without running a test. A value is null if the system does not report
+ * it.
+ */
 export interface MachineFacts {
   readonly node: string;
   readonly platform: NodeJS.Platform;
   readonly arch: string;
   readonly processor: string;
-  /** What the processor can do, by the kernel's names; empty where the system does not say. */
+  /** The CPU's flags as in /proc/cpuinfo, or an empty string if they cannot be read. */
   readonly processorFlags: string;
   readonly cores: number;
-  /** Runnable processes, mean of a minute. */
+  /** The one-minute load average. */
   readonly load: number;
   readonly limits: CgroupLimits;
   readonly memoryBytes: number;
-  /** What a new process could have of it. */
+  /** The memory that a new process could allocate. */
   readonly availableBytes: number;
   readonly openFiles: number | null;
   readonly cache: FolderFacts;
@@ -53,7 +56,7 @@ export function machineFacts({ cache, runs, clock }: MachineFactsOptions): Machi
   };
 }
 
-/** Node raises its own limit to what it may be when it starts, and its children have the same. */
+/** Reads the limit of open files. Node raises it to the hard limit at startup, and the workers inherit that. */
 function openFiles(): number | null {
   try {
     const limit = /^Max open files\s+(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];

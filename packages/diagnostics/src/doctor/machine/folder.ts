@@ -1,23 +1,23 @@
 import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** Whether there is room for files in a folder, which need not be there yet. */
+/** The free space and writability of a folder, which need not exist yet. */
 export interface FolderFacts {
   readonly path: string;
   readonly freeBytes: number | null;
-  /** Why nothing can be written there; null where something can. */
+  /** The error of a test write, or null if it succeeded. */
   readonly obstacle: string | null;
 }
 
-/** Looks at the nearest folder that is there: what is made below it lies in the same file system. */
+/** Tests the folder, or its nearest existing ancestor, which is on the same file system. */
 export function folderFacts(path: string): FolderFacts {
-  let there = path;
-  while (!existsSync(there) && dirname(there) !== there) there = dirname(there);
+  let existing = path;
+  while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
   try {
-    rmSync(mkdtempSync(join(there, '.circlet-doctor-')), { recursive: true });
-    return { path, freeBytes: freeBytes(there), obstacle: null };
+    rmSync(mkdtempSync(join(existing, '.circlet-doctor-')), { recursive: true });
+    return { path, freeBytes: freeBytes(existing), obstacle: null };
   } catch (error) {
-    return { path, freeBytes: freeBytes(there), obstacle: (error as Error).message };
+    return { path, freeBytes: freeBytes(existing), obstacle: (error as Error).message };
   }
 }
 
@@ -30,7 +30,7 @@ function freeBytes(path: string): number | null {
   }
 }
 
-/** Size of a file system that is kept in memory; null where there is none. */
+/** Returns the size of the file system at a path such as /dev/shm, or null if it does not exist. */
 export function sizeOf(path: string): number | null {
   try {
     const { blocks, bsize } = statfsSync(path);

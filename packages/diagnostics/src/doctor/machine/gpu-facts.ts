@@ -3,15 +3,15 @@ import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
 /** One GPU as nvidia-smi describes it. */
 export interface GpuFacts {
   readonly index: string;
-  /** The same under whatever index, container and host name. */
+  /** The UUID identifies the GPU across indices, containers and host names. */
   readonly uuid: string;
   readonly name: string;
   readonly driver: string;
   readonly memoryBytes: number;
   readonly freeBytes: number;
-  /** Compute capability: `9.0`. */
+  /** The compute capability, such as `9.0`. */
   readonly capability: string;
-  /** What computes on it now. */
+  /** The processes that compute on the GPU now. */
   readonly processes: readonly GpuProcess[];
 }
 
@@ -39,7 +39,7 @@ export async function gpuFacts(
   }
 }
 
-/** @param gpus and processes: lines of nvidia-smi without header and units; memory in MiB */
+/** Parses nvidia-smi's CSV rows of GPUs and of processes, which have no header and give memory in MiB. */
 export function parseGpus(gpus: string, processes: string): GpuFacts[] {
   const running = rows(processes).map(([pid = '', uuid = '', mebibytes = '', ...name]) => ({
     uuid,
@@ -64,7 +64,7 @@ function rows(text: string): string[][] {
     .map((line) => line.split(',').map((cell) => cell.trim()));
 }
 
-/** What nvidia-smi does not know, as within a container, is `[N/A]`. */
+/** Converts MiB to bytes. A value of `[N/A]`, which is common in containers, gives 0. */
 function bytes(mebibytes: string): number {
   const value = Number(mebibytes);
   return Number.isFinite(value) ? value * 1_048_576 : 0;

@@ -5,12 +5,14 @@ import type { GpuFacts } from './gpu-facts.ts';
 
 const gpu = check('gpu');
 
-/** Of a GPU's memory, what others may have while a training still finds room. */
-const MOST_TAKEN = 0.1;
+/** The doctor warns if other processes use more than this fraction of a GPU's memory. */
+const MAX_USED_FRACTION = 0.1;
 
 /**
- * @param gpus of this host
- * @param visible those that CUDA_VISIBLE_DEVICES leaves; the others do not matter
+ * Returns the doctor's findings for the GPUs that training would use.
+ *
+ * @param gpus - All GPUs of this host.
+ * @param visible - The GPUs that CUDA_VISIBLE_DEVICES selects.
  */
 export function gpuFindings(
   gpus: readonly GpuFacts[],
@@ -34,7 +36,7 @@ function findingOf({ index, name, driver, memoryBytes, freeBytes, capability, pr
       `${what}; ${who} ${processes.length === 1 ? 'computes' : 'compute'} on it: stop that, or leave this GPU out with CUDA_VISIBLE_DEVICES`,
     );
   }
-  if (freeBytes < (1 - MOST_TAKEN) * memoryBytes) {
+  if (freeBytes < (1 - MAX_USED_FRACTION) * memoryBytes) {
     return gpu.warning(
       `${what}; the process that uses the rest is not visible here (another container, or a process that died). ` +
         'Run nvidia-smi on the host itself',
@@ -43,7 +45,7 @@ function findingOf({ index, name, driver, memoryBytes, freeBytes, capability, pr
   return gpu.ok(`${what}, bf16 ${gpuHasBf16(Number(capability)) ? 'native' : 'emulated: fp32 is faster'}`);
 }
 
-/** One GPU under two indices, as some container set-ups show it: two workers would share it. */
+/** Reports a GPU that appears under two indices, as in some containers, because two workers would share it. */
 function duplicates(gpus: readonly GpuFacts[]): Finding[] {
   return gpus.flatMap(({ uuid, index }, at) => {
     const first = gpus.findIndex((other) => other.uuid === uuid);

@@ -3,30 +3,30 @@ import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import type { MemoryProbe, Probed, TensorflowProbe } from './worker-probe.ts';
 
-/** What a worker found with one device. */
+/** The result of trying TensorFlow on one device. */
 export interface DeviceProbe {
-  /** As CUDA_VISIBLE_DEVICES has it; null: the processor. */
+  /** The GPU's entry in CUDA_VISIBLE_DEVICES, or null for the CPU. */
   readonly gpu: string | null;
   readonly probed: Probed<TensorflowProbe>;
 }
 
-/** One finding for all devices that compute, and one for all that have the same obstacle. */
+/** Returns one finding for all working devices, and one for each distinct problem. */
 export function tensorflowFindings(probes: readonly DeviceProbe[]): Finding[] {
   const tensorflow = check('tensorflow');
-  const well = probes.flatMap(({ gpu, probed }) =>
+  const working = probes.flatMap(({ gpu, probed }) =>
     'found' in probed && isUsed(gpu, probed.found) ? probed.found : [],
   );
-  const obstacles = grouped(
+  const problems = grouped(
     probes.flatMap(({ gpu, probed }) => {
-      const obstacle = obstacleOf(gpu, probed, well.length > 0);
-      return obstacle === null ? [] : [[obstacle, gpu] as const];
+      const problem = problemOf(gpu, probed, working.length > 0);
+      return problem === null ? [] : [[problem, gpu] as const];
     }),
   );
   return [
-    ...[...obstacles].map(([obstacle, gpus]) =>
-      tensorflow.error(gpus[0] === null ? obstacle : `GPU ${gpus.join(', ')}: ${obstacle}`),
+    ...[...problems].map(([problem, gpus]) =>
+      tensorflow.error(gpus[0] === null ? problem : `GPU ${gpus.join(', ')}: ${problem}`),
     ),
-    ...(well[0] === undefined ? [] : [tensorflow.ok(describe(well[0], well))]),
+    ...(working[0] === undefined ? [] : [tensorflow.ok(describe(working[0], working))]),
   ];
 }
 
@@ -34,15 +34,15 @@ function isUsed(gpu: string | null, { gpus }: TensorflowProbe): boolean {
   return gpu === null || gpus > 0;
 }
 
-/** What is wrong and what to do; null: nothing. */
-function obstacleOf(gpu: string | null, probed: Probed<TensorflowProbe>, othersCompute: boolean): string | null {
-  const remedy = (ofAll: string): string =>
-    othersCompute
+/** Describes a device's problem and its remedy, or returns null if the device works. */
+function problemOf(gpu: string | null, probed: Probed<TensorflowProbe>, othersWork: boolean): string | null {
+  const remedy = (generalRemedy: string): string =>
+    othersWork
       ? "other devices work, so look for this one in the kernel's log, or exclude it with CUDA_VISIBLE_DEVICES"
-      : ofAll;
+      : generalRemedy;
   if ('failed' in probed) {
     const { code, message } = probed.failed;
-    // These say themselves what to do.
+    // Circlet's own errors already include a remedy.
     if (code.startsWith('CIRCLET_')) return oneSentence(message);
     return `TensorFlow does not compute: ${oneSentence(message)}; ${remedy(`install it again with ${commandLine('install')}`)}`;
   }
@@ -59,7 +59,7 @@ function describe({ version, directory, gpus }: TensorflowProbe, all: readonly T
   return `TensorFlow ${version} computes on ${device} after ${seconds} s, bf16 ${isBf16Native ? 'native' : 'emulated'}, from ${directory}`;
 }
 
-/** @param shmBytes size of /dev/shm, null where there is none */
+/** Judges the all-reduce between two workers of this host. `shmBytes` is the size of /dev/shm, or null without one. */
 export function memoryFinding(probed: Probed<MemoryProbe>, shmBytes: number | null): Finding {
   const shared = check('shared memory');
   const size = shmBytes === null ? '' : `; /dev/shm (${formatBytes(shmBytes)}) is not used`;

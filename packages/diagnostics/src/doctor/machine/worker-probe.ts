@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { POOL_THREADS, programPath } from '@circlet/common';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 
-/** What became of a probe: what it found, or why it found nothing. */
+/** The result of a probe, which is a test that the doctor runs in a worker process. */
 export type Probed<T> =
   { readonly found: T } | { readonly failed: { readonly code: string; readonly message: string } };
 
@@ -24,13 +24,13 @@ export interface MemoryProbe {
   readonly bytesPerSecond: number;
 }
 
-/** CUDA's libraries from a cold disk take half a minute. */
+/** Loading CUDA's libraries from a cold disk can take half a minute. */
 const PATIENCE_MS = 120_000;
 
 /**
- * What TensorFlow can do here: in a worker, because this program never loads it, and with one device, as workers have.
+ * Tries TensorFlow on one device. It runs in a worker process, because the coordinator never loads TensorFlow.
  *
- * @param gpu for CUDA_VISIBLE_DEVICES; null: the processor
+ * @param gpu - The value for CUDA_VISIBLE_DEVICES, or null for the CPU.
  */
 export async function probeTensorflow(gpu: string | null): Promise<Probed<TensorflowProbe>> {
   const probe = startProbe(['tensorflow'], gpuEnvironment(gpu ?? undefined), PATIENCE_MS);
@@ -43,7 +43,7 @@ export async function probeTensorflow(gpu: string | null): Promise<Probed<Tensor
   }
 }
 
-/** What two workers of this host can do for each other. */
+/** Times an all-reduce between two workers of this host. */
 export async function probeMemory(): Promise<Probed<MemoryProbe>> {
   const probed = await probeInGroup<MemoryProbe>(['memory'], [{}, {}], PATIENCE_MS);
   return 'failed' in probed ? probed : { found: probed.found[0] as MemoryProbe };
@@ -97,7 +97,7 @@ class RankFailure extends Error {
 
 interface RunningProbe {
   readonly child: ChildProcess;
-  /** The next thing that it says; rejects when it ends or falls silent instead. */
+  /** Waits for the probe's next message. It rejects if the probe exits or times out. */
   next<T>(): Promise<T>;
 }
 
@@ -106,12 +106,12 @@ function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, pat
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     env: { ...process.env, UV_THREADPOOL_SIZE: String(POOL_THREADS), ...environment },
   });
-  let said = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => (said = (said + text).slice(-2_000)));
+  let stderr = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-2_000)));
   const ended = new Promise<Error>((resolve) => {
     child.once('error', (cause) => resolve(new Error(`the probe cannot be started: ${cause.message}`, { cause })));
     child.once('close', (code, signal) => {
-      const last = said.trim().split('\n').at(-1) ?? '';
+      const last = stderr.trim().split('\n').at(-1) ?? '';
       resolve(new Error(`the probe ended (${signal ?? `exit code ${code}`})${last === '' ? '' : `: ${last}`}`));
     });
   });

@@ -2,39 +2,41 @@ import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { isVirtual } from '@circlet/common';
 
-/** How a host is seen by others. */
+/** The address and interface through which other hosts reach this one. */
 export interface OwnAddress {
   readonly address: string;
-  /** The interface that has it; empty where none does. */
+  /** The name of the address's interface, or an empty string if no interface has it. */
   readonly interfaceName: string;
   readonly mtu: number | null;
-  /** Interfaces of containers and virtual machines that others cannot reach, with their addresses: `docker0 172.17.0.1`. */
+  /** The host's other, virtual interfaces, such as `docker0 172.17.0.1`, which other hosts cannot reach. */
   readonly virtual: readonly string[];
 }
 
 export function ownAddress(address: string): OwnAddress {
   const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
-    addresses.map((own) => ({ name, address: own.address })),
+    addresses.map((entry) => ({ name, address: entry.address })),
   );
-  const interfaceName = all.find((own) => own.address === address)?.name ?? '';
+  const interfaceName = all.find((entry) => entry.address === address)?.name ?? '';
   return {
     address,
     interfaceName,
     mtu: mtuOf(interfaceName),
     virtual: all
-      .filter(({ name, address: own }) => isVirtual(name) && name !== interfaceName && !own.startsWith('fe80'))
-      .map(({ name, address: own }) => `${name} ${own}`),
+      .filter(({ name, address: entry }) => isVirtual(name) && name !== interfaceName && !entry.startsWith('fe80'))
+      .map(({ name, address: entry }) => `${name} ${entry}`),
   };
 }
 
-/** Of the network that this process is in, which that of /sys need not be; where there is no IPv6, that of /sys. */
+/**
+ * Reads an interface's MTU. /proc is tried first, because /sys may show another network namespace, but it needs IPv6.
+ */
 function mtuOf(interfaceName: string): number | null {
   if (interfaceName === '') return null;
   for (const path of [`/proc/sys/net/ipv6/conf/${interfaceName}/mtu`, `/sys/class/net/${interfaceName}/mtu`]) {
     try {
       return Number(readFileSync(path, 'utf8'));
     } catch {
-      // Not on this system.
+      // This system lacks the file.
     }
   }
   return null;

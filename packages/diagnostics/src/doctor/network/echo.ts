@@ -3,18 +3,23 @@ import { isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { Router } from 'zeromq';
 import { MAX_ECHO_BYTES } from '../limits.ts';
 
-/** What frames are for, as their first part says. */
+/** The first frame of a request is `ASK` for a clock query or `DATA` for the bandwidth test. */
 export const ASK = 'ask';
 export const DATA = 'data';
 
-/** Answers other hosts' doctors: with this host's time, or that data has come. */
+/**
+ * A server against which other hosts measure latency, bandwidth and clock offset. It answers each request with this
+ * host's time.
+ */
 export interface Echo extends Disposable {
   readonly port: number;
 }
 
 /**
- * @param host an address of this host, or * for all
- * @throws PortInUseError where it cannot be listened on
+ * Starts the server on a free port.
+ *
+ * @param host - An address of this host, or * for all of them.
+ * @throws PortInUseError if it cannot listen there.
  */
 export async function startEcho(host: string, wallMs: () => number): Promise<Echo> {
   const bind = tcpAddress(host, '*');
@@ -30,8 +35,8 @@ export async function startEcho(host: string, wallMs: () => number): Promise<Ech
   const answer = async (): Promise<void> => {
     for await (const [identity, kind, number = Buffer.alloc(0)] of socket) {
       const name = kind?.toString();
-      if (name !== ASK && name !== DATA) continue; // Of a stranger.
-      // Whoever has gone in the meantime, or does not read, needs no answer.
+      if (name !== ASK && name !== DATA) continue; // The sender is not a doctor.
+      // A peer that has left, or does not read, gets no answer.
       await socket.send([identity as Buffer, number, String(wallMs())]).catch(() => undefined);
     }
   };

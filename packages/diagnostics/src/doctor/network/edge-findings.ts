@@ -5,12 +5,13 @@ import type { Attempt, Edge, Obstacle } from './try-edge.ts';
 
 const reach = check('reachability');
 
-/** Why an edge carries nothing, or nothing large. */
+/** The reason why the connection from one host to another (an edge) failed. */
 type Failure = Obstacle | 'small frames' | 'large frames';
 
 /**
- * Of edges that fail: one finding for all that lead to a host and fail alike, since it is mostly that host's firewall, and one for all
- * that a host tried after it fell silent. So there are as many as hosts, not as edges.
+ * Returns findings for the connections that failed. Failures of one kind toward one host are merged, because its
+ * firewall is the usual cause, and so are all attempts of a host that stopped answering. The output thus grows with the
+ * hosts, not with their pairs.
  */
 export function edgeFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
   const nameOf = (host: number): string => names[host] as string;

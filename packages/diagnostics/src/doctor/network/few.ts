@@ -1,7 +1,7 @@
-const MOST = 8;
+const MAX_NAMES = 8;
 
-/** The first of some names and how many more there are, so that no sentence grows with the hosts. */
+/** Lists the first few names and counts the rest, so that a message does not grow with the cluster. */
 export function few(names: readonly string[]): string {
-  const shown = names.slice(0, MOST).join(', ');
-  return names.length > MOST ? `${shown} and ${names.length - MOST} more` : shown;
+  const shown = names.slice(0, MAX_NAMES).join(', ');
+  return names.length > MAX_NAMES ? `${shown} and ${names.length - MAX_NAMES} more` : shown;
 }

@@ -12,34 +12,34 @@ import { type Obstacle, reasonOf, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
 
 export interface GuestOptions {
-  /** The first host's doctor. */
+  /** The address of the doctor on the first host. */
   readonly peer: string;
-  /** This host's address for the others; absent: as the route to the first goes. */
+  /** This host's address for the others. The default is the local address of the route to the first host. */
   readonly host: string | undefined;
   readonly patienceMs: number;
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
 }
 
-/** A name may not be known yet when a container starts. */
+/** A failed DNS lookup is retried at this interval, because a container's name may not be registered yet. */
 const RESOLVE_AGAIN_MS = 1_000;
 
 /**
- * Takes part in the examination that another host's doctor leads: shows where it is, tries what it is asked to try, and returns
- * the verdict.
+ * Runs the network checks on any host but the first (a guest). It registers with the first host's doctor, tests the
+ * connections that this one assigns, and returns the combined findings.
  *
- * @throws PeerUnreachableError, PortInUseError where `host` is no address of this host
+ * @throws PeerUnreachableError, or PortInUseError if `host` is not an address of this host.
  */
 export async function beGuest({ peer, host, patienceMs, card }: GuestOptions): Promise<readonly Finding[]> {
   const end = performance.now() + patienceMs;
   const { host: dialled, port } = hostAndPort(peer);
-  const address = host ?? (await patiently(() => routeTo(dialled, port), peer, end));
+  const address = host ?? (await retryLookup(() => routeTo(dialled, port), peer, end));
   using echo = await startEcho(address, () => Date.now());
-  // The I/O threads answer these, so that a host that is gone is noticed while this one waits for its turn.
+  // ZeroMQ's I/O threads answer heartbeats, so a lost leader is noticed while this host waits for its turn.
   const alive = heartbeat(1_000, 5_000);
   const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_VERDICT_BYTES };
   const socket = new Dealer({ ipv6: isIPv6Address(peer), ...limits, ...alive });
   try {
-    await connected(socket, peer, end);
+    await waitForHandshake(socket, peer, end);
     const gone = new Promise<never>((_, reject) => {
       socket.events.on('disconnect', () =>
         reject(
@@ -52,31 +52,31 @@ export async function beGuest({ peer, host, patienceMs, card }: GuestOptions): P
       );
     });
     gone.catch(() => undefined);
-    const say = (message: DoctorMessage): Promise<void> => socket.send(encodeMessage(message));
-    const own = { ...card, ...ownAddress(address), isGiven: host !== undefined };
-    await say({ kind: 'hello', card: own, echoPort: echo.port, dialled });
+    const send = (message: DoctorMessage): Promise<void> => socket.send(encodeMessage(message));
+    const hostCard = { ...card, ...ownAddress(address), isGiven: host !== undefined };
+    await send({ kind: 'hello', card: hostCard, echoPort: echo.port, dialled });
     for (;;) {
       const [bytes] = await Promise.race([socket.receive(), gone]);
       const message = decodeMessage(bytes as Buffer);
       if (message?.kind === 'verdict') {
-        await say({ kind: 'heard' });
+        await send({ kind: 'heard' });
         return message.findings;
       }
-      if (message?.kind === 'try') await say({ kind: 'tried', attempt: await tryEdge(message.address) });
+      if (message?.kind === 'try') await send({ kind: 'tried', attempt: await tryEdge(message.address) });
     }
   } finally {
     socket.close();
   }
 }
 
-async function connected(socket: Dealer, peer: string, end: number): Promise<void> {
+async function waitForHandshake(socket: Dealer, peer: string, end: number): Promise<void> {
   const handshake = new Promise<true>((resolve) => socket.events.on('handshake', () => resolve(true)));
   socket.connect(peer);
-  const isThere = await within(handshake, end - performance.now(), false);
-  if (!isThere) throw unreachable(peer, await reasonOf(peer));
+  const isConnected = await within(handshake, end - performance.now(), false);
+  if (!isConnected) throw unreachable(peer, await reasonOf(peer));
 }
 
-async function patiently<T>(attempt: () => Promise<T>, peer: string, end: number): Promise<T> {
+async function retryLookup<T>(attempt: () => Promise<T>, peer: string, end: number): Promise<T> {
   for (;;) {
     try {
       return await attempt();
@@ -94,7 +94,7 @@ function unreachable(peer: string, why: Obstacle): PeerUnreachableError {
   return new PeerUnreachableError(peer, seen, remedy);
 }
 
-/** What was seen, and what to do. */
+/** The symptom and the remedy for each reason why the leader is unreachable. */
 const REASONS: Readonly<Record<Obstacle, readonly [string, string]>> = {
   silent: ['nothing answers', 'check the address, and that no firewall drops TCP to this port'],
   refused: [

@@ -13,26 +13,27 @@ import { type Edge, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
 
 export interface LeadOptions {
-  /** `tcp://HOST:PORT` */
+  /** The address to listen on, as `tcp://HOST:PORT`. */
   readonly bind: string;
-  /** Hosts in all, this one included. */
+  /** The number of hosts, including this one. */
   readonly numHosts: number;
   readonly patienceMs: number;
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
   readonly say: (text: string) => void;
 }
 
-/** How long a host may take to read the verdict. */
-const HEARD_MS = 5_000;
+/** The guests have this long to acknowledge the findings. */
+const ACKNOWLEDGE_MS = 5_000;
 
 /**
- * Waits for the other hosts' doctors, has every pair try both ways, judges, and tells everybody.
+ * Leads the network checks from the first host. It waits for the doctors on the other hosts (guests), has every pair
+ * test its connection in both directions, and sends all of them the findings.
  *
  * @throws PortInUseError
  */
 export async function leadExamination(options: LeadOptions): Promise<readonly Finding[]> {
   const { bind, numHosts, patienceMs, card, say } = options;
-  // Mandatory: what cannot be delivered is an error here, not silence.
+  // With `mandatory`, an undeliverable message fails instead of being dropped.
   const limits = { linger: 1_000, sendTimeout: 0, maxMessageSize: MAX_GUEST_BYTES };
   const socket = new Router({ ipv6: isIPv6Address(bind), mandatory: true, ...limits });
   try {
@@ -46,7 +47,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   const shown = hostForOthers(host);
   const self: Place = {
     card: { ...card, ...ownAddress(shown), isGiven: true },
-    // Bound to all of its addresses, it is found by the name that each guest has used.
+    // If this host listens on all addresses, each guest reaches it by the name that the guest has already used.
     echoFor: ({ dialled }) => tcpAddress(shown === host ? host : dialled, echo.port),
     try: (address) => tryEdge(address),
     dialled: '',
@@ -55,7 +56,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   let arrived: () => void = () => undefined;
   let tail: Promise<void> = Promise.resolve();
   const send = (id: string, message: DoctorMessage): Promise<void> => {
-    // One send at a time. Whoever has gone is noticed by its silence.
+    // ZeroMQ allows one send at a time. A guest that has left is noticed by a timeout.
     tail = tail.then(() => socket.send([Buffer.from(id, 'hex'), encodeMessage(message)])).catch(() => undefined);
     return tail;
   };
@@ -88,17 +89,17 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     const all = new Promise<void>((resolve) => (arrived = () => void (guests.size === numHosts - 1 && resolve())));
     say(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(shown, port)}`);
     await within(all, patienceMs, undefined);
-    // In the same order every time, whoever came first.
+    // Sorting makes the output independent of the order of arrival.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));
-    const places: Place[] = [self, ...inOrder];
+    const hosts: Place[] = [self, ...inOrder];
     const findings = networkFindings(
-      places.map((place) => place.card),
-      await tryAll(places),
+      hosts.map((member) => member.card),
+      await tryAll(hosts),
       numHosts,
     );
     for (const id of guests.keys()) void send(id, { kind: 'verdict', findings });
     const heard = Promise.all([...guests.values()].map((guest) => guest.heard));
-    await within(heard, HEARD_MS, undefined);
+    await within(heard, ACKNOWLEDGE_MS, undefined);
     return findings;
   } finally {
     isClosed = true;
@@ -106,14 +107,14 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   }
 }
 
-/** Both ways of a pair one after the other, pairs without a host in common at the same time. */
-async function tryAll(places: readonly Place[]): Promise<Edge[]> {
+/** Tests both directions of every pair of hosts. Pairs without a common host run at the same time. */
+async function tryAll(hosts: readonly Place[]): Promise<Edge[]> {
   const edges: Edge[] = [];
   const tryOne = async (from: number, to: number): Promise<void> => {
-    const [source, target] = [places[from] as Place, places[to] as Place];
+    const [source, target] = [hosts[from] as Place, hosts[to] as Place];
     edges.push({ from, to, attempt: await source.try(target.echoFor(source)) });
   };
-  for (const pairs of roundsOf(places.length)) {
+  for (const pairs of roundsOf(hosts.length)) {
     await Promise.all(
       pairs.map(async ([a, b]) => {
         await tryOne(a, b);
@@ -121,6 +122,6 @@ async function tryAll(places: readonly Place[]): Promise<Edge[]> {
       }),
     );
   }
-  // In the same order every time, whichever was tried first.
+  // Sorting makes the output independent of the order of the tests.
   return edges.toSorted((a, b) => a.from - b.from || a.to - b.to);
 }

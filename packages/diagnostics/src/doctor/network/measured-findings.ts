@@ -4,21 +4,24 @@ import { grouped } from '../grouped.ts';
 import { few } from './few.ts';
 import type { Edge, Measured } from './try-edge.ts';
 
-/** Beyond this the hops of a step's last bucket are felt. */
-const MOST_ROUND_TRIP_MS = 5;
-/** An edge this much slower than the fastest sets the pace of the whole ring. */
-const LEAST_SHARE = 0.5;
-/** Half of what 1 Gbit/s carries: gradients of the quick start, 24 MB, would take half a second. */
-const LEAST_RATE = 60e6;
-/** Beyond this, lines of several logs cannot be put in order. */
-const MOST_SKEW_MS = 100;
+/** A longer round trip noticeably delays the all-reduce of a step's last bucket. */
+const MAX_ROUND_TRIP_MS = 5;
+/** A link below this fraction of the fastest one's bandwidth is reported, because it limits the whole ring. */
+const MIN_BANDWIDTH_FRACTION = 0.5;
+/** This is half of 1 Gbit/s. At that rate the quick start's 24 MB of gradients take almost half a second. */
+const MIN_BYTES_PER_SECOND = 60e6;
+/** With a larger clock offset, the logs of several hosts cannot be merged in order. */
+const MAX_SKEW_MS = 100;
 
 interface MeasuredEdge extends Measured {
   readonly source: string;
   readonly target: string;
 }
 
-/** Judges what was measured of the edges that carry anything: rates, latencies, clocks. What is alike of one host's edges is one finding. */
+/**
+ * Judges the bandwidth, latency and clock offset of the working connections. Similar problems of one host become one
+ * finding.
+ */
 export function measuredFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
   const measured = edges.flatMap(({ from, to, attempt }) =>
     attempt?.outcome === 'measured' ? [{ source: names[from] as string, target: names[to] as string, ...attempt }] : [],
@@ -27,25 +30,25 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
   const [slowest, fastest] = [Math.min(...rates), Math.max(...rates)];
   if (measured.length === 0) return [];
   const round = Math.max(...measured.map(({ roundTripMs }) => roundTripMs));
-  const slow = measured.filter(({ bytesPerSecond }) => bytesPerSecond < LEAST_SHARE * fastest);
-  const far = measured.filter(({ roundTripMs }) => roundTripMs > MOST_ROUND_TRIP_MS);
+  const slow = measured.filter(({ bytesPerSecond }) => bytesPerSecond < MIN_BANDWIDTH_FRACTION * fastest);
+  const far = measured.filter(({ roundTripMs }) => roundTripMs > MAX_ROUND_TRIP_MS);
   const link = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((round / 2) * 1000))}us`;
   return [
-    ...waysOf(slow).map(({ way, those }) =>
+    ...groupBySource(slow).map(({ way, those }) =>
       check('bandwidth').warning(
-        `${way} carries ${betweenRates(those)} where others carry ${formatBytes(fastest)}/s, ` +
+        `${way} carries ${formatRateRange(those)} where others carry ${formatBytes(fastest)}/s, ` +
           "and the slowest link limits the all-reduce; check that link's speed, cable and other traffic",
       ),
     ),
-    fastest < LEAST_RATE
+    fastest < MIN_BYTES_PER_SECOND
       ? check('bandwidth').warning(
-          `the links carry ${betweenRates(measured)}, so the all-reduce will slow training down; ` +
+          `the links carry ${formatRateRange(measured)}, so the all-reduce will slow training down; ` +
             `use a faster network or one host, and estimate the cost with ${commandLine('predict')} ${link}`,
         )
       : check('bandwidth').ok(
-          `the links carry ${betweenRates(measured)}; estimate the training speed with ${commandLine('predict')} ${link}`,
+          `the links carry ${formatRateRange(measured)}; estimate the training speed with ${commandLine('predict')} ${link}`,
         ),
-    ...waysOf(far).map(({ way, those }) =>
+    ...groupBySource(far).map(({ way, those }) =>
       check('latency').warning(
         `a round trip from ${way} takes ${milliseconds(Math.max(...those.map(({ roundTripMs }) => roundTripMs)))}, ` +
           'and every step waits for it; move the hosts closer together, or make steps longer',
@@ -56,8 +59,10 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
   ];
 }
 
-/** Edges by the host that they come from. */
-function waysOf(edges: readonly MeasuredEdge[]): { readonly way: string; readonly those: readonly MeasuredEdge[] }[] {
+/** Groups connections by their source host, with a label for each group. */
+function groupBySource(
+  edges: readonly MeasuredEdge[],
+): { readonly way: string; readonly those: readonly MeasuredEdge[] }[] {
   return [...grouped(edges.map((edge) => [edge.source, edge]))].map(([source, those]) => ({
     way: `${source} to ${few(those.map(({ target }) => target))}`,
     those,
@@ -65,9 +70,9 @@ function waysOf(edges: readonly MeasuredEdge[]): { readonly way: string; readonl
 }
 
 function skewFindings(measured: readonly MeasuredEdge[]): Finding[] {
-  const off = measured.filter(({ aheadMs, uncertaintyMs }) => aheadMs - uncertaintyMs > MOST_SKEW_MS);
-  const most = Math.max(...measured.map(({ aheadMs, uncertaintyMs }) => Math.abs(aheadMs) + uncertaintyMs));
-  if (off.length === 0) return [check('clock').ok(`wall clocks agree within ${milliseconds(most)}`)];
+  const off = measured.filter(({ aheadMs, uncertaintyMs }) => aheadMs - uncertaintyMs > MAX_SKEW_MS);
+  const maxOffsetMs = Math.max(...measured.map(({ aheadMs, uncertaintyMs }) => Math.abs(aheadMs) + uncertaintyMs));
+  if (off.length === 0) return [check('clock').ok(`wall clocks agree within ${milliseconds(maxOffsetMs)}`)];
   return [...grouped(off.map((edge) => [edge.target, edge]))].map(([ahead, those]) => {
     const { aheadMs, uncertaintyMs } = those.reduce((a, b) => (b.aheadMs > a.aheadMs ? b : a));
     const behind = few(those.map(({ source }) => source));
@@ -78,7 +83,7 @@ function skewFindings(measured: readonly MeasuredEdge[]): Finding[] {
   });
 }
 
-function betweenRates(edges: readonly Measured[]): string {
+function formatRateRange(edges: readonly Measured[]): string {
   const rates = edges.map(({ bytesPerSecond }) => bytesPerSecond);
   const [slowest, fastest] = [Math.min(...rates), Math.max(...rates)].map((rate) => `${formatBytes(rate)}/s`);
   return slowest === fastest ? `${slowest}` : `${slowest} to ${fastest}`;

@@ -3,39 +3,42 @@ import type { Finding } from '../finding.ts';
 import type { OwnAddress } from './address.ts';
 import type { Attempt } from './try-edge.ts';
 
-/** Raised when an older doctor would misunderstand a message. These are no control messages: doctors of unlike releases must talk. */
-const LANGUAGE = 1;
+/**
+ * Raise this when an older doctor would misread a message. It is separate from the control protocol, so that doctors of
+ * different releases can compare their versions.
+ */
+const PROTOCOL_VERSION = 1;
 
-/** What a host says of itself to the others. */
+/** The description of a host that its doctor sends to the first host. */
 export interface HostCard extends OwnAddress {
   readonly name: string;
-  /** The user has named the address. */
+  /** Whether the user chose the address. */
   readonly isGiven: boolean;
   readonly circlet: string;
   readonly node: string;
-  /** Null: TensorFlow does not compute there. */
+  /** TensorFlow's version, or null if it does not work on that host. */
   readonly tensorflow: string | null;
   /** cuDNN's version. It is absent on a host without a GPU. */
   readonly cudnn?: string | undefined;
   readonly processor: string;
-  /** UUIDs of the whole GPUs that workers would have there. */
+  /** The UUIDs of the physical GPUs that the host's workers would use. */
   readonly gpus: readonly string[];
-  /** What the host's own examination has found wrong. */
+  /** The problems that the host's local checks have found. */
   readonly findings: readonly Finding[];
 }
 
 export type DoctorMessage =
-  /** Of a guest, to begin with: who it is, where its echo is, and by which name it has reached the first host. */
+  /** A guest introduces itself, with its echo port and the name by which it reached the first host. */
   | { readonly kind: 'hello'; readonly card: HostCard; readonly echoPort: number; readonly dialled: string }
-  /** Asks a guest to try an edge. */
+  /** The leader asks a guest to test its connection to an address. */
   | { readonly kind: 'try'; readonly address: string }
   | { readonly kind: 'tried'; readonly attempt: Attempt }
-  /** What the first has found, for all to show. */
+  /** The leader sends the combined findings. */
   | { readonly kind: 'verdict'; readonly findings: readonly Finding[] }
-  /** The verdict has come: the first may go. */
+  /** A guest acknowledges the findings, so that the leader can exit. */
   | { readonly kind: 'heard' };
 
-/** No name of a host is longer. */
+/** A DNS name has at most 255 characters. */
 const name = z.string().max(255);
 const text = z.string().max(4_096);
 
@@ -84,13 +87,13 @@ const message: z.ZodType<DoctorMessage> = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('heard') }),
 ]);
 
-const envelope = z.object({ doctor: z.literal(LANGUAGE), message });
+const envelope = z.object({ doctor: z.literal(PROTOCOL_VERSION), message });
 
-export function encodeMessage(said: DoctorMessage): string {
-  return JSON.stringify({ doctor: LANGUAGE, message: said });
+export function encodeMessage(content: DoctorMessage): string {
+  return JSON.stringify({ doctor: PROTOCOL_VERSION, message: content });
 }
 
-/** Null: no message of a doctor of this language. */
+/** Decodes a message, or returns null if it is malformed or has another protocol version. */
 export function decodeMessage(bytes: Uint8Array): DoctorMessage | null {
   try {
     return envelope.parse(JSON.parse(Buffer.from(bytes).toString('utf8'))).message;

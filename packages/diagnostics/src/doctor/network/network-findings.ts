@@ -7,11 +7,14 @@ import { measuredFindings } from './measured-findings.ts';
 import type { HostCard } from './messages.ts';
 import type { Edge } from './try-edge.ts';
 
-/** Judges what hosts say of themselves and what they found of each other. Pure; every pair is tried both ways in `edges`. */
+/**
+ * Returns the findings for a cluster, from each host's description and the connection tests (`edges`) of every ordered
+ * pair.
+ */
 export function networkFindings(cards: readonly HostCard[], edges: readonly Edge[], numExpected: number): Finding[] {
   const names = cards.map(({ name, address }) => `${name} (${address})`);
   return [
-    presence(names, numExpected),
+    attendanceFinding(names, numExpected),
     ...cards.flatMap((card, index) => [
       addressFinding(card, names[index] as string),
       ...card.findings.map(({ check: of, severity, text }): Finding => ({
@@ -20,7 +23,7 @@ export function networkFindings(cards: readonly HostCard[], edges: readonly Edge
         text: `${names[index]}: ${text}`,
       })),
     ]),
-    ...equalFindings(cards, names),
+    ...versionFindings(cards, names),
     ...sharedGpuFindings(cards, names),
     ...mtuFindings(cards, names),
     ...edgeFindings(edges, names),
@@ -28,7 +31,7 @@ export function networkFindings(cards: readonly HostCard[], edges: readonly Edge
   ];
 }
 
-function presence(names: readonly string[], numExpected: number): Finding {
+function attendanceFinding(names: readonly string[], numExpected: number): Finding {
   const hosts = check('hosts');
   return names.length < numExpected
     ? hosts.error(
@@ -53,17 +56,17 @@ function addressFinding({ address, interfaceName, virtual, isGiven }: HostCard, 
       );
 }
 
-function equalFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
+function versionFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
   const versions = check('versions');
-  const unlike = (what: string, value: (card: HostCard) => string | null): string | null => {
+  const describeDifference = (what: string, value: (card: HostCard) => string | null): string | null => {
     const groups = groupsOf(cards, names, value);
     return groups.size < 2 ? null : [...groups].map(([version, of]) => `${what}${version} on ${few(of)}`).join('; ');
   };
-  const circlet = unlike('circlet ', (card) => card.circlet);
-  const tensorflow = unlike('TensorFlow ', (card) => card.tensorflow);
-  const cudnn = unlike('cuDNN ', (card) => card.cudnn ?? null);
-  const node = unlike('Node ', (card) => card.node.replace(/\..*/, ''));
-  const processors = unlike('', (card) => card.processor);
+  const circlet = describeDifference('circlet ', (card) => card.circlet);
+  const tensorflow = describeDifference('TensorFlow ', (card) => card.tensorflow);
+  const cudnn = describeDifference('cuDNN ', (card) => card.cudnn ?? null);
+  const node = describeDifference('Node ', (card) => card.node.replace(/\..*/, ''));
+  const processors = describeDifference('', (card) => card.processor);
   return [
     ...(circlet === null ? [] : [versions.error(`${circlet}: install the same release on all hosts`)]),
     ...(tensorflow === null
@@ -101,7 +104,7 @@ function equalFindings(cards: readonly HostCard[], names: readonly string[]): Fi
   ];
 }
 
-/** Hosts by what they have; those that have nothing are passed over. */
+/** Groups the host names by a property, and skips the hosts for which it is null. */
 function groupsOf(
   cards: readonly HostCard[],
   names: readonly string[],
@@ -115,7 +118,7 @@ function groupsOf(
   );
 }
 
-/** Containers of one machine pass for several hosts, each of which is fit by itself. */
+/** Reports GPUs that several hosts list, as containers on one machine can, although each passes its own checks. */
 function sharedGpuFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
   const owners = grouped(
     cards.flatMap(({ gpus }, index) => [...new Set(gpus)].map((uuid) => [uuid, names[index] as string] as const)),

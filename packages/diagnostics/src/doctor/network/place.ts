@@ -3,28 +3,28 @@ import type { HostCard } from './messages.ts';
 import type { Attempt } from './try-edge.ts';
 import { within } from './within.ts';
 
-/** A host that says nothing for this long while it tries an edge has gone. The longest try takes 28 s. */
+/** A host that does not finish a connection test within this time is lost. The longest test takes 28 s. */
 const TRY_MS = 30_000;
 
-/** A host with its doctor: this one, or a guest. */
+/** A host in the network checks, as the leader sees it: the leader's own, or a guest. */
 export interface Place {
   readonly card: HostCard;
-  /** Where the doctor at `from` finds this one's echo. */
+  /** Returns the address at which the host `from` reaches this host's echo server. */
   echoFor(from: Place): string;
   try(address: string): Promise<Attempt | null>;
-  /** By which name it has reached the first host; empty for the first itself. */
+  /** The name by which this host reached the leader. It is empty for the leader itself. */
   readonly dialled: string;
 }
 
 export interface Guest extends Place {
   readonly id: string;
   tried(attempt: Attempt): void;
-  /** It has read the verdict. */
+  /** Records that the guest has acknowledged the findings. */
   leave(): void;
   readonly heard: Promise<void>;
 }
 
-/** A guest as its hello describes it. */
+/** Creates the leader's handle for a guest, from its `hello` message. */
 export function guestOf(
   id: string,
   { card, echoPort, dialled }: { readonly card: HostCard; readonly echoPort: number; readonly dialled: string },

@@ -5,21 +5,21 @@ import { MAX_ECHO_BYTES, MAX_GUEST_BYTES } from '../limits.ts';
 import { ASK, DATA } from './echo.ts';
 import { within } from './within.ts';
 
-/** What became of the attempt to reach another host's echo. */
+/** The result of testing the connection to another host's echo server. */
 export type Attempt =
   | { readonly outcome: 'unreachable'; readonly why: Obstacle }
-  /** It was reached, and then nothing came back of small frames, or of large ones alone. */
+  /** The connection opened, but messages were lost: all of them, or only the large ones. */
   | { readonly outcome: 'lost'; readonly what: 'small frames' | 'large frames' }
   | Measured;
 
-/** Why there is no connection; `stranger`: there is one, to a program that is no doctor. */
+/** The reason why a connection failed. `stranger` means that another program listens on the port. */
 export type Obstacle = 'silent' | 'refused' | 'no route' | 'no name' | 'stranger';
 
 export interface Measured {
   readonly outcome: 'measured';
-  /** From program to program and back: the smallest of some. */
+  /** The shortest of several round trips between the two processes. */
   readonly roundTripMs: number;
-  /** How far the other's wall clock is ahead of this one's, give or take. */
+  /** How far the other host's wall clock is ahead of this one's, within ± `uncertaintyMs`. */
   readonly aheadMs: number;
   readonly uncertaintyMs: number;
   readonly bytesPerSecond: number;
@@ -28,22 +28,22 @@ export interface Measured {
 const CONNECT_MS = 5_000;
 const ANSWER_MS = 5_000;
 const NUM_QUESTIONS = 20;
-/** However few of them a far host has answered by then. */
+/** The clock queries end after this time, even if a distant host has answered only a few. */
 const ASK_MS = 3_000;
-/** More than any MTU, and half a second's worth of 1 Mbit/s. */
+/** This size exceeds every MTU, and takes half a second at 1 Mbit/s. */
 const LARGE_BYTES = 65_536;
-const MOST_BYTES = MAX_ECHO_BYTES / 2;
-/** What a frame should take, so that the measurement ends in time on a slow link too. */
+const MAX_FRAME_BYTES = MAX_ECHO_BYTES / 2;
+/** Messages are sized to take this long, so that the test also ends in time on a slow link. */
 const FRAME_SECONDS = 0.05;
 const MEASURE_MS = 500;
-/** Until what is on its way has arrived. */
-const MOST_MEASURE_MS = 5_000;
-/** As many frames as the bulk lane has on their way. */
+/** The messages in flight must arrive within this time. */
+const MAX_MEASURE_MS = 5_000;
+/** The test keeps as many messages in flight as the gradient all-reduce does. */
 const IN_FLIGHT = 8;
 
-/** Connects to an echo as a worker connects to its successor, asks for the time, and sends data for most of a second. */
+/** Connects to an echo server as a worker connects to a peer, and measures latency, clock offset and bandwidth. */
 export async function tryEdge(address: string): Promise<Attempt> {
-  // As workers do: nothing is queued for a peer that is not there.
+  // Like a worker's socket, this one queues nothing for a peer that is not connected.
   const socket = new Dealer({
     ipv6: isIPv6Address(address),
     ...{ linger: 0, immediate: true, sendHighWaterMark: IN_FLIGHT, maxMessageSize: MAX_GUEST_BYTES },
@@ -57,7 +57,7 @@ export async function tryEdge(address: string): Promise<Attempt> {
     }
     return await measure(socket);
   } catch (error) {
-    // Nothing can be sent: the connection has gone again.
+    // A send times out if the connection has closed again.
     if (isTimeout(error)) return { outcome: 'lost', what: 'small frames' };
     throw error;
   } finally {
@@ -68,7 +68,7 @@ export async function tryEdge(address: string): Promise<Attempt> {
 async function measure(socket: Dealer): Promise<Attempt> {
   const ask = async (kind: string, payload: Uint8Array): Promise<number | null> => {
     await socket.send([kind, '', payload]);
-    return answered(socket);
+    return receiveTime(socket);
   };
   let best = { uncertaintyMs: Infinity, workerMs: 0, coordinatorMs: 0 };
   const first = performance.now();
@@ -82,8 +82,8 @@ async function measure(socket: Dealer): Promise<Attempt> {
   const begin = performance.now();
   if ((await ask(DATA, new Uint8Array(LARGE_BYTES))) === null) return { outcome: 'lost', what: 'large frames' };
   const firstRate = LARGE_BYTES / ((performance.now() - begin) / 1000);
-  const frameBytes = Math.round(Math.min(MOST_BYTES, Math.max(LARGE_BYTES, firstRate * FRAME_SECONDS)));
-  const bytesPerSecond = await rateOf(socket, new Uint8Array(frameBytes));
+  const frameBytes = Math.round(Math.min(MAX_FRAME_BYTES, Math.max(LARGE_BYTES, firstRate * FRAME_SECONDS)));
+  const bytesPerSecond = await measureBandwidth(socket, new Uint8Array(frameBytes));
   if (bytesPerSecond === null) return { outcome: 'lost', what: 'large frames' };
   return {
     outcome: 'measured',
@@ -94,15 +94,15 @@ async function measure(socket: Dealer): Promise<Attempt> {
   };
 }
 
-/** Bytes per second that arrived, some frames always being on their way. */
-async function rateOf(socket: Dealer, frame: Uint8Array): Promise<number | null> {
+/** Measures the bytes per second that arrive while several messages are always in flight. */
+async function measureBandwidth(socket: Dealer, frame: Uint8Array): Promise<number | null> {
   const begin = performance.now();
   const send = (): Promise<void> => socket.send([DATA, '', frame]);
   for (let sent = 0; sent < IN_FLIGHT; sent++) await send();
   let arrived = 0;
   let left = IN_FLIGHT;
-  while (left > 0 && performance.now() - begin < MOST_MEASURE_MS) {
-    if ((await answered(socket)) === null) return null;
+  while (left > 0 && performance.now() - begin < MAX_MEASURE_MS) {
+    if ((await receiveTime(socket)) === null) return null;
     arrived++;
     left--;
     if (performance.now() - begin < MEASURE_MS) {
@@ -113,8 +113,8 @@ async function rateOf(socket: Dealer, frame: Uint8Array): Promise<number | null>
   return (arrived * frame.length) / ((performance.now() - begin) / 1000);
 }
 
-/** The other's wall clock, or null when no answer comes in time. */
-async function answered(socket: Dealer): Promise<number | null> {
+/** Receives the other host's wall clock time, or returns null on a timeout. */
+async function receiveTime(socket: Dealer): Promise<number | null> {
   try {
     const parts = await socket.receive();
     return Number(parts[1]?.toString());
@@ -128,7 +128,7 @@ function isTimeout(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === 'EAGAIN';
 }
 
-/** ZeroMQ tries again and again and does not say why: a plain connection does. */
+/** Finds out why a connection fails with a plain TCP socket, because ZeroMQ only retries silently. */
 export function reasonOf(address: string): Promise<Obstacle> {
   const socket = connect({ ...hostAndPort(address), timeout: PLAIN_MS });
   return new Promise<Obstacle>((resolve) => {
@@ -147,10 +147,10 @@ const OBSTACLES: Readonly<Record<string, Obstacle>> = {
   EAI_AGAIN: 'no name',
 };
 
-/** One direction between two hosts, by their places in the list of cards. */
+/** The test of one direction between two hosts, which are given by their indices. */
 export interface Edge {
   readonly from: number;
   readonly to: number;
-  /** Null: the host at `from` fell silent while it tried. */
+  /** This is null if the host `from` stopped answering during the test. */
   readonly attempt: Attempt | null;
 }

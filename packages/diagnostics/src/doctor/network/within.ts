@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** What a promise gives within so long, or something else. */
+/** Resolves to the promise's value, or to `otherwise` after `ms` milliseconds. */
 export async function within<T, U>(promise: Promise<T>, ms: number, otherwise: U): Promise<T | U> {
   const wait = new AbortController();
   try {
