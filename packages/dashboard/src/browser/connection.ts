@@ -18,7 +18,7 @@ const MAX_RETRY_MS = 5_000;
  * Reads the coordinator's server-sent events, and reconnects for as long as the page is open. It uses `fetch`, because
  * `EventSource` cannot send a token, gives up after an HTTP error, and does not detect a dead connection.
  */
-export function connect({ token, onMessage, onLink }: ConnectionDependencies): { readonly again: () => void } {
+export function connect({ token, onMessage, onLink }: ConnectionDependencies): { readonly reconnect: () => void } {
   let retryMs = FIRST_RETRY_MS;
   let timer: number | undefined;
   let current: AbortController | null = null;
@@ -59,7 +59,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
     timer = window.setTimeout(() => void run(), retryMs);
     retryMs = Math.min(MAX_RETRY_MS, 2 * retryMs);
   };
-  const again = (): void => {
+  const reconnect = (): void => {
     clearTimeout(timer);
     current?.abort();
     current = null;
@@ -67,8 +67,8 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
     onLink('connecting');
     void run();
   };
-  again();
-  return { again };
+  reconnect();
+  return { reconnect };
 }
 
 /** Yields the data of each server-sent event, and skips the keep-alive comments. */

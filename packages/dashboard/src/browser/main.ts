@@ -75,7 +75,7 @@ const onMessage = (message: FeedMessage): void => {
     // A new coordinator may serve another run or another version of this page, so the page reloads.
     if (sinceMs !== message.sinceMs) return location.reload();
   }
-  changed(page.take(message));
+  changed(page.apply(message));
 };
 
 /**
@@ -103,7 +103,7 @@ const connection = connect({
     document.documentElement.classList.toggle('is-stale', state === 'lost');
     if (state !== 'locked') return;
     const problem = token.value === null ? '' : NOT_THE_TOKEN;
-    token.keep(null);
-    buttons.unlock(problem, () => connection.again());
+    token.set(null);
+    buttons.unlock(problem, () => connection.reconnect());
   },
 });

@@ -22,7 +22,7 @@ export interface PageState {
   readonly events: readonly RunEvent[];
   readonly densities: readonly PairDensity[];
   /** Applies a message and returns the parts that have changed. */
-  take(message: FeedMessage): readonly Part[];
+  apply(message: FeedMessage): readonly Part[];
 }
 
 /** Returns whether the run has ended. */
@@ -48,7 +48,7 @@ export function pageState(): PageState {
     get densities() {
       return densities;
     },
-    take(message) {
+    apply(message) {
       switch (message.type) {
         case 'hello':
           live = message.state;

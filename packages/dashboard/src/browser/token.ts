@@ -4,7 +4,7 @@
  */
 export interface PageToken {
   readonly value: string | null;
-  keep(value: string | null): void;
+  set(value: string | null): void;
 }
 
 const KEY = 'circlet-token';
@@ -20,7 +20,7 @@ export function pageToken(url: Location, tabHistory: History, storage: Storage):
     get value() {
       return storage.getItem(KEY);
     },
-    keep(value) {
+    set(value) {
       if (value === null) storage.removeItem(KEY);
       else storage.setItem(KEY, value);
     },

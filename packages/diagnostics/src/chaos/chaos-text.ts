@@ -1,7 +1,7 @@
 import { duration, type Style } from '@circlet/common';
-import type { FaultOutcome } from './conduct.ts';
+import type { FaultOutcome } from './inject-faults.ts';
 import { type Growth, median } from './growth.ts';
-import { shown } from './promises.ts';
+import { formatValue } from './promises.ts';
 import { describeFault } from './schedule.ts';
 import type { TrialResult } from './trial.ts';
 
@@ -73,7 +73,7 @@ export function formatTrial(result: TrialResult, broken: readonly string[], styl
 }
 
 function growthLine({ name, early, late, unit, isGrown }: Growth): string {
-  return `${name} ${shown(early)} → ${shown(late)} ${unit}${isGrown ? ': grown' : ''}`.trimEnd();
+  return `${name} ${formatValue(early)} → ${formatValue(late)} ${unit}${isGrown ? ': grown' : ''}`.trimEnd();
 }
 
 function countsOf(outcomes: readonly FaultOutcome[]): string {

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import { programPath } from '@circlet/common';
 import { INSIDE_FOLDER } from './inside-messages.ts';
-import { processesWith, send } from './processes.ts';
+import { processesWith, sendSignal } from './processes.ts';
 import { afterEvent, initialView, type RunEvent, type RunView } from './run-view.ts';
 
 export interface LaunchOptions {
@@ -115,7 +115,7 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
       if (isOver) return;
       coordinator.kill('SIGKILL');
       // The workers would otherwise wait for another coordinator.
-      for (const { pid } of processesWith(inside)) send(pid, 'SIGKILL');
+      for (const { pid } of processesWith(inside)) sendSignal(pid, 'SIGKILL');
       await ended;
     },
   };

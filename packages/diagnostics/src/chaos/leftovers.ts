@@ -5,13 +5,13 @@ import { processesWith } from './processes.ts';
 /**
  * A snapshot of Circlet's resources on this host that could outlive a process. It is compared before and after a run.
  */
-export interface HostLook {
+export interface HostSnapshot {
   readonly sharedMemory: ReadonlySet<string>;
   /** The names of Unix sockets, including abstract ones. */
   readonly sockets: ReadonlySet<string>;
 }
 
-export function lookAtHost(): HostLook {
+export function snapshotHost(): HostSnapshot {
   const circletNames = (names: readonly string[]): Set<string> =>
     new Set(names.filter((name) => /circlet/i.test(name)));
   return {
@@ -29,7 +29,7 @@ export interface LeftoverOptions {
   readonly mark: string;
   /** The TMPDIR of the run's processes. */
   readonly temporary: string;
-  readonly before: HostLook;
+  readonly before: HostSnapshot;
   /** The process IDs of all workers that the run has had. */
   readonly pids: ReadonlySet<number>;
   /** How long killed processes may take to disappear. The default is 10 s. */
@@ -50,7 +50,7 @@ export async function leftoversOf(options: LeftoverOptions): Promise<string[]> {
 }
 
 function leftNow({ mark, temporary, before, pids }: LeftoverOptions): string[] {
-  const after = lookAtHost();
+  const after = snapshotHost();
   // Other runs on this host also have sockets, which are named after their own processes.
   const isOurs = (name: string): boolean => pids.has(Number(/^@circlet-(\d+)-/.exec(name)?.[1])) || name.includes(mark);
   return [

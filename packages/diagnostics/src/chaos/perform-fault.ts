@@ -3,10 +3,10 @@ import { fillDisk } from './fill-disk.ts';
 import { askInside } from './inside-messages.ts';
 import type { Replacement } from './launched-run.ts';
 import type { PlannedFault } from './plan-faults.ts';
-import { send } from './processes.ts';
+import { sendSignal } from './processes.ts';
 
 /** The running training into which faults are injected. */
-export interface Scene {
+export interface FaultTarget {
   /** The folder of the agents' sockets (`inside.ts`). */
   readonly inside: string;
   /** The private tmpfs that holds the run, or null if none could be mounted. */
@@ -17,7 +17,7 @@ export interface Scene {
   replaceCoordinator(): Replacement | null;
 }
 
-export type Done =
+export type Injection =
   /** The fault was injected. `over` resolves when its duration has passed. */
   | { readonly kind: 'done'; readonly what: string; readonly over: Promise<void> }
   /** This machine does not permit it. */
@@ -32,7 +32,7 @@ export type Done =
 const DUTY_CYCLE_MS = 50;
 
 /** Injects one fault now. */
-export async function performFault({ fault, draw }: PlannedFault, scene: Scene): Promise<Done> {
+export async function performFault({ fault, draw }: PlannedFault, scene: FaultTarget): Promise<Injection> {
   if (fault.kind === 'fill') {
     if (scene.ownDisk === null) {
       return {
@@ -76,23 +76,23 @@ export async function performFault({ fault, draw }: PlannedFault, scene: Scene):
   }
 }
 
-function injectSignal(pid: number, signal: NodeJS.Signals, over: Promise<void>): Done {
-  return send(pid, signal)
+function injectSignal(pid: number, signal: NodeJS.Signals, over: Promise<void>): Injection {
+  return sendSignal(pid, signal)
     ? { kind: 'done', what: `${signal} to process ${pid}`, over }
     : { kind: 'failed', reason: `process ${pid} has just ended` };
 }
 
 async function continueAfter(pid: number, ms: number): Promise<void> {
   await sleep(ms);
-  send(pid, 'SIGCONT');
+  sendSignal(pid, 'SIGCONT');
 }
 
 /** Limits a process to a fraction of the time by alternating SIGSTOP and SIGCONT. */
 async function slowDown(pid: number, fraction: number, forMs: number): Promise<void> {
   const end = performance.now() + forMs;
-  while (performance.now() < end && send(pid, 'SIGSTOP')) {
+  while (performance.now() < end && sendSignal(pid, 'SIGSTOP')) {
     await sleep((1 - fraction) * DUTY_CYCLE_MS);
-    send(pid, 'SIGCONT');
+    sendSignal(pid, 'SIGCONT');
     await sleep(fraction * DUTY_CYCLE_MS);
   }
 }

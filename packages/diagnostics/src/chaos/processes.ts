@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 /** The resources of a process, read from Linux's /proc. */
-export interface ProcessLook {
+export interface ProcessUsage {
   readonly residentBytes: number;
   readonly descriptors: number;
   /** How many of the descriptors are sockets. */
@@ -10,7 +10,7 @@ export interface ProcessLook {
 }
 
 /** Reads a process's resources, or returns null if it has exited. */
-export function lookAt(pid: number): ProcessLook | null {
+export function readUsage(pid: number): ProcessUsage | null {
   try {
     const status = readFileSync(`/proc/${pid}/status`, 'latin1');
     const number = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0);
@@ -50,7 +50,7 @@ export function processesWith(mark: string): { readonly pid: number; readonly co
 }
 
 /** Sends a signal, and returns whether the process existed. */
-export function send(pid: number, signal: NodeJS.Signals): boolean {
+export function sendSignal(pid: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(pid, signal);
     return true;

@@ -23,7 +23,7 @@ export function brokenPromises({ outcomes, failure, audit, bits, growth, series,
     ...growth
       .filter(({ isGrown }) => isGrown)
       .map(({ who, name, early, late, unit }) =>
-        `${who}: ${name} has grown from ${shown(early)} to ${shown(late)} ${unit}`.trimEnd(),
+        `${who}: ${name} has grown from ${formatValue(early)} to ${formatValue(late)} ${unit}`.trimEnd(),
       ),
     ...(series.last - series.first > MAX_NEW_SERIES
       ? [`/metrics has grown from ${series.first} to ${series.last} series`]
@@ -38,6 +38,6 @@ export function brokenPromises({ outcomes, failure, audit, bits, growth, series,
 const MAX_NEW_SERIES = 60;
 
 /** Formats an integer as it is, and any other number with one decimal. */
-export function shown(value: number): string {
+export function formatValue(value: number): string {
   return Number.isInteger(value) ? String(value) : value.toFixed(1);
 }

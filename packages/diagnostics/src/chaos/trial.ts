@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { type Audit, auditLedger, ledgerOf } from '@circlet/ledger';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { compareBits, type BitComparison } from './compare-bits.ts';
-import { conduct, type FaultOutcome } from './conduct.ts';
+import { injectFaults, type FaultOutcome } from './inject-faults.ts';
 import { type Growth, growthOf } from './growth.ts';
 import { launchRun, type LaunchedRun } from './launched-run.ts';
-import { leftoversOf, lookAtHost } from './leftovers.ts';
+import { leftoversOf, snapshotHost } from './leftovers.ts';
 import type { PlannedFault } from './plan-faults.ts';
 import { slotOf } from './processes.ts';
 import { countSeries, takeVitals, type Vitals } from './vitals.ts';
@@ -72,7 +72,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const { folder, ownDisk, compares, progress, stop } = options;
   const undisturbed = compares ? await trainUndisturbed(options) : null;
   if (stop.aborted) return null;
-  const before = lookAtHost();
+  const before = snapshotHost();
   const inside = join(folder, 'inside');
   const temporary = join(folder, 'tmp');
   const runFolder = join(ownDisk ?? folder, DISTURBED);
@@ -97,7 +97,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   };
   await run.until(({ steps }) => steps >= FIRST_SAMPLE_STEP);
   await sampleResources();
-  const outcomes = await conduct({
+  const outcomes = await injectFaults({
     ...options,
     run,
     scene: {

@@ -2,7 +2,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { WORKER_PIPES } from '@circlet/common';
 import { askInside } from './inside-messages.ts';
-import { lookAt, parentOf, slotOf } from './processes.ts';
+import { readUsage, parentOf, slotOf } from './processes.ts';
 
 /** One sample of the resources that a process of the run holds, for leak detection. */
 export interface Vitals {
@@ -37,7 +37,7 @@ export async function takeVitals(
   const taken = await Promise.all(
     [coordinator, ...workers].map(async (pid): Promise<Vitals | null> => {
       const memory = await askInside(inside, pid, { kind: 'memory' });
-      const usage = lookAt(pid);
+      const usage = readUsage(pid);
       if (usage === null || memory?.kind !== 'memory') return null;
       const who = pid === coordinator ? 'coordinator' : `worker ${slotOf(pid)}`;
       const { heapUsed: heapBytes, external: externalBytes, resources } = memory;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { conduct } from '../../src/chaos/conduct.ts';
+import { injectFaults } from '../../src/chaos/inject-faults.ts';
 import type { LaunchedRun } from '../../src/chaos/launched-run.ts';
 import { initialView } from '../../src/chaos/run-view.ts';
 
@@ -22,7 +22,7 @@ it.each([
   [1, { kind: 'stuck', what: naming('SIGKILL', 7) }],
 ])('a fault that a run of exit code %i has not got over when it ends has its result', async (code, result) => {
   const run = ending(code);
-  const outcomes = await conduct({
+  const outcomes = await injectFaults({
     run,
     scene: { inside: '', ownDisk: null, processOf: () => null, replaceCoordinator: () => run.replaceCoordinator() },
     plan: [{ step: 97, fault: { kind: 'coordinator' }, waitsForAll: false, draw: 0 }],

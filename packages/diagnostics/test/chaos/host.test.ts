@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { leftoversOf, lookAtHost } from '../../src/chaos/leftovers.ts';
-import { performFault, type Scene } from '../../src/chaos/perform-fault.ts';
+import { leftoversOf, snapshotHost } from '../../src/chaos/leftovers.ts';
+import { performFault, type FaultTarget } from '../../src/chaos/perform-fault.ts';
 import type { PlannedFault } from '../../src/chaos/plan-faults.ts';
-import { lookAt, processesWith } from '../../src/chaos/processes.ts';
+import { readUsage, processesWith } from '../../src/chaos/processes.ts';
 
 // What is done to processes, and what is seen of them, with processes of this test's own.
 
@@ -28,7 +28,7 @@ async function startProcess(mark: string): Promise<ChildProcess & { readonly pid
 }
 
 describe.skipIf(process.platform !== 'linux')('faults to processes', () => {
-  const scene = (pid: number | null): Scene => ({
+  const scene = (pid: number | null): FaultTarget => ({
     inside: folder,
     ownDisk: null,
     processOf: () => pid,
@@ -89,10 +89,10 @@ describe.skipIf(process.platform !== 'linux')('what a run leaves behind', () => 
     const mark = randomUUID();
     const temporary = join(folder, mark);
     mkdirSync(temporary);
-    const before = lookAtHost();
+    const before = snapshotHost();
     const child = await startProcess(mark);
     expect(processesWith(mark).map(({ pid }) => pid)).toEqual([child.pid]);
-    expect(lookAt(child.pid)?.descriptors).toBeGreaterThan(2);
+    expect(readUsage(child.pid)?.descriptors).toBeGreaterThan(2);
     const server = createServer().listen(join(folder, `circlet-${mark}`));
     await once(server, 'listening');
     writeFileSync(join(temporary, 'half-written'), '');

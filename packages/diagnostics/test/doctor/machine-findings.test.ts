@@ -1,13 +1,13 @@
 import type { GpuSelection } from '@circlet/tensorflow/hardware';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import type { MachineFacts } from '../../src/doctor/machine/facts.ts';
+import type { MachineInfo } from '../../src/doctor/machine/machine-info.ts';
 import { parseGpus } from '../../src/doctor/machine/gpu-facts.ts';
 import { gpuFindings } from '../../src/doctor/machine/gpu-findings.ts';
 import { levelOf, machineFindings } from '../../src/doctor/machine/machine-findings.ts';
 import { memoryFinding, tensorflowFindings } from '../../src/doctor/machine/probe-findings.ts';
 
-const well: MachineFacts = {
+const well: MachineInfo = {
   node: 'v22.13.0',
   platform: 'linux',
   arch: 'x64',
@@ -19,13 +19,13 @@ const well: MachineFacts = {
   memoryBytes: 64e9,
   availableBytes: 60e9,
   openFiles: 1_048_576,
-  cache: { path: '/home/a/.cache/circlet', freeBytes: 100e9, obstacle: null },
-  runs: { path: '/home/a/runs', freeBytes: 100e9, obstacle: null },
+  cache: { path: '/home/a/.cache/circlet', freeBytes: 100e9, writeError: null },
+  runs: { path: '/home/a/runs', freeBytes: 100e9, writeError: null },
   zeromq: { version: '4.3.5', hasCurve: true },
   clock: { seconds: 4, aheadMs: 0.2, isSynchronised: true },
 };
 
-const lines = (facts: MachineFacts, isTensorflowThere = true): string[] =>
+const lines = (facts: MachineInfo, isTensorflowThere = true): string[] =>
   machineFindings(facts, isTensorflowThere)
     .filter(({ severity }) => severity !== 'ok')
     .map(({ check, severity, text }) => `${severity} ${check}: ${text}`);
@@ -40,7 +40,7 @@ describe('what a machine says of itself', () => {
     });
   });
 
-  it.each<[Partial<MachineFacts>, string]>([
+  it.each<[Partial<MachineInfo>, string]>([
     [{ node: 'v23.1.0' }, naming(/^warning node:/, 'v23.1.0')],
     [{ node: 'v20.18.9' }, naming(/^warning node:/, 'v20.18.9')],
     [{ processorFlags: 'fpu sse2' }, naming(/^error processor:/, 'EPYC', 'AVX')],
@@ -54,9 +54,9 @@ describe('what a machine says of itself', () => {
     [{ availableBytes: 2e9 }, naming(/^warning memory:/, '2 GB', '64 GB')],
     [{ openFiles: 100 }, naming(/^error files:/, 100, 256)],
     [{ openFiles: 512 }, naming(/^warning files:/, 512, 'ulimit -n 65536')],
-    [{ runs: { path: '/full', freeBytes: 1e6, obstacle: null } }, naming(/^error runs:/, '1 MB', '/full')],
-    [{ runs: { path: '/small', freeBytes: 1e9, obstacle: null } }, naming(/^warning runs:/, '1 GB', '/small')],
-    [{ cache: { path: '/ro', freeBytes: 1e9, obstacle: 'EROFS' } }, naming(/^warning cache:/, '/ro', 'EROFS')],
+    [{ runs: { path: '/full', freeBytes: 1e6, writeError: null } }, naming(/^error runs:/, '1 MB', '/full')],
+    [{ runs: { path: '/small', freeBytes: 1e9, writeError: null } }, naming(/^warning runs:/, '1 GB', '/small')],
+    [{ cache: { path: '/ro', freeBytes: 1e9, writeError: 'EROFS' } }, naming(/^warning cache:/, '/ro', 'EROFS')],
     [{ clock: { seconds: 4, aheadMs: -250.4, isSynchronised: null } }, naming(/^warning clock:/, '-250 ms', '4 s')],
     [{ clock: { seconds: 4, aheadMs: 0, isSynchronised: false } }, naming(/^warning clock:/, 'NTP')],
     [{ zeromq: { version: '4.3.4', hasCurve: false } }, naming(/^warning zeromq:/, '4.3.4', 'CURVE')],
@@ -66,9 +66,9 @@ describe('what a machine says of itself', () => {
   });
 
   it('asks for a place and room for TensorFlow only where it is not there yet', () => {
-    const readOnly = { ...well, cache: { path: '/ro', freeBytes: 1e9, obstacle: 'EROFS' } };
+    const readOnly = { ...well, cache: { path: '/ro', freeBytes: 1e9, writeError: 'EROFS' } };
     expect(lines(readOnly, false)).toEqual([naming(/^error cache:/, '/ro', 'EROFS')]);
-    const full = { ...well, cache: { path: '/c', freeBytes: 0.5e9, obstacle: null } };
+    const full = { ...well, cache: { path: '/c', freeBytes: 0.5e9, writeError: null } };
     expect(lines(full, true)).toEqual([]);
     expect(lines(full, false)).toEqual([naming(/^error cache:/, '500 MB', '/c', '1.3 GB')]);
   });

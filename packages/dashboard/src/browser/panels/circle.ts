@@ -1,9 +1,9 @@
 import type { Boundary, PairDensity } from '../../feed/messages.ts';
 import type { Colours } from '../colours.ts';
 import { byId, element, setAttribute, setText } from '../element.ts';
-import { drawnInSight } from '../in-sight.ts';
+import { drawWhenVisible } from '../draw-when-visible.ts';
 import type { PageState } from '../page-state.ts';
-import { minus, score, whole } from '../words.ts';
+import { minus, score, integer } from '../format.ts';
 import { canvasIn } from './canvas.ts';
 import { withAlpha } from './curve.ts';
 
@@ -50,7 +50,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   const showSelectedFrame = (): void => {
     const next = frameShown();
     if (next === undefined || next === shown) return;
-    setText(to, `step ${whole(next.step)}`);
+    setText(to, `step ${integer(next.step)}`);
     setAttribute(range, 'aria-valuetext', `step ${next.step}`);
     if (shown !== null && !reducedMotion.matches) {
       paintDensity(before, shown, colours);
@@ -82,7 +82,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
     drawLabels(context, colours, x, y, minimum);
     drawTarget(context, colours, x(0), y(1));
   };
-  const redraw = drawnInSight(picture, () => {
+  const redraw = drawWhenVisible(picture, () => {
     showSelectedFrame();
     draw();
   });
@@ -97,7 +97,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       if (!hasFrames) return;
       range.max = String(frames.length - 1);
       if (isAtEnd) range.value = range.max;
-      setText(from, `step ${whole(frames[0]?.step ?? 0)}`);
+      setText(from, `step ${integer(frames[0]?.step ?? 0)}`);
       const [positives, negatives] = [steps.column('meanPositive'), steps.column('meanNegative')];
       const stride = Math.max(1, Math.floor(positives.length / 160));
       path = positives.flatMap((positive, index) =>

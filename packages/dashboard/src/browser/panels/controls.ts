@@ -91,7 +91,7 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
         input.focus();
         return;
       }
-      if (needsToken) token.keep(input.value.trim());
+      if (needsToken) token.set(input.value.trim());
       yes.disabled = true;
       void send(question);
     });
@@ -112,7 +112,7 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
       // `text` already says that the coordinator does not answer.
     }
     if (status === 401) {
-      token.keep(null);
+      token.set(null);
       ask(question, NOT_THE_TOKEN);
     } else if (status === 200) {
       dialog.close();
@@ -153,7 +153,7 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
       form.addEventListener('submit', (event) => {
         event.preventDefault();
         if (input.value.trim() === '') return;
-        token.keep(input.value.trim());
+        token.set(input.value.trim());
         isLocked = false;
         dialog.close();
         onToken();

@@ -2,8 +2,8 @@ import uPlot from 'uplot';
 import type { Marker } from '../../feed/messages.ts';
 import type { Colours } from '../colours.ts';
 import { element, setText } from '../element.ts';
-import { drawnInSight } from '../in-sight.ts';
-import { whole } from '../words.ts';
+import { drawWhenVisible } from '../draw-when-visible.ts';
+import { integer } from '../format.ts';
 
 export interface CurveOptions {
   readonly title: string;
@@ -72,7 +72,7 @@ export function curve(options: CurveOptions): Curve {
     const isAtCursor = plot?.cursor.idx !== null && plot?.cursor.idx !== undefined;
     setText(value, isAtCursor ? format(data.values[index] ?? NaN) : format(now));
     const step = data.steps[index];
-    setText(at, isAtCursor && step !== undefined ? `step ${whole(step)}${markerAt(step)}` : '');
+    setText(at, isAtCursor && step !== undefined ? `step ${integer(step)}${markerAt(step)}` : '');
   };
   const markerAt = (step: number): string => {
     const reach = (data.steps.at(-1) ?? 0) / 100;
@@ -117,7 +117,7 @@ export function curve(options: CurveOptions): Curve {
             grid: { show: false },
             size: 26,
             space: 70,
-            values: (_u, ticks) => ticks.map((tick) => whole(tick)),
+            values: (_u, ticks) => ticks.map((tick) => integer(tick)),
           },
           { ...axis, size: 46, space: 34, values: (_u, ticks) => ticks.map((tick) => shortTick(tick)) },
         ],
@@ -213,7 +213,7 @@ export function curve(options: CurveOptions): Curve {
     readout();
     say(`${title}: ${format(data.values[index] ?? NaN)} at step ${data.steps[index]}`);
   });
-  const draw = drawnInSight(container, () => {
+  const draw = drawWhenVisible(container, () => {
     data = copied(latest);
     if (plot === null) plot = make();
     else plot.setData(columnsOf(data, hasBand));
@@ -229,7 +229,7 @@ export function curve(options: CurveOptions): Curve {
       if (plot === null || !looksUnchanged(plot, next)) {
         container.setAttribute(
           'aria-label',
-          `${title} over ${whole(next.steps.at(-1) ?? 0)} steps: first ${format(next.values[0] ?? NaN)}, now ${format(now)}. Arrow keys read other steps.`,
+          `${title} over ${integer(next.steps.at(-1) ?? 0)} steps: first ${format(next.values[0] ?? NaN)}, now ${format(now)}. Arrow keys read other steps.`,
         );
         draw();
       }

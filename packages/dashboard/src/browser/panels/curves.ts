@@ -1,7 +1,7 @@
 import type { Colours } from '../colours.ts';
 import { byId } from '../element.ts';
 import type { PageState } from '../page-state.ts';
-import { figure, score } from '../words.ts';
+import { figure, score } from '../format.ts';
 import { type Curve, type CurveData, curve } from './curve.ts';
 
 /** Shows the loss, validation Recall@1, throughput and learning rate over steps. */

@@ -1,7 +1,7 @@
 import type { RunEvent } from '../../feed/messages.ts';
 import { byId, element } from '../element.ts';
 import type { PageState } from '../page-state.ts';
-import { clock } from '../words.ts';
+import { clock } from '../format.ts';
 
 const SIGNS: Readonly<Record<RunEvent['kind'], readonly [sign: string, name: string]>> = {
   good: ['✓', 'Good'],

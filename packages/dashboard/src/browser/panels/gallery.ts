@@ -1,7 +1,7 @@
 import type { GalleryFacts } from '../../feed/messages.ts';
 import { byId, element, setText } from '../element.ts';
 import type { PageState } from '../page-state.ts';
-import { whole } from '../words.ts';
+import { integer } from '../format.ts';
 
 /** Shows held-out query images with their nearest neighbors, each marked as a correct or wrong match. */
 export function gallery(load: (path: string) => Promise<Blob>): (page: PageState) => void {
@@ -26,7 +26,7 @@ export function gallery(load: (path: string) => Promise<Blob>): (page: PageState
         const right = all.filter(({ isRight }) => isRight).length;
         setText(
           caption,
-          `After step ${whole(retrievals.step)}, ` +
+          `After step ${integer(retrievals.step)}, ` +
             `the nearest neighbour is right for ${right} of these ${all.length} queries. ` +
             'Each query is followed by its five nearest neighbours.',
         );

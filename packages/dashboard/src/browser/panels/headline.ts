@@ -1,7 +1,7 @@
 import type { LiveState, RunStatus, WorkerState } from '../../feed/messages.ts';
 import { byId, element, setAttribute, setText } from '../element.ts';
 import { isOver, type PageState } from '../page-state.ts';
-import { duration, figure, plural, score, whole } from '../words.ts';
+import { duration, figure, plural, score, integer } from '../format.ts';
 
 const PHASES: Readonly<Record<RunStatus['phase'], string>> = {
   waiting: 'waiting for workers',
@@ -61,19 +61,19 @@ export function headline(): (page: PageState) => void {
       progressText,
       run === null
         ? ''
-        : `step ${whole(status.steps)} of ${whole(total)} · epoch ${status.epoch.toFixed(1)} of ${Number(epochs.toFixed(1))} · generation ${status.generation}`,
+        : `step ${integer(status.steps)} of ${integer(total)} · epoch ${status.epoch.toFixed(1)} of ${Number(epochs.toFixed(1))} · generation ${status.generation}`,
     );
     const last = (column: 'loss' | 'learningRate' | 'imagesPerSecond'): number => steps.column(column).at(-1) ?? NaN;
     show('Loss', figure(last('loss')), run === null ? '' : lossNote(steps.column('loss')));
     const recall = live.scores.columns.recallAt1.at(-1) ?? NaN;
     show('Recall@1', score(recall), live.rawPixels === null ? 'validation' : `raw pixels ${score(live.rawPixels)}`);
-    show('Images per second', figure(last('imagesPerSecond')), run === null ? '' : `${whole(run.images)} per step`);
+    show('Images per second', figure(last('imagesPerSecond')), run === null ? '' : `${integer(run.images)} per step`);
     show('Learning rate', figure(last('learningRate')));
     const numOf = (state: WorkerState): number => live.workers.filter((worker) => worker.state === state).length;
     const lost = numOf('lost');
     // After the run has ended the workers exit one by one, so their count means nothing.
     if (isOver(status.phase)) show('Workers', '–', 'all have left');
-    else show('Workers', whole(numOf('training')), lost > 0 ? `${plural(lost, 'worker')} lost` : 'training');
+    else show('Workers', integer(numOf('training')), lost > 0 ? `${plural(lost, 'worker')} lost` : 'training');
     show('Time left', timeLeft(status, total), checkpointNote(status));
   };
 }
@@ -96,5 +96,5 @@ function lossNote(losses: readonly number[]): string {
 }
 
 function checkpointNote({ lastCheckpointStep }: RunStatus): string {
-  return lastCheckpointStep === null ? 'no checkpoint yet' : `checkpoint at step ${whole(lastCheckpointStep)}`;
+  return lastCheckpointStep === null ? 'no checkpoint yet' : `checkpoint at step ${integer(lastCheckpointStep)}`;
 }

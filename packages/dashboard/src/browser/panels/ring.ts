@@ -1,7 +1,7 @@
 import type { EdgeFacts, WorkerFacts, WorkerState } from '../../feed/messages.ts';
 import { byId, element, setAttribute, setText, shape } from '../element.ts';
 import type { PageState } from '../page-state.ts';
-import { bytes, percent, plural } from '../words.ts';
+import { bytes, percent, plural } from '../format.ts';
 
 const SIZE = 320;
 const MIDDLE = SIZE / 2;

@@ -2,9 +2,9 @@ import type { StepTimelineFacts, TimelineSpan } from '../../feed/messages.ts';
 import { phaseWords } from '../../feed/phase-words.ts';
 import type { Colours } from '../colours.ts';
 import { byId, element, setText } from '../element.ts';
-import { drawnInSight } from '../in-sight.ts';
+import { drawWhenVisible } from '../draw-when-visible.ts';
 import type { PageState } from '../page-state.ts';
-import { milliseconds, THIN, whole } from '../words.ts';
+import { milliseconds, THIN, integer } from '../format.ts';
 import { canvasIn } from './canvas.ts';
 
 const KINDS: readonly (readonly [kind: TimelineSpan['kind'], name: string])[] = [
@@ -109,7 +109,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     const worst = shownStep.rows.reduce((largest, { uncertaintyMs }) => Math.max(largest, uncertaintyMs), 0);
     setText(
       caption,
-      `Step ${whole(shownStep.step)}, ${milliseconds(shownStep.lengthMs)}, all workers on one clock (± ${milliseconds(worst)})${hoverText()}`,
+      `Step ${integer(shownStep.step)}, ${milliseconds(shownStep.lengthMs)}, all workers on one clock (± ${milliseconds(worst)})${hoverText()}`,
     );
   };
   picture.addEventListener('pointermove', ({ offsetX: x, offsetY: y }) => {
@@ -120,7 +120,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     pointer = null;
     updateCaption();
   });
-  const redraw = drawnInSight(picture, draw);
+  const redraw = drawWhenVisible(picture, draw);
   return {
     show({ live }) {
       shownStep = live?.timeline ?? null;

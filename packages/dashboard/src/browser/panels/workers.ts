@@ -2,7 +2,7 @@ import type { WorkerFacts, WorkerState } from '../../feed/messages.ts';
 import { phaseWords } from '../../feed/phase-words.ts';
 import { byId, element, setAttribute, setText } from '../element.ts';
 import type { PageState } from '../page-state.ts';
-import { bytes, whole } from '../words.ts';
+import { bytes, integer } from '../format.ts';
 
 const HEADS = ['Rank', 'State', 'Step', 'Activity', 'Memory', 'Device', 'Process', ''];
 
@@ -123,7 +123,7 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
       count,
       latest.length === 0
         ? 'No worker has joined yet.'
-        : [...byState].map(([state, number]) => `${whole(number)} ${STATES[state]}`).join(' · '),
+        : [...byState].map(([state, number]) => `${integer(number)} ${STATES[state]}`).join(' · '),
     );
   };
 }
@@ -141,7 +141,7 @@ function textsOf({ rank, state, step, phase, shareDone, memoryBytes, device, hos
   return [
     rank < 0 ? '–' : String(rank),
     STATES[state],
-    whole(step),
+    integer(step),
     state === 'lost' ? '–' : `${phaseWords(phase)}${shareDone > 0 ? ` ${Math.round(100 * shareDone)} %` : ''}`,
     bytes(memoryBytes),
     device === '' ? '–' : device,

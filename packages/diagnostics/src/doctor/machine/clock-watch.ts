@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 
 /** The drift of the wall clock against the monotonic clock, which cannot be set. */
-export interface ClockFacts {
+export interface ClockDrift {
   readonly seconds: number;
   /** How far the wall clock gained during those seconds. */
   readonly aheadMs: number;
@@ -10,7 +10,7 @@ export interface ClockFacts {
 }
 
 /** Starts to measure the drift. The returned function reads the result. */
-export function watchClock(): () => ClockFacts {
+export function watchClock(): () => ClockDrift {
   const begin = { wallMs: Date.now(), monotonicMs: performance.now() };
   return () => {
     const elapsedMs = performance.now() - begin.monotonicMs;

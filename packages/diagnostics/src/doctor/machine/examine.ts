@@ -8,7 +8,7 @@ import { startEcho } from '../network/echo.ts';
 import type { HostCard } from '../network/messages.ts';
 import { type Attempt, tryEdge } from '../network/try-edge.ts';
 import { watchClock } from './clock-watch.ts';
-import { machineFacts } from './facts.ts';
+import { machineInfo } from './machine-info.ts';
 import { sizeOf } from './folder.ts';
 import { gpuFacts } from './gpu-facts.ts';
 import { gpuFindings } from './gpu-findings.ts';
@@ -41,7 +41,7 @@ export async function examineMachine(environment: NodeJS.ProcessEnv, runs: strin
   // These run one at a time, so that neither slows the other's measurement.
   const memory = await probeMemory();
   const loopback = await loopbackFinding();
-  const info = machineFacts({ cache: cacheFolder(environment), runs, clock: readClock() });
+  const info = machineInfo({ cache: cacheFolder(environment), runs, clock: readClock() });
   const [found] = tensorflow.flatMap(({ probed }) => ('found' in probed ? probed.found : []));
   const version = found?.version ?? null;
   const findings = [

@@ -2,22 +2,22 @@ import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /** The free space and writability of a folder, which need not exist yet. */
-export interface FolderFacts {
+export interface FolderInfo {
   readonly path: string;
   readonly freeBytes: number | null;
   /** The error of a test write, or null if it succeeded. */
-  readonly obstacle: string | null;
+  readonly writeError: string | null;
 }
 
 /** Tests the folder, or its nearest existing ancestor, which is on the same file system. */
-export function folderFacts(path: string): FolderFacts {
+export function folderInfo(path: string): FolderInfo {
   let existing = path;
   while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
   try {
     rmSync(mkdtempSync(join(existing, '.circlet-doctor-')), { recursive: true });
-    return { path, freeBytes: freeBytes(existing), obstacle: null };
+    return { path, freeBytes: freeBytes(existing), writeError: null };
   } catch (error) {
-    return { path, freeBytes: freeBytes(existing), obstacle: (error as Error).message };
+    return { path, freeBytes: freeBytes(existing), writeError: (error as Error).message };
   }
 }
 

@@ -1,9 +1,9 @@
 import { formatBytes } from '@circlet/common';
 import { x86HasBf16 } from '@circlet/tensorflow/hardware';
 import { check, type Finding } from '../finding.ts';
-import type { ClockFacts } from './clock-watch.ts';
-import type { MachineFacts } from './facts.ts';
-import type { FolderFacts } from './folder.ts';
+import type { ClockDrift } from './clock-watch.ts';
+import type { MachineInfo } from './machine-info.ts';
+import type { FolderInfo } from './folder.ts';
 
 /** A worker of the quick start needs up to 0.87 GB, and one with IResNet50 at batch 16 needs 2.5 GB. */
 const MIN_MEMORY = 1e9;
@@ -23,7 +23,7 @@ const MAX_LOAD_PER_CORE = 0.5;
 const MAX_DRIFT_MS = 20;
 
 /** Turns a machine's properties into the doctor's findings. The function is pure, so tests can reach every branch. */
-export function machineFindings(info: MachineFacts, isTensorflowInstalled: boolean): Finding[] {
+export function machineFindings(info: MachineInfo, isTensorflowInstalled: boolean): Finding[] {
   return [
     nodeFinding(info),
     processorFinding(info),
@@ -38,7 +38,7 @@ export function machineFindings(info: MachineFacts, isTensorflowInstalled: boole
   ];
 }
 
-function nodeFinding({ node }: MachineFacts): Finding {
+function nodeFinding({ node }: MachineInfo): Finding {
   const [major = 0, minor = 0] = node.slice(1).split('.').map(Number);
   const isKnown = (major === 20 && minor >= 19) || (major === 22 && minor >= 13) || major === 24;
   return isKnown
@@ -46,7 +46,7 @@ function nodeFinding({ node }: MachineFacts): Finding {
     : check('node').warning(`Circlet is not tested with Node ${node}; use 20 (from 20.19), 22 (from 22.13) or 24`);
 }
 
-function processorFinding({ processor, processorFlags, arch, platform }: MachineFacts): Finding {
+function processorFinding({ processor, processorFlags, arch, platform }: MachineInfo): Finding {
   const finding = check('processor');
   if (processorFlags === '') {
     return finding.ok(`${processor}: its instruction sets cannot be read on ${platform}, ${arch}`);
@@ -72,7 +72,7 @@ export function levelOf(processorFlags: string): string {
   return levels.find((flag) => new RegExp(`\\b${flag}\\b`).test(processorFlags)) ?? 'no AVX';
 }
 
-function coresFinding({ cores, limits }: MachineFacts): Finding {
+function coresFinding({ cores, limits }: MachineInfo): Finding {
   const allowed = limits.cores;
   return allowed === null || allowed >= cores
     ? check('cores').ok(`${cores} cores`)
@@ -83,7 +83,7 @@ function coresFinding({ cores, limits }: MachineFacts): Finding {
       );
 }
 
-function loadFinding({ load, cores, limits }: MachineFacts): Finding {
+function loadFinding({ load, cores, limits }: MachineInfo): Finding {
   const usableCores = Math.min(cores, limits.cores ?? cores);
   const text = `load ${round(load)} on ${round(usableCores)} cores`;
   return load <= MAX_LOAD_PER_CORE * usableCores
@@ -93,7 +93,7 @@ function loadFinding({ load, cores, limits }: MachineFacts): Finding {
       );
 }
 
-function memoryFinding({ memoryBytes, availableBytes, limits }: MachineFacts): Finding {
+function memoryFinding({ memoryBytes, availableBytes, limits }: MachineInfo): Finding {
   const finding = check('memory');
   const total = Math.min(memoryBytes, limits.memoryBytes ?? Infinity);
   const limit = total < memoryBytes ? " (this container's limit)" : '';
@@ -108,7 +108,7 @@ function memoryFinding({ memoryBytes, availableBytes, limits }: MachineFacts): F
     : finding.ok(text);
 }
 
-function filesFinding({ openFiles }: MachineFacts): Finding {
+function filesFinding({ openFiles }: MachineInfo): Finding {
   const finding = check('files');
   if (openFiles === null) return finding.ok('the limit of open files is not known on this platform');
   const text = `a process may open ${openFiles === Infinity ? 'any number of' : openFiles} files and sockets`;
@@ -119,7 +119,7 @@ function filesFinding({ openFiles }: MachineFacts): Finding {
     : finding.ok(text);
 }
 
-function cacheFinding({ path, freeBytes, obstacle }: FolderFacts, isTensorflowInstalled: boolean): Finding {
+function cacheFinding({ path, freeBytes, writeError: obstacle }: FolderInfo, isTensorflowInstalled: boolean): Finding {
   const finding = check('cache');
   const remedy = 'or name another folder with XDG_CACHE_HOME';
   if (obstacle !== null) {
@@ -136,7 +136,7 @@ function cacheFinding({ path, freeBytes, obstacle }: FolderFacts, isTensorflowIn
     : finding.ok(text);
 }
 
-function runsFinding({ path, freeBytes, obstacle }: FolderFacts): Finding {
+function runsFinding({ path, freeBytes, writeError: obstacle }: FolderInfo): Finding {
   const finding = check('runs');
   const remedy = 'or name another folder with --runs';
   if (obstacle !== null) return finding.error(`${path} cannot be written (${obstacle}); make it writable, ${remedy}`);
@@ -149,7 +149,7 @@ function runsFinding({ path, freeBytes, obstacle }: FolderFacts): Finding {
       );
 }
 
-function clockFinding({ seconds, aheadMs, isSynchronised }: ClockFacts): Finding {
+function clockFinding({ seconds, aheadMs, isSynchronised }: ClockDrift): Finding {
   const finding = check('clock');
   if (Math.abs(aheadMs) > MAX_DRIFT_MS) {
     return finding.warning(
@@ -165,7 +165,7 @@ function clockFinding({ seconds, aheadMs, isSynchronised }: ClockFacts): Finding
     : finding.ok(`the wall clock runs steadily${isSynchronised === true ? ' and is synchronized by NTP' : ''}`);
 }
 
-function zeromqFinding({ zeromq: { version, hasCurve } }: MachineFacts): Finding {
+function zeromqFinding({ zeromq: { version, hasCurve } }: MachineInfo): Finding {
   return hasCurve
     ? check('zeromq').ok(`ZeroMQ ${version} with CURVE`)
     : check('zeromq').warning(

@@ -1,6 +1,6 @@
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
-import { few } from './few.ts';
+import { listSome } from './list-some.ts';
 import type { Attempt, Edge, Obstacle } from './try-edge.ts';
 
 const reach = check('reachability');
@@ -27,12 +27,12 @@ export function edgeFindings(edges: readonly Edge[], names: readonly string[]): 
   return [
     ...[...silent].map(([from, to]) =>
       reach.error(
-        `${nameOf(from)} stopped answering while it tried to reach ${few(to)}; check that its doctor still runs`,
+        `${nameOf(from)} stopped answering while it tried to reach ${listSome(to)}; check that its doctor still runs`,
       ),
     ),
     ...[...failed].flatMap(([to, failures]) =>
       [...grouped(failures.map(({ from, failure }) => [failure, from]))].map(([failure, from]) =>
-        FINDINGS[failure](few(from), nameOf(to)),
+        FINDINGS[failure](listSome(from), nameOf(to)),
       ),
     ),
   ];

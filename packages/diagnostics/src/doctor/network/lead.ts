@@ -7,7 +7,7 @@ import { type OwnAddress, ownAddress } from './address.ts';
 import { startEcho } from './echo.ts';
 import { decodeMessage, type DoctorMessage, encodeMessage, type HostCard } from './messages.ts';
 import { networkFindings } from './network-findings.ts';
-import { type Guest, guestOf, type Place } from './place.ts';
+import { type Guest, guestOf, type Host } from './host.ts';
 import { roundsOf } from './rounds.ts';
 import { type Edge, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
@@ -45,7 +45,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   const { host, port } = hostAndPort(socket.lastEndpoint ?? bind);
   using echo = await startEcho(host, () => Date.now());
   const shown = hostForOthers(host);
-  const self: Place = {
+  const self: Host = {
     card: { ...card, ...ownAddress(shown), isGiven: true },
     // If this host listens on all addresses, each guest reaches it by the name that the guest has already used.
     echoFor: ({ dialled }) => tcpAddress(shown === host ? host : dialled, echo.port),
@@ -91,7 +91,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     await within(all, patienceMs, undefined);
     // Sorting makes the output independent of the order of arrival.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));
-    const hosts: Place[] = [self, ...inOrder];
+    const hosts: Host[] = [self, ...inOrder];
     const findings = networkFindings(
       hosts.map((member) => member.card),
       await tryAll(hosts),
@@ -108,10 +108,10 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
 }
 
 /** Tests both directions of every pair of hosts. Pairs without a common host run at the same time. */
-async function tryAll(hosts: readonly Place[]): Promise<Edge[]> {
+async function tryAll(hosts: readonly Host[]): Promise<Edge[]> {
   const edges: Edge[] = [];
   const tryOne = async (from: number, to: number): Promise<void> => {
-    const [source, target] = [hosts[from] as Place, hosts[to] as Place];
+    const [source, target] = [hosts[from] as Host, hosts[to] as Host];
     edges.push({ from, to, attempt: await source.try(target.echoFor(source)) });
   };
   for (const pairs of roundsOf(hosts.length)) {

@@ -1,7 +1,7 @@
 import { commandLine, formatBytes } from '@circlet/common';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
-import { few } from './few.ts';
+import { listSome } from './list-some.ts';
 import type { Edge, Measured } from './try-edge.ts';
 
 /** A longer round trip noticeably delays the all-reduce of a step's last bucket. */
@@ -64,7 +64,7 @@ function groupBySource(
   edges: readonly MeasuredEdge[],
 ): { readonly way: string; readonly those: readonly MeasuredEdge[] }[] {
   return [...grouped(edges.map((edge) => [edge.source, edge]))].map(([source, those]) => ({
-    way: `${source} to ${few(those.map(({ target }) => target))}`,
+    way: `${source} to ${listSome(those.map(({ target }) => target))}`,
     those,
   }));
 }
@@ -75,7 +75,7 @@ function skewFindings(measured: readonly MeasuredEdge[]): Finding[] {
   if (off.length === 0) return [check('clock').ok(`wall clocks agree within ${milliseconds(maxOffsetMs)}`)];
   return [...grouped(off.map((edge) => [edge.target, edge]))].map(([ahead, those]) => {
     const { aheadMs, uncertaintyMs } = those.reduce((a, b) => (b.aheadMs > a.aheadMs ? b : a));
-    const behind = few(those.map(({ source }) => source));
+    const behind = listSome(those.map(({ source }) => source));
     return check('clock').warning(
       `the clock of ${ahead} is ${milliseconds(aheadMs)} ± ${milliseconds(uncertaintyMs)} ahead of that of ${behind}, ` +
         'so their logs will not line up; synchronize both with NTP',

@@ -2,7 +2,7 @@ import { commandLine, isVirtual } from '@circlet/common';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import { edgeFindings } from './edge-findings.ts';
-import { few } from './few.ts';
+import { listSome } from './list-some.ts';
 import { measuredFindings } from './measured-findings.ts';
 import type { HostCard } from './messages.ts';
 import type { Edge } from './try-edge.ts';
@@ -35,16 +35,16 @@ function attendanceFinding(names: readonly string[], numExpected: number): Findi
   const hosts = check('hosts');
   return names.length < numExpected
     ? hosts.error(
-        `only ${names.length} of ${numExpected} hosts joined: ${few(names)}; ` +
+        `only ${names.length} of ${numExpected} hosts joined: ${listSome(names)}; ` +
           'start the doctor with --peer on the others, within --patience',
       )
-    : hosts.ok(`all ${numExpected} hosts joined: ${few(names)}`);
+    : hosts.ok(`all ${numExpected} hosts joined: ${listSome(names)}`);
 }
 
 function addressFinding({ address, interfaceName, virtual, isGiven }: HostCard, name: string): Finding {
   const addresses = check('address');
   const how = isGiven ? 'as given on the command line' : 'following its route to the first host';
-  const others = virtual.length === 0 ? '' : `, not ${few(virtual)}`;
+  const others = virtual.length === 0 ? '' : `, not ${listSome(virtual)}`;
   return isVirtual(interfaceName)
     ? addresses.warning(
         `${name} uses ${interfaceName}, ` +
@@ -60,7 +60,9 @@ function versionFindings(cards: readonly HostCard[], names: readonly string[]): 
   const versions = check('versions');
   const describeDifference = (what: string, value: (card: HostCard) => string | null): string | null => {
     const groups = groupsOf(cards, names, value);
-    return groups.size < 2 ? null : [...groups].map(([version, of]) => `${what}${version} on ${few(of)}`).join('; ');
+    return groups.size < 2
+      ? null
+      : [...groups].map(([version, of]) => `${what}${version} on ${listSome(of)}`).join('; ');
   };
   const circlet = describeDifference('circlet ', (card) => card.circlet);
   const tensorflow = describeDifference('TensorFlow ', (card) => card.tensorflow);
@@ -125,8 +127,8 @@ function sharedGpuFindings(cards: readonly HostCard[], names: readonly string[])
   );
   const shared = [...owners].filter(([, of]) => of.length > 1);
   if (shared.length === 0) return [];
-  const who = few([...new Set(shared.flatMap(([, of]) => of))]);
-  const what = `${shared.length === 1 ? 'one GPU' : `${shared.length} GPUs`} (${few(shared.map(([uuid]) => uuid))})`;
+  const who = listSome([...new Set(shared.flatMap(([, of]) => of))]);
+  const what = `${shared.length === 1 ? 'one GPU' : `${shared.length} GPUs`} (${listSome(shared.map(([uuid]) => uuid))})`;
   return [
     check('gpu').error(
       `${who} share ${what}, and so would their workers; give each container GPUs of its own, or set CUDA_VISIBLE_DEVICES so that none is named twice`,
@@ -137,7 +139,7 @@ function sharedGpuFindings(cards: readonly HostCard[], names: readonly string[])
 function mtuFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
   const groups = groupsOf(cards, names, ({ mtu }) => (mtu === null ? null : String(mtu)));
   if (groups.size < 2) return [];
-  const text = [...groups].map(([mtu, of]) => `${mtu} on ${few(of)}`).join('; ');
+  const text = [...groups].map(([mtu, of]) => `${mtu} on ${listSome(of)}`).join('; ');
   return [
     check('mtu').warning(
       `the MTUs differ: ${text}; set the same on all hosts, or large frames may get lost on some path`,

@@ -7,16 +7,16 @@ import { within } from './within.ts';
 const TRY_MS = 30_000;
 
 /** A host in the network checks, as the leader sees it: the leader's own, or a guest. */
-export interface Place {
+export interface Host {
   readonly card: HostCard;
   /** Returns the address at which the host `from` reaches this host's echo server. */
-  echoFor(from: Place): string;
+  echoFor(from: Host): string;
   try(address: string): Promise<Attempt | null>;
   /** The name by which this host reached the leader. It is empty for the leader itself. */
   readonly dialled: string;
 }
 
-export interface Guest extends Place {
+export interface Guest extends Host {
   readonly id: string;
   tried(attempt: Attempt): void;
   /** Records that the guest has acknowledged the findings. */

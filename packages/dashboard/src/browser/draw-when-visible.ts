@@ -2,7 +2,7 @@
 const VIEWPORT_MARGIN = '200px';
 
 /** Wraps a draw function so that it runs at once if the element is visible, and otherwise when it scrolls into view. */
-export function drawnInSight(root: Element, draw: () => void): () => void {
+export function drawWhenVisible(root: Element, draw: () => void): () => void {
   /** The element counts as visible until the observer first reports. */
   let isVisible = true;
   let isStale = false;

@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { type CgroupLimits, cgroupLimits, processorFlags } from '@circlet/tensorflow/hardware';
 import { capability, version } from 'zeromq';
-import type { ClockFacts } from './clock-watch.ts';
-import { type FolderFacts, folderFacts } from './folder.ts';
+import type { ClockDrift } from './clock-watch.ts';
+import { type FolderInfo, folderInfo } from './folder.ts';
 
 /**
  * The properties of this machine that can be read without running a test. A value is null if the system does not report
  * it.
  */
-export interface MachineFacts {
+export interface MachineInfo {
   readonly node: string;
   readonly platform: NodeJS.Platform;
   readonly arch: string;
@@ -24,19 +24,19 @@ export interface MachineFacts {
   /** The memory that a new process could allocate. */
   readonly availableBytes: number;
   readonly openFiles: number | null;
-  readonly cache: FolderFacts;
-  readonly runs: FolderFacts;
+  readonly cache: FolderInfo;
+  readonly runs: FolderInfo;
   readonly zeromq: { readonly version: string; readonly hasCurve: boolean };
-  readonly clock: ClockFacts;
+  readonly clock: ClockDrift;
 }
 
-export interface MachineFactsOptions {
+export interface MachineInfoOptions {
   readonly cache: string;
   readonly runs: string;
-  readonly clock: ClockFacts;
+  readonly clock: ClockDrift;
 }
 
-export function machineFacts({ cache, runs, clock }: MachineFactsOptions): MachineFacts {
+export function machineInfo({ cache, runs, clock }: MachineInfoOptions): MachineInfo {
   return {
     node: process.version,
     platform: process.platform,
@@ -49,8 +49,8 @@ export function machineFacts({ cache, runs, clock }: MachineFactsOptions): Machi
     memoryBytes: totalmem(),
     availableBytes: process.availableMemory(),
     openFiles: openFiles(),
-    cache: folderFacts(cache),
-    runs: folderFacts(runs),
+    cache: folderInfo(cache),
+    runs: folderInfo(runs),
     zeromq: { version, hasCurve: capability.curve === true },
     clock,
   };

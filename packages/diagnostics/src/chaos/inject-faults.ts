@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LaunchedRun } from './launched-run.ts';
-import { performFault, type Scene } from './perform-fault.ts';
+import { performFault, type FaultTarget } from './perform-fault.ts';
 import type { PlannedFault } from './plan-faults.ts';
 import { breaksGeneration, type Recovery, watchRecovery } from './recovery.ts';
 
@@ -19,9 +19,9 @@ export interface FaultOutcome extends Recovery {
     | { readonly kind: 'not reached' };
 }
 
-export interface ConductOptions {
+export interface InjectionOptions {
   readonly run: LaunchedRun;
-  readonly scene: Scene;
+  readonly scene: FaultTarget;
   readonly plan: readonly PlannedFault[];
   readonly workers: number;
   /** A run that has not recovered after this time counts as stuck. */
@@ -36,7 +36,7 @@ const NO_RECOVERY: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null 
  * Injects the planned faults into a running training, each at its step, and returns their outcomes. It ends with the
  * run at the latest.
  */
-export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> {
+export async function injectFaults(options: InjectionOptions): Promise<FaultOutcome[]> {
   const { run, plan, scene, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
   const groupFaults: Promise<FaultOutcome>[] = [];
@@ -78,7 +78,7 @@ export async function conduct(options: ConductOptions): Promise<FaultOutcome[]> 
 }
 
 async function injectAndWatch(
-  { run, scene, workers, patienceMs }: ConductOptions,
+  { run, scene, workers, patienceMs }: InjectionOptions,
   planned: PlannedFault,
   performed: () => void,
 ): Promise<FaultOutcome> {

@@ -4,7 +4,7 @@
 export const THIN = '\u202f';
 
 /** Formats an integer as `1 234 567`. */
-export function whole(value: number): string {
+export function integer(value: number): string {
   return Math.round(value)
     .toString()
     .replaceAll(/\B(?=(\d{3})+$)/g, THIN);
@@ -14,7 +14,7 @@ export function whole(value: number): string {
 export function figure(value: number): string {
   if (!Number.isFinite(value)) return '–';
   const size = Math.abs(value);
-  if (size >= 1_000) return whole(value);
+  if (size >= 1_000) return integer(value);
   if (size >= 100) return value.toFixed(0);
   if (size >= 10) return value.toFixed(1);
   if (size >= 1) return value.toFixed(2);
@@ -64,5 +64,5 @@ export function clock(ms: number): string {
 }
 
 export function plural(count: number, noun: string): string {
-  return `${whole(count)} ${noun}${count === 1 ? '' : 's'}`;
+  return `${integer(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
