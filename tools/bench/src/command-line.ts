@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-/** Every problem of a command line, in one message. */
+/** An error that lists every problem of a benchmark's command line. */
 export class BenchUsageError extends Error {
   constructor(problems: readonly string[], usage: string) {
     super(`${problems.join('; ')}\n\n${usage}`);
@@ -8,24 +8,25 @@ export class BenchUsageError extends Error {
   }
 }
 
-/** What was typed. Problems are collected, so that one message can name them all. */
+/** The parsed flags of a benchmark. Problems are collected, so that one message can list them all. */
 export interface Flags {
   readonly problems: string[];
   text(name: string): string | undefined;
   isSet(name: string): boolean;
-  /** A whole number of at least 1. */
+  /** Returns a flag's value as an integer of at least 1. */
   count(name: string, fallback: number): number;
-  /** Whole numbers with commas between them. @param least default 1 */
+  /** Returns a flag's comma-separated integers, each at least `least` (by default 1). */
   counts(name: string, fallback: readonly number[], least?: number): readonly number[];
-  /** @throws BenchUsageError where there are problems */
+  /** Throws a BenchUsageError if any problem was collected. */
   mustBeRight(): void;
 }
 
 /**
- * Null where help was asked for.
- * @param texts flags with a value
- * @param switches flags without
- * @throws BenchUsageError for flags that nobody knows
+ * Parses a benchmark's command line, or returns null for `--help`.
+ *
+ * @param texts - The flags that take a value.
+ * @param switches - The flags that take none.
+ * @throws BenchUsageError for an unknown flag.
  */
 export function readFlags(
   args: readonly string[],
@@ -76,7 +77,7 @@ export function readFlags(
   };
 }
 
-/** Parses, runs, and turns failures into messages and exit codes: 2 for a wrong command line, 1 for all else. */
+/** Parses the command line and runs a benchmark. It exits with 2 for a usage error and with 1 for any other failure. */
 export async function runBench<T>(
   parse: (args: readonly string[]) => T | null,
   usage: string,

@@ -1,16 +1,16 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-/** A process that is told what to do by lines on stdin, answers each with one JSON object, and sleeps in between. */
+/** A child process that takes commands as lines on stdin, answers each with one JSON object, and is idle in between. */
 export interface LineProcess extends AsyncDisposable {
   send(line: string): void;
-  /** The next answer. Rejects with the process's own words where it ends instead. */
+  /** Waits for the next answer. If the process exits instead, it rejects with the process's error output. */
   next(): Promise<Record<string, unknown>>;
-  /** Ends it at once: for one that does not end with its stdin. */
+  /** Kills a process that does not exit when its stdin closes. */
   kill(): void;
 }
 
-/** @param what names the process in errors */
+/** Starts such a process. `what` names it in error messages. */
 export function startLineProcess(
   what: string,
   command: string,
@@ -23,21 +23,21 @@ export function startLineProcess(
   });
   const errors: string[] = [];
   child.stderr.setEncoding('utf8').on('data', (text: string) => errors.push(text));
-  // Whoever writes to a process that has ended learns why from next().
+  // A write to a process that has exited is ignored here, because `next()` reports the cause.
   child.stdin.on('error', () => undefined);
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const failed = new Promise<never>((_, reject) => {
     child.once('error', (error) => reject(new Error(`${command} cannot be started: ${error.message}`)));
     child.once('close', (code) => reject(new Error(`${what} ended with code ${code}: ${errors.join('').trim()}`)));
   });
-  // Only awaited while something is expected of the process; its normal end is not a failure.
+  // The promise is awaited only while an answer is expected, so a normal exit must not be an unhandled rejection.
   failed.catch(() => undefined);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
     send: (line) => void child.stdin.write(`${line}\n`),
     async next() {
       const line = await Promise.race([lines.next(), failed]);
-      // Its output can end a moment before it does.
+      // The output can end just before the process exits.
       if (line.done === true) return failed;
       return JSON.parse(line.value) as Record<string, unknown>;
     },

@@ -6,22 +6,22 @@ import * as tf from '@tensorflow/tfjs-core';
 
 export interface LossStepOptions {
   readonly recipe: Recipe;
-  /** Of embeddings. */
+  /** The dimension of the embeddings. */
   readonly dimension: number;
   readonly numClasses: number;
-  /** By the place in the global batch. */
+  /** Returns the label of a sample by its index in the global batch. */
   readonly labelOf: (sample: number) => number;
 }
 
 export interface LossStep extends AsyncDisposable {
-  /** The mean loss over the global batch. */
+  /** Runs one step and returns the mean loss over the global batch. */
   run(): Promise<number>;
   weightsHash(): Promise<string>;
 }
 
 /**
- * A worker's training step, from the same trainer, with a network that takes no time: each image is an embedding's numbers, which
- * are scaled by one weight each. So what is timed is the loss, the gradient of the embeddings, and what workers tell each other.
+ * Builds a real training step around a trivial network, which scales each input value by one weight. The step thus
+ * times only the loss, its gradient and the collective ops.
  */
 export function lossStep(engine: Engine, options: LossStepOptions, group: Group | null): LossStep {
   const { recipe, dimension, numClasses, labelOf } = options;
@@ -54,7 +54,7 @@ export function lossStep(engine: Engine, options: LossStepOptions, group: Group 
   };
 }
 
-/** A byte without a pattern: Knuth's multiplicative hash of its place. As peers/torch_head.py has it. */
+/** Returns a pseudo-random byte from Knuth's multiplicative hash of the index. peers/torch_head.py does the same. */
 export function pixel(index: number): number {
   return Math.imul(index + 1, 0x9e3779b1) >>> 24;
 }

@@ -2,29 +2,29 @@ import { fileURLToPath } from 'node:url';
 import { startLineProcess } from './line-process.ts';
 import type { LinkedHosts } from './links/linked-hosts.ts';
 
-/** What one of our ranks is told once all are bound, beside the task itself. */
+/** A rank's position in its process group, which it receives with its task once all ranks have bound their sockets. */
 export interface RankPlace {
   readonly rank: number;
-  /** Of every rank. */
+  /** The endpoints of every rank. */
   readonly endpoints: readonly (readonly string[])[];
 }
 
-/** Our ranks, a process each; they sleep between their turns. */
+/** Circlet's ranks in a benchmark, one process each. They are idle between their turns. */
 export interface RankProcesses extends AsyncDisposable {
-  /** What each said when it was ready. */
+  /** Each rank's message when it became ready. */
   readonly ready: readonly Record<string, unknown>[];
-  /** Sends all of them a line; their answers, by rank. */
+  /** Sends a line to all ranks and returns their answers in rank order. */
   ask(line: string): Promise<Record<string, unknown>[]>;
-  /** @throws where two ranks differ in what all have alike */
+  /** Throws if the replicated weights differ between two ranks. */
   mustHaveEqualReplicas(): Promise<void>;
 }
 
 /**
- * Starts a program once for each rank. It prints `{ endpoints }`, is told the task with its place in it, and prints one object when it
- * is ready.
+ * Starts a program once for each rank. It prints `{ endpoints }`, receives the task with its rank, and prints one
+ * object when it is ready.
  *
- * @param program beside the caller: `new URL('./rank.js', import.meta.url)`
- * @param hosts one for each rank; null: all ranks are on this host
+ * @param program - The program's URL, such as `new URL('./rank.js', import.meta.url)`.
+ * @param hosts - A simulated host for each rank, or null to run all on this host.
  * @param environments - Further variables for each rank's process.
  */
 export async function startRanks(

@@ -4,23 +4,23 @@ import { type Engine, locateRuntime, startRuntime, tensorflowEngine } from '@cir
 import type { RankPlace } from './rank-processes.ts';
 import type { RankAccount } from './rank-steps.ts';
 
-/** What one of our ranks does when it is asked to. */
+/** The work that one rank of a benchmark performs on request. */
 export interface RankWork<Account extends RankAccount> extends AsyncDisposable {
-  /** One step, and what there is to say of it beside what is measured around it. */
+  /** Runs one step and returns its report, to which the caller adds time and memory. */
   run(): Promise<Omit<Account, 'seconds' | 'peakBytes'>>;
-  /** Equal on all ranks if what they have alike is. */
+  /** Returns a hash of the replicated weights. */
   weightsHash(): Promise<string>;
 }
 
 interface Told extends RankPlace {
-  /** Inside an op, of this rank. */
+  /** This rank's intra-op threads. */
   readonly threads: number;
 }
 
 /**
- * The program of one of our ranks (the other side is `startRanks`): prints where it is bound, is told the task with its place in it,
- * says when it is ready, then does one step for each line `step` and prints its account, or its hash for `hash`. Ends with its stdin.
- * Its argument is the address of its host where that is not the host of all.
+ * Runs one rank of a benchmark, as the counterpart of `startRanks`. It prints its endpoints, reads its task, and
+ * reports that it is ready. It then answers each line `step` with a step's report and `hash` with its weights' hash,
+ * until stdin closes. Its optional argument is its host's address.
  */
 export async function serveRank<Task extends Told, Account extends RankAccount>(
   job: string,
@@ -50,7 +50,7 @@ export async function serveRank<Task extends Told, Account extends RankAccount>(
   }
 }
 
-/** Peak resident memory of this process. */
+/** Returns the peak resident memory of this process. */
 export function peakBytes(): number {
   return process.resourceUsage().maxRSS * 1024;
 }

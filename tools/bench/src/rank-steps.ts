@@ -1,17 +1,17 @@
-/** What a rank says of one step. */
+/** One rank's report of a step. */
 export interface RankAccount {
   readonly seconds: number;
   readonly loss: number;
-  /** Peak resident memory so far, start included. */
+  /** The peak resident memory so far, including startup. */
   readonly peakBytes: number;
 }
 
-/** Seconds of the slowest rank; null of no ranks. */
+/** Returns the seconds of the slowest rank, or null without ranks. */
 export function slowest(ranks: readonly RankAccount[] | undefined): number | null {
   return ranks === undefined ? null : Math.max(...ranks.map(({ seconds }) => seconds));
 }
 
-/** The most bytes of any rank in any step, in MB; null of no steps. */
+/** Returns the largest memory of any rank in any step in MB, or null without steps. */
 export function mostMegabytes<Account extends RankAccount>(
   steps: readonly (readonly Account[])[],
   bytes: (account: Account) => number = ({ peakBytes }) => peakBytes,
@@ -19,7 +19,7 @@ export function mostMegabytes<Account extends RankAccount>(
   return steps.length === 0 ? null : Math.max(...steps.flat().map(bytes)) / 2 ** 20;
 }
 
-/** @throws where ranks that train together have different losses, or none */
+/** Throws unless all ranks report the same loss. */
 export function mustHaveOneLoss(ranks: readonly RankAccount[]): void {
   if (!ranks.every(({ loss }) => Number.isFinite(loss) && loss === ranks[0]?.loss)) {
     throw new Error(

@@ -1,19 +1,19 @@
-/** One timed pair; without a peer only our own seconds. */
+/** One turn of Circlet and of the peer, which is usually PyTorch. The peer's time is missing if it does not run. */
 export interface Pair {
   readonly seconds: number;
   readonly peerSeconds: number | null;
 }
 
 export interface Summary {
-  /** Medians. */
+  /** The times are medians over the turns. */
   readonly secondsPerStep: number;
   readonly peerSecondsPerStep: number | null;
-  /** The peer's seconds over ours, of the same pair; above 1 we are faster. */
+  /** The peer's time divided by Circlet's in each turn. Above 1, Circlet is faster. */
   readonly ratios: readonly number[];
   readonly geomean: number | null;
 }
 
-/** @param pairs one at least */
+/** Summarizes at least one turn. */
 export function summarise(pairs: readonly Pair[]): Summary {
   const peers = pairs.flatMap(({ peerSeconds }) => (peerSeconds === null ? [] : [peerSeconds]));
   const ratios = pairs.flatMap(({ seconds, peerSeconds }) => (peerSeconds === null ? [] : [peerSeconds / seconds]));
@@ -25,16 +25,16 @@ export function summarise(pairs: readonly Pair[]): Summary {
   };
 }
 
-/** A cell of a table: one side beside the peer. */
+/** Circlet's time beside the peer's, as one cell of a table. */
 export interface BesidePeer {
-  /** Medians over the turns. */
+  /** The times are medians over the turns. */
   readonly seconds: number;
   readonly peerSeconds: number | null;
-  /** Median over the pairs of the peer's seconds over ours. */
+  /** The median over the turns of the peer's time divided by Circlet's. */
   readonly ratio: number | null;
 }
 
-/** @param peerSeconds as many as `seconds`, in the same order, or none */
+/** Summarizes a cell. `peerSeconds` has the same turns as `seconds`, or is empty. */
 export function besidePeer(seconds: readonly number[], peerSeconds: readonly number[]): BesidePeer {
   const hasPeer = peerSeconds.length > 0;
   return {
@@ -44,13 +44,13 @@ export function besidePeer(seconds: readonly number[], peerSeconds: readonly num
   };
 }
 
-/** Null of nothing. */
+/** Returns the geometric mean, or null for no ratios. */
 export function geometricMean(ratios: readonly number[]): number | null {
   if (ratios.length === 0) return null;
   return Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
 }
 
-/** @param values one at least */
+/** Returns the median of at least one value. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   const middle = sorted.length >> 1;
@@ -59,12 +59,12 @@ export function median(values: readonly number[]): number {
     : ((sorted[middle - 1] as number) + (sorted[middle] as number)) / 2;
 }
 
-/** One line of a table: a name, then its numbers. */
+/** Formats a table row with a name and its numbers. */
 export function row(name: string | number, numbers: readonly (number | null)[]): string {
   return `${String(name).padEnd(16)}${columns(numbers)}`;
 }
 
-/** Numbers in columns of ten; what is missing is a dash. */
+/** Formats numbers in columns of ten characters, with a dash for a missing one. */
 export function columns(numbers: readonly (number | null)[], digits: number = 3): string {
   return numbers.map((value) => (value === null ? '–' : value.toFixed(digits)).padStart(10)).join('');
 }

@@ -1,28 +1,28 @@
-/** What is asked of a campaign. */
+/** The options of a campaign, which is a long, seeded search for failures. */
 export interface CampaignOptions {
-  /** Share of the full size: 1 is what docs/benchmarks.md has, a test takes a slice. */
+  /** The fraction of the full campaign to run. Tests use a small one. */
   readonly size: number;
   readonly seed: number;
-  /** Some of what the campaign is made of, by name: parsers. Absent: all. */
+  /** The names of the parts to run, such as single parsers. The default is all. */
   readonly parts?: readonly string[] | undefined;
-  /** Where inputs go that something fails on; made when the first one does. */
+  /** The folder for failing inputs, which is created on the first failure. */
   readonly found: string;
   readonly say: (line: string) => void;
 }
 
 export interface CampaignResult {
-  /** Nothing failed. */
+  /** Whether the campaign found no failure. */
   readonly isGood: boolean;
-  /** Markdown: what was tried, in figures. */
+  /** A Markdown report of what was tried. */
   readonly report: string;
 }
 
-/** A long trial of what must not fail. Deterministic: size and seed decide what is tried. */
+/** A long search for failures. Its size and seed determine everything that it tries. */
 export interface Campaign {
   readonly name: string;
-  /** One sentence for --help. */
+  /** One sentence for `--help`. */
   readonly about: string;
   run(options: CampaignOptions): Promise<CampaignResult>;
-  /** Tries one input again that an earlier campaign has kept; null where the file is none of this campaign's. */
+  /** Runs a saved failing input again. Returns null if the file belongs to another campaign. */
   replay(path: string): Promise<CampaignResult | null>;
 }

@@ -4,5 +4,5 @@ import { endurance } from './chaos/endurance.ts';
 import { fuzz } from './fuzz/fuzz.ts';
 import { simulation } from './simulation/simulation.ts';
 
-/** In the order in which they run. */
+/** The campaigns run in this order. */
 export const CAMPAIGNS: readonly Campaign[] = [fuzz, simulation, chaos, endurance];

@@ -2,21 +2,21 @@ import { readFileSync } from 'node:fs';
 import { type Profiler, Session } from 'node:inspector';
 import { fileURLToPath } from 'node:url';
 
-/** How much of a parser's built files was executed. */
+/** The code coverage of some built files. */
 export interface Coverage {
   readonly lines: number;
   readonly coveredLines: number;
-  /** Functions and the blocks in them that V8 tells apart. */
+  /** The number of functions and blocks that V8 counts separately. */
   readonly branches: number;
   readonly coveredBranches: number;
 }
 
 export interface CoverageWatch {
-  /** Of the files whose path ends with one of these. */
+  /** Returns the coverage of the files whose paths end with one of `sources`. */
   take(sources: readonly string[]): Coverage;
 }
 
-/** V8's own coverage of this process, of modules that are loaded from now on. */
+/** Starts V8's precise coverage, which applies to the modules that this process loads afterwards. */
 export function watchCoverage(): CoverageWatch {
   const session = new Session();
   session.connect();
@@ -39,7 +39,7 @@ export function watchCoverage(): CoverageWatch {
 function coverageOf({ url, functions }: Profiler.ScriptCoverage): Coverage {
   const text = readFileSync(fileURLToPath(url), 'utf8');
   const ranges = functions.flatMap((own) => own.ranges);
-  // Within each other or apart: the smallest around a place is the one that counts.
+  // V8's ranges are nested or disjoint, so the smallest one around an offset has its count.
   const countAt = (offset: number): number =>
     ranges
       .filter(({ startOffset, endOffset }) => startOffset <= offset && offset < endOffset)
@@ -63,7 +63,7 @@ function coverageOf({ url, functions }: Profiler.ScriptCoverage): Coverage {
   };
 }
 
-/** Where the code of each line begins; lines of comment and of brackets alone have none. */
+/** Returns the offset of each line of code, without lines that have only comments or brackets. */
 function codeLines(text: string): number[] {
   const offsets: number[] = [];
   let offset = 0;

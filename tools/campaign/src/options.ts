@@ -3,18 +3,18 @@ import type { Campaign } from './campaign.ts';
 
 export interface Options {
   readonly campaigns: readonly Campaign[];
-  /** Share of the full size. */
+  /** The fraction of the full campaign to run. */
   readonly size: number;
   readonly seed: number;
-  /** Parts of the campaigns that are wanted; undefined: all. */
+  /** The parts of the campaigns to run, or undefined for all. */
   readonly parts: readonly string[] | undefined;
-  /** Folder for what something fails on. */
+  /** The folder for failing inputs. */
   readonly found: string;
-  /** A kept input to try again, and nothing else. */
+  /** A saved input to run again, instead of a campaign. */
   readonly replay: string | undefined;
 }
 
-/** What was typed makes no campaign. */
+/** The command line is invalid. */
 export class CampaignUsageError extends Error {
   constructor(problem: string, usage: string) {
     super(`${problem}\n\n${usage}`);
@@ -38,7 +38,7 @@ ${campaigns.map(({ name, about }) => `                    ${name.padEnd(width)} 
   --replay=FILE   tries one such input again`;
 }
 
-/** Null where help was asked for. @throws CampaignUsageError */
+/** Parses the flags, or returns null for `--help`. @throws CampaignUsageError */
 export function parseOptions(args: readonly string[], all: readonly Campaign[]): Options | null {
   const usage = usageOf(all);
   const texts = ['only', 'parts', 'size', 'seed', 'found', 'replay'];

@@ -1,15 +1,15 @@
-/** Draws of one input: what its seed, its parser and its number decide. */
+/** The random generator of one input, which the seed, the parser's name and the input's index determine. */
 export interface Random {
-  /** From 0 to 2³² − 1. */
+  /** Returns an integer from 0 to 2³² − 1. */
   next(): number;
-  /** From 0 to n − 1; 0 for n below 1. */
+  /** Returns an integer from 0 to n − 1, or 0 if n is below 1. */
   below(n: number): number;
   isTrue(probability: number): boolean;
-  /** One of them; there must be one. */
+  /** Picks an item of a list that is not empty. */
   pick<T>(items: readonly T[]): T;
 }
 
-/** mulberry32 (Tommy Ettinger, public domain), begun at a hash of what names the input. */
+/** Creates a mulberry32 generator (Tommy Ettinger, public domain), seeded with a hash of the arguments. */
 export function randomOf(seed: number, parser: string, index: number): Random {
   let state = hashOf(`${seed} ${parser} ${index}`);
   const next = (): number => {
@@ -28,7 +28,7 @@ export function randomOf(seed: number, parser: string, index: number): Random {
   };
 }
 
-/** FNV-1a, 32 bits. */
+/** Computes the 32-bit FNV-1a hash. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

@@ -4,14 +4,14 @@ import { readFlags } from '../command-line.ts';
 
 export interface CheckpointOptions {
   readonly preset: PresetName;
-  /** Steps between two checkpoints. */
+  /** The number of steps between two checkpoints. */
   readonly every: number;
-  /** Of a stretch with a checkpoint and one without. */
+  /** The number of timed pairs, each with one stretch of steps with a checkpoint and one without. */
   readonly pairs: number;
   readonly threads: number;
-  /** Where checkpoints go: a folder of its own below, removed in the end. */
+  /** The checkpoints go into a temporary folder inside this one. */
   readonly folder: string;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -28,7 +28,7 @@ export const USAGE: string = `Times training with a checkpoint every so many ste
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): CheckpointOptions | null {

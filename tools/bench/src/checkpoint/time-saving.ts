@@ -7,26 +7,26 @@ import { columns, median } from '../report.ts';
 import { noise, WARM_UP_STEPS } from '../step/training-step.ts';
 import type { CheckpointOptions } from './options.ts';
 
-/** So many steps, with a checkpoint begun before the first one or without. */
+/** The timing of a stretch of steps, with or without a checkpoint that starts before its first step. */
 export interface Stretch {
-  /** Until the last step was applied. */
+  /** The wall time until the last step was applied. */
   readonly seconds: number;
-  /** Of all cores, the writing included where it outlasts the steps. */
+  /** The CPU time of all threads, including a write that outlasts the steps. */
   readonly processorSeconds: number;
-  /** In which the first step waited for the checkpoint to begin. */
+  /** The time for which the checkpoint blocked the first step. */
   readonly waitSeconds: number;
-  /** Until the checkpoint was read back and had its name; 0 without one. */
+  /** The time until the checkpoint was verified and renamed, or 0 without one. */
   readonly writeSeconds: number;
 }
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface CheckpointReport {
-  /** Seconds of a stretch without, over those of the one with a checkpoint beside it: 0.98 is what is promised. */
+  /** The time of each stretch without a checkpoint, divided by that of its partner with one. */
   readonly ratios: readonly number[];
-  /** Medians over the pairs. */
+  /** These costs are medians over the pairs. */
   readonly costShare: number;
   readonly processorShare: number;
-  /** Processor time of a checkpoint while nothing is trained, and its share of a stretch without one. */
+  /** The CPU time of a checkpoint while nothing trains, and its fraction of a stretch without one. */
   readonly aloneSeconds: number;
   readonly aloneShare: number;
   readonly waitSeconds: number;
@@ -37,12 +37,14 @@ export interface CheckpointReport {
   readonly versions: { readonly node: string; readonly engine: string };
 }
 
-/** Checkpoints beside which nothing is trained: what neighbours of the machine blur least. */
+/** This many checkpoints are also timed without training, which other load on the machine disturbs least. */
 const ALONE = 5;
 
 const HEADINGS = ['with, s', 'without', 'cost %', 'cpu %', 'wait, s', 'write, s'];
 
-/** @throws where a checkpoint cannot be written */
+/**
+ * Times training with and without background checkpoints, in alternation. It throws if a checkpoint cannot be written.
+ */
 export async function timeSaving(options: CheckpointOptions): Promise<CheckpointReport> {
   const { every, pairs, threads, preset } = options;
   await using engine = tensorflowEngine(
@@ -60,7 +62,7 @@ export async function timeSaving(options: CheckpointOptions): Promise<Checkpoint
     console.log(HEADINGS.map((heading) => heading.padStart(10)).join(''));
     const rows: { with: Stretch; without: Stretch }[] = [];
     for (let pair = 0; pair < pairs; pair++) {
-      // Which is first changes, so that a machine that becomes slower or faster favours neither.
+      // The order alternates, so that a change in the machine's speed favors neither side.
       const isFirst = pair % 2 === 0;
       const [one, other] = [await run(isFirst), await run(!isFirst)];
       const row = isFirst ? { with: one, without: other } : { with: other, without: one };
@@ -99,7 +101,7 @@ export async function timeSaving(options: CheckpointOptions): Promise<Checkpoint
   }
 }
 
-/** In the order of the headings. */
+/** Returns a row's figures in the order of `HEADINGS`. */
 export function figures(row: { readonly with: Stretch; readonly without: Stretch }): number[] {
   const { with: saving, without } = row;
   return [
@@ -148,7 +150,7 @@ function trainerOf(recipe: Recipe, engine: Parameters<typeof createTrainer>[0]['
   });
 }
 
-/** The step's time does not depend on what it learns. */
+/** Returns a made-up batch, because a step's time does not depend on the images. */
 function batchOf({ batch: { global }, model: { inputShape } }: Recipe) {
   const pixels = inputShape.reduce((product, size) => product * size, 1);
   return {

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { encodeEntry } from '@circlet/data/parsers';
 import type { IndexOptions } from './options.ts';
 
-/** Images written at once. */
+/** This many records are written at a time. */
 const BLOCK = 100_000;
 const RECORD_BYTES = 56;
 
-/** @returns its path and the bytes that were written */
+/** Writes a synthetic data set with only an index and tiny records, and returns its path and size. */
 export function makeSet(folder: string, { kind, images, classes }: IndexOptions): { path: string; fileBytes: number } {
   return kind === 'recordio' ? makeRecordIo(folder, images, classes) : makePrepared(folder, images, classes);
 }
 
-/** Records of 24 bytes of header and 24 of an image that is none. */
+/** Writes a RecordIO file whose records have a 24-byte header and 24 bytes in place of an image. */
 function makeRecordIo(folder: string, images: number, classes: number): { path: string; fileBytes: number } {
   const path = join(folder, 'train.rec');
   writeBlocks(path, images, RECORD_BYTES, (record, index) => {
@@ -25,7 +25,7 @@ function makeRecordIo(folder: string, images: number, classes: number): { path: 
   return { path, fileBytes: images * RECORD_BYTES };
 }
 
-/** An index of a set whose shards, holes in files, hold nothing. */
+/** Writes the index of a prepared set whose shards are empty sparse files. */
 function makePrepared(folder: string, images: number, classes: number): { path: string; fileBytes: number } {
   const root = join(folder, 'set');
   mkdirSync(root);

@@ -6,7 +6,7 @@ export interface IndexOptions {
   readonly images: number;
   readonly classes: number;
   readonly kind: IndexKind;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -22,7 +22,7 @@ before its first batch.
   --help          this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): IndexOptions | null {

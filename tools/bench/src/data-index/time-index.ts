@@ -7,7 +7,7 @@ import type { IndexOptions } from './options.ts';
 
 export interface IndexTimes {
   readonly openSeconds: number;
-  /** What the process has more than before, after the garbage is collected. */
+  /** The memory that the open index holds, after a garbage collection. */
   readonly openBytes: number;
   readonly peakBytes: number;
   readonly fileBytes: number;

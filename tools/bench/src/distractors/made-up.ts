@@ -2,13 +2,13 @@ import type { LabelledEmbeddings } from '@circlet/evaluation';
 
 // Shapes: D = dimension.
 
-/** Rows of a block of distractors: 16 MiB at 512 dimensions. */
+/** A block of distractors has this many rows, or 16 MiB at 512 dimensions. */
 const BLOCK = 8192;
 
-/** A person's probes lie about its centre; their cosine is near 1 / (1 + SPREAD²). */
+/** The noise around a person's center, which gives two of their probes a cosine of about 1 / (1 + SPREAD²). */
 const SPREAD = 2;
 
-/** Embeddings of probes, person after person in turn. */
+/** Returns synthetic probe embeddings, which are assigned to the people in rotation. */
 export function probesOf(count: number, people: number, dimension: number): LabelledEmbeddings {
   const centres = gaussian(people * dimension, 1);
   const noise = gaussian(count * dimension, 2);
@@ -19,14 +19,14 @@ export function probesOf(count: number, people: number, dimension: number): Labe
   return { embeddings, dimension, labels: Int32Array.from({ length: count }, (_, index) => index % people) };
 }
 
-/** Directions at random, block after block; a block's values follow from where it begins. */
+/** Yields blocks of random distractor embeddings. Each block is seeded with its first index. */
 export function* distractorBlocks(first: number, end: number, dimension: number): Generator<Float32Array> {
   for (let begin = first; begin < end; begin += BLOCK) {
     yield gaussian(Math.min(BLOCK, end - begin) * dimension, 1000 + begin);
   }
 }
 
-/** Sums of four uniform numbers: near enough to normal, and quick. */
+/** Returns nearly normal values as sums of four uniform ones, which is fast. */
 function gaussian(count: number, seed: number): Float32Array<ArrayBuffer> {
   let state = (seed * 0x9e3779b1) >>> 0 || 1;
   const next = (): number => {

@@ -51,7 +51,7 @@ await runBench(parseOptions, USAGE, async ({ distractors, probes: numProbes, peo
   console.log(`TAR at FAR 1e-6: ${scores.tarAtFar[0]?.tar.toFixed(4)} (achieved ${scores.tarAtFar[0]?.achievedFar})`);
 });
 
-/** The probes stay on the device; blocks go by. */
+/** Returns a matrix product that keeps the probes on the device while the distractor blocks stream through. */
 function products(): SimilarityBlock {
   const kept = new WeakMap<Float32Array, tf.Tensor2D>();
   return async (block_QD, probes_PD, dimension) => {

@@ -3,10 +3,10 @@ import { readFlags } from '../command-line.ts';
 export interface DistractorOptions {
   readonly distractors: number;
   readonly probes: number;
-  /** Persons that the probes are of. */
+  /** The number of people that the probes show. */
   readonly people: number;
   readonly dimension: number;
-  /** Ranges of distractors that are counted one after the other, as so many workers would side by side. */
+  /** The distractors are counted in this many ranges, one after another, as that many workers would divide them. */
   readonly ranges: number;
   readonly threads: number;
 }
@@ -24,7 +24,7 @@ export const USAGE: string = `Times MegaFace's challenge 1 on made-up embeddings
   --help           this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): DistractorOptions | null {

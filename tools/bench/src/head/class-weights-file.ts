@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { initialClassWeights } from '@circlet/loss';
 import { type HeadTask, SEED } from './head-step.ts';
 
-/** Rows drawn and written at a time. */
+/** This many rows are drawn and written at a time. */
 const BLOCK = 4096;
 
-/** The class weights that our trainer begins with, in a file for the peer: float32, row-major. Disposing removes it. */
+/**
+ * Writes Circlet's initial class weights to a row-major float32 file for PyTorch. Disposing of the result deletes it.
+ */
 export async function classWeightsFile({
   classes,
   dimension,

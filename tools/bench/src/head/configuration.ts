@@ -1,8 +1,9 @@
 export const HEADS = ['dense', 'sharded', 'sampled'] as const;
 
 /**
- * dense: every worker has all class weights, their gradients are summed over workers. sharded: every worker has the weights of its
- * own classes. sampled: so too, and a step uses a share of them (Partial FC).
+ * The layout of the classifier head. With `dense`, every worker has all class weights and all-reduces their gradients.
+ * With `sharded`, each has only its own classes. `sampled` is sharded and uses a fraction of the classes in each step
+ * (Partial FC).
  */
 export type HeadKind = (typeof HEADS)[number];
 
@@ -19,18 +20,23 @@ export interface HeadTable {
   readonly classes: readonly number[];
 }
 
-/** What ten minutes on two cores allow; the last row is the one with a million classes. */
+/** These configurations take about ten minutes on two cores. */
 export const SHORT_TABLE: HeadTable = { heads: HEADS, workers: [1, 2, 4], classes: [10_000, 100_000] };
 
 export const WHOLE_TABLE: HeadTable = { ...SHORT_TABLE, classes: [10_000, 100_000, 250_000] };
 
-/** A million identities, which one worker alone could not train in the memory of four. */
+/**
+ * A million classes are timed only with a sampled head on four workers, because a dense head would not fit in memory.
+ */
 export const MILLION: readonly HeadConfiguration[] = [{ head: 'sampled', workers: 4, classes: 1_000_000 }];
 
 /** Above these the dense peer would need more memory than it is worth. */
 export const MAX_PEER_CLASSES = 250_000;
 
-/** All of a table, by classes. One worker's part of a sharded head is the whole: that row is dense's. */
+/**
+ * Lists a table's configurations by number of classes. A sharded head on one worker is left out, because it equals the
+ * dense one.
+ */
 export function configurationsOf({ heads, workers, classes }: HeadTable): HeadConfiguration[] {
   return classes.flatMap((numClasses) =>
     heads.flatMap((head) =>
@@ -41,7 +47,7 @@ export function configurationsOf({ heads, workers, classes }: HeadTable): HeadCo
   );
 }
 
-/** For example `sampled 100000×4`. */
+/** Returns a label such as `sampled 100000×4`. */
 export function nameOf({ head, workers, classes }: HeadConfiguration): string {
   return `${head} ${classes}×${workers}`;
 }

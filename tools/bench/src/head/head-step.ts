@@ -4,24 +4,26 @@ import type { Engine } from '@circlet/tensorflow';
 import { type LossStep, lossStep } from '../loss-step.ts';
 import type { HeadConfiguration } from './configuration.ts';
 
-/** Of the first class weights. */
+/** This seed draws the initial class weights. */
 export const SEED = 1;
 
-/** What a step of a head is, the same for all workers and for peers/torch_head.py. */
+/** The settings of a timed head, which all workers and peers/torch_head.py share. */
 export interface HeadTask extends HeadConfiguration {
   readonly batch: number;
   readonly dimension: number;
   readonly sampleRate: number;
 }
 
-/** A training step of nothing but the head. */
+/** Builds a training step that consists of the head alone. */
 export function headStep(engine: Engine, task: HeadTask, group: Group | null): LossStep {
   const { dimension, classes: numClasses } = task;
   const recipe = headRecipe(task);
   return lossStep(engine, { recipe, dimension, numClasses, labelOf: (sample) => labelOf(sample, task) }, group);
 }
 
-/** Spread over all classes, and so over all workers. As peers/torch_head.py has it. */
+/**
+ * Returns a sample's label, spread evenly over all classes and so over all workers. peers/torch_head.py does the same.
+ */
 export function labelOf(sample: number, { batch, classes }: Pick<HeadTask, 'batch' | 'classes'>): number {
   return Math.floor((sample * classes) / batch);
 }

@@ -1,15 +1,14 @@
 import { type HeadConfiguration, nameOf } from './configuration.ts';
 
-/** Of float32 sums in another order, after a few steps. */
+/** Float32 sums in a different order may differ by this fraction after a few steps. */
 const TOLERANCE = 1e-3;
 
 /**
- * Holds a head's losses to those of the whole head, step by step: a sharded one has the same. A sampled one compares with fewer
- * classes, so before anything has changed its loss is smaller, and the larger part of it is there.
+ * Checks a head's losses against those of the dense head. A sharded head must match at every step. A sampled head sees
+ * fewer classes, so its first loss must be smaller, but still the larger part of the dense one.
  *
- * @param losses of every step, from the first
- * @param whole those of the whole head from the same weights; null: there is nothing to compare with
- * @throws where they are not
+ * @param losses - The loss of every step, from the first.
+ * @param whole - The dense head's losses from the same weights, or null to skip the check.
  */
 export function mustBeLossesOf(
   configuration: HeadConfiguration,

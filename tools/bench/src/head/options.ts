@@ -11,19 +11,19 @@ import {
 
 export interface HeadOptions {
   readonly configurations: readonly HeadConfiguration[];
-  /** Samples of a step, over all workers. */
+  /** The global batch size. */
   readonly batch: number;
-  /** Of embeddings and class weights. */
+  /** The dimension of the embeddings and class weights. */
   readonly dimension: number;
-  /** Share of the classes that a step of a sampled head uses. */
+  /** The fraction of the classes that a sampled head uses in a step. */
   readonly sampleRate: number;
-  /** Of the peer, and of all workers together where there are not more workers than threads. */
+  /** PyTorch's threads, which Circlet's workers divide among themselves. */
   readonly threads: number;
-  /** Turns of each side. */
+  /** The number of timed turns of each side. */
   readonly pairs: number;
-  /** Python with PyTorch; null: only our own figures. */
+  /** A Python that has PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -46,7 +46,7 @@ head in PyTorch in turn. Ratios are PyTorch's time over ours: above 1 is faster.
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): HeadOptions | null {

@@ -1,4 +1,4 @@
-// One of our ranks, in a process of its own: node rank.js (see serveRank)
+// This program runs one rank of the head benchmark. `serveRank` describes its protocol.
 import { peakBytes, serveRank } from '../rank-program.ts';
 import { headStep } from './head-step.ts';
 import type { HeadRankStep, HeadRankTask } from './teams.ts';

@@ -8,21 +8,21 @@ import { mustBeLossesOf } from './losses.ts';
 import type { HeadOptions } from './options.ts';
 import { type HeadRankStep, startOurs, startPeer } from './teams.ts';
 
-/** One configuration beside the peer. Seconds are those of the slowest rank, memory that of the largest. */
+/** The result of one configuration beside PyTorch, with the time of the slowest rank and the memory of the largest. */
 export interface HeadRow extends HeadConfiguration, Summary {
-  /** Peak resident memory of a worker. */
+  /** The peak resident memory of a worker. */
   readonly peakMegabytes: number;
-  /** Of it, what came after the runtime was there: the head's. */
+  /** The part of that peak that was allocated after TensorFlow had started. */
   readonly headMegabytes: number;
   readonly peerPeakMegabytes: number | null;
   readonly peerHeadMegabytes: number | null;
-  /** Ours, of every step from the first. */
+  /** Circlet's loss at every step. */
   readonly losses: readonly number[];
 }
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface HeadReport extends Pick<HeadOptions, 'batch' | 'dimension' | 'sampleRate' | 'threads'> {
-  /** The peer's time over ours by configuration; above 1 we are faster. */
+  /** PyTorch's time divided by Circlet's for each configuration. Above 1, Circlet is faster. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
   readonly rows: readonly HeadRow[];
@@ -33,7 +33,7 @@ export interface HeadReport extends Pick<HeadOptions, 'batch' | 'dimension' | 's
 export async function timeHeads(options: HeadOptions): Promise<HeadReport> {
   const { batch, dimension, sampleRate, threads } = options;
   const rows: HeadRow[] = [];
-  /** By classes: the losses of a whole head, the peer's where there is one. */
+  /** The losses of a dense head for each number of classes. They are PyTorch's if it runs. */
   const whole = new Map<number, readonly number[]>();
   let ours = '';
   let peer: string | null = null;
@@ -68,7 +68,7 @@ export async function timeHeads(options: HeadOptions): Promise<HeadReport> {
   };
 }
 
-/** Seconds, ours, the peer's and the ratio; megabytes, ours and the peer's. */
+/** Formats a row with both sides' seconds, their ratio, and both sides' megabytes. */
 export function tableRow(each: HeadRow): string {
   const { secondsPerStep, peerSecondsPerStep, geomean } = each;
   return (
@@ -78,8 +78,10 @@ export function tableRow(each: HeadRow): string {
 }
 
 /**
- * @param steps of our ranks, from the first; the first `warmUp` are not timed
- * @param peerSteps as many, or none
+ * Summarizes one configuration.
+ *
+ * @param steps - Each step of Circlet's ranks. The first `warmUp` are not timed.
+ * @param peerSteps - The same steps of PyTorch, or none.
  */
 export function headRow(
   configuration: HeadConfiguration,

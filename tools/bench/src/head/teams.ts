@@ -4,26 +4,26 @@ import { type RankPlace, startRanks } from '../rank-processes.ts';
 import type { RankAccount } from '../rank-steps.ts';
 import type { HeadTask } from './head-step.ts';
 
-/** What our rank is told once all are bound. */
+/** The task that a rank receives once all ranks have bound their sockets. */
 export interface HeadRankTask extends RankPlace, HeadTask {
-  /** Inside an op, of this rank. */
+  /** This rank's intra-op threads. */
   readonly threads: number;
 }
 
-/** What a rank says of one step. */
+/** One rank's report of a step. */
 export interface HeadRankStep extends RankAccount {
-  /** Peak resident memory before there was a head. */
+  /** The peak resident memory before the head was created. */
   readonly bareBytes: number;
 }
 
 export interface HeadTeam extends AsyncDisposable {
   readonly version: string;
-  /** One step of all ranks, each rank's account of it. */
+  /** Runs one step on all ranks and returns their reports. */
   step(): Promise<readonly HeadRankStep[]>;
 }
 
 export interface OurHeadTeam extends HeadTeam {
-  /** @throws where two ranks differ in what all have alike */
+  /** Throws if the replicated weights differ between two ranks. */
   mustHaveEqualReplicas(): Promise<void>;
 }
 
@@ -38,7 +38,9 @@ export async function startOurs(task: HeadTask, threads: number): Promise<OurHea
   };
 }
 
-/** peers/torch_head.py: a dense head in one process. @param weights file of the class weights it begins with */
+/**
+ * Starts peers/torch_head.py, which trains a dense head in one process from the class weights in the file `weights`.
+ */
 export async function startPeer(
   python: string,
   { batch, dimension, classes }: HeadTask,

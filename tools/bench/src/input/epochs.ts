@@ -4,26 +4,26 @@ import { startLineProcess } from '../line-process.ts';
 import { SIDE } from './jpeg-folder.ts';
 import type { InputOptions } from './options.ts';
 
-/** Cells of black around an image before it is cut out again, for both sides. */
+/** Both sides pad each image with this many black pixels before the random crop. */
 const PADDING = 4;
-/** Batches decoded ahead, for both sides: the peer's four of each worker. */
+/** Both sides prefetch this many batches for each decoder process. */
 const AHEAD_PER_PROCESS = 4;
 
 export interface Epoch {
   readonly seconds: number;
   readonly images: number;
-  /** Of all pixels, where it was asked for: what both sides must agree about. */
+  /** The mean of all pixels, on which both sides must agree. It is null unless it was requested. */
   readonly mean: number | null;
 }
 
-/** One side of the comparison. */
+/** A data loader under test, either Circlet's or PyTorch's. */
 export interface Reader extends AsyncDisposable {
   readonly version: string;
-  /** Through all images once, in a new order. @param look at all pixels too, which takes time of its own */
+  /** Loads every image once in a new order. With `look` it also computes their mean, which takes extra time. */
   epoch(look: boolean): Promise<Epoch>;
 }
 
-/** The loader that workers use. */
+/** Opens the loader that Circlet's workers use. */
 export function ourReader(dataset: ImageDataset, { batch, processes }: InputOptions): Reader {
   const ahead = AHEAD_PER_PROCESS * processes;
   const loader = imageLoader(dataset, {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import sharp from 'sharp';
 
 export const SIDE = 112;
-/** Images of a class. */
+/** Each class folder gets this many images. */
 const PER_CLASS = 16;
 
 export interface JpegFolder extends AsyncDisposable {
@@ -12,7 +12,7 @@ export interface JpegFolder extends AsyncDisposable {
   readonly bytes: number;
 }
 
-/** Writes images that compress about as photographs of faces do: blurred noise around a grey of their own, quality 90. */
+/** Writes JPEG files of blurred noise at quality 90, which compress about as well as photos of faces. */
 export async function jpegFolder(numImages: number): Promise<JpegFolder> {
   const path = await mkdtemp(join(tmpdir(), 'circlet-bench-input-'));
   let bytes = 0;

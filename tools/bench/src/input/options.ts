@@ -1,21 +1,21 @@
 import { readFlags } from '../command-line.ts';
 
 export interface InputOptions {
-  /** Images in a turn, each a file. */
+  /** The number of image files that are loaded in each turn. */
   readonly images: number;
   readonly batch: number;
-  /** Decoding processes, for both sides. */
+  /** The number of decoder processes on each side. */
   readonly processes: number;
-  /** Turns of each side. */
+  /** The number of timed turns of each side. */
   readonly pairs: number;
-  /** Steps of the training whose waiting is measured. */
+  /** The number of training steps over which the wait for data is measured. */
   readonly steps: number;
-  /** IResNet depths that train. */
+  /** The depths of the IResNets that are trained. */
   readonly depths: readonly number[];
   readonly threads: number;
-  /** Python with PyTorch and Pillow; null: only our own figures. */
+  /** A Python that has PyTorch and Pillow, or null to time only Circlet. */
   readonly peerPython: string | null;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -36,7 +36,7 @@ and tells which share of a step it waits for data. Ratios are PyTorch's time ove
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): InputOptions | null {

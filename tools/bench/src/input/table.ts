@@ -6,9 +6,9 @@ import { jpegFolder, SIDE } from './jpeg-folder.ts';
 import type { InputOptions } from './options.ts';
 import { measureWaiting, type WaitingReport } from './waiting.ts';
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' | 'peerSecondsPerStep'> {
-  /** The peer's time over ours, the geometric mean of all pairs; above 1 we are faster. */
+  /** PyTorch's time divided by Circlet's, as the geometric mean of all turns. Above 1, Circlet is faster. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly imagesPerSecond: number;
   readonly peerImagesPerSecond: number | null;
@@ -18,7 +18,7 @@ export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' |
   readonly versions: { readonly ours: string; readonly peer: string | null };
 }
 
-/** Levels of 255 by which the two sides' mean pixels may differ: their crops and JPEG decoders do. */
+/** The two sides' mean pixels may differ by this many of 255 levels, because their crops and JPEG decoders differ. */
 const MEAN_TOLERANCE = 1;
 
 export async function timeInput(options: InputOptions): Promise<InputReport> {
@@ -53,7 +53,7 @@ async function timeReading(
   await using peer = options.peerPython === null ? null : await peerReader(options.peerPython, path, options);
   console.log('pair               circlet      peer     ratio');
   const pairs: Pair[] = [];
-  // The first turn starts processes, fills the file cache, and is the one that is looked at.
+  // The first turn is not timed. It starts the processes, fills the file cache and checks the pixels.
   for (let index = -1; index < options.pairs; index++) {
     const own = await ours.epoch(index < 0);
     const theirs = (await peer?.epoch(index < 0)) ?? null;
@@ -81,7 +81,7 @@ async function timeReading(
   };
 }
 
-/** @throws Error where a side left images out, or saw others */
+/** Throws if a side skipped images, or if the two sides' pixels differ. */
 export function mustBeSameWork(own: Epoch, theirs: Epoch | null, numImages: number): void {
   for (const { images } of theirs === null ? [own] : [own, theirs]) {
     if (images !== numImages) throw new Error(`expected ${numImages} images in a turn, got ${images}`);

@@ -6,21 +6,21 @@ import { median } from '../report.ts';
 import { SIDE } from './jpeg-folder.ts';
 import type { InputOptions } from './options.ts';
 
-/** Of a training whose images come from disk. */
+/** How long a training that reads its images from disk waits for them. */
 export interface WaitingReport {
   readonly depth: number;
   readonly batch: number;
   readonly secondsPerStep: number;
-  /** Time until the batch was there, over the time of the step with it; over all steps together. */
+  /** The total wait for data, as a fraction of the total step time. */
   readonly waitingShare: number;
 }
 
 const BATCH = 8;
 const WARM_UP = 2;
-/** Batches decoded ahead, as a worker does. */
+/** This many batches are prefetched, as in a worker. */
 const AHEAD = 3;
 
-/** Trains IResNet with the preset's loss, one decoding process beside it, as a worker does with its defaults. */
+/** Trains an IResNet with one decoder process, like a worker with default settings, and measures its wait for data. */
 export async function measureWaiting(
   engine: Engine,
   dataset: ImageDataset,

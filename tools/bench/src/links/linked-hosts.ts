@@ -3,29 +3,29 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 
 /**
- * Hosts that are network namespaces of this machine, each with one link of a limited rate to a switch in a namespace of its own.
- * Linux, root, iproute2 and util-linux. A namespace lives as long as a process of ours sleeps in it, which ends when this
- * process does, however it ends: nothing is left behind, and nothing of the machine's own network is touched.
+ * Simulated hosts, which are network namespaces with a rate-limited link each to a common bridge. They need Linux,
+ * root, iproute2 and util-linux. A child process holds each namespace and exits with this one, so nothing is left
+ * behind and the machine's own network is untouched.
  */
 export interface LinkedHosts extends AsyncDisposable {
   readonly addresses: readonly string[];
-  /** The command that runs another one on a host. */
+  /** Returns the command line that runs a command on a host. */
   on(host: number, command: string, args: readonly string[]): readonly [string, ...string[]];
-  /** Of all links, in both directions. */
+  /** Limits all links to this rate, in both directions. */
   limit(megabits: number): Promise<void>;
 }
 
-/** Each host's interface. */
+/** Each host's network interface has this name. */
 export const LINK_NAME = 'eth0';
 
-/** As much as a token bucket lets through at once; a segment of the kernel's offloading has up to 64 KiB. */
+/** The token bucket's burst must exceed the kernel's offloaded segments of 64 KiB. */
 const BURST = '128kb';
-/** How long a full queue takes to leave. */
+/** A link's queue holds this much time's worth of data. */
 const QUEUE = '50ms';
 
 const run = promisify(execFile);
 
-/** Why there can be no such hosts here; null where there can. */
+/** Returns the reason why this machine cannot simulate hosts, or null if it can. */
 export async function whyNoLinkedHosts(): Promise<string | null> {
   if (process.platform !== 'linux') return `network namespaces are Linux's, this is ${process.platform}`;
   if (process.getuid?.() !== 0) return 'only root may make network namespaces';
@@ -38,13 +38,13 @@ export async function whyNoLinkedHosts(): Promise<string | null> {
   }
 }
 
-/** @throws with the reason where there can be none */
+/** Throws that reason, if there is one. */
 export async function mustHaveLinkedHosts(): Promise<void> {
   const obstacle = await whyNoLinkedHosts();
   if (obstacle !== null) throw new Error(`no rate-limited links between hosts can be made here: ${obstacle}`);
 }
 
-/** @throws where this machine does not let us; nothing is left behind then */
+/** Creates the hosts. If that fails, it removes whatever it has created and throws. */
 export async function startLinkedHosts(count: number): Promise<LinkedHosts> {
   const sleepers: ChildProcess[] = [];
   const dispose = async (): Promise<void> => {
@@ -107,7 +107,7 @@ async function inside(pid: number, command: string, ...args: readonly string[]):
   await run('nsenter', [namespaceOf(pid), command, ...args]);
 }
 
-/** A process in a network namespace of its own, which ends with its stdin and so with us. */
+/** Starts a process that holds a new network namespace until its stdin closes. */
 async function startSleeper(): Promise<ChildProcess> {
   const sleeper = spawn('unshare', ['--net', 'sh', '-c', 'echo ready; exec cat'], { stdio: ['pipe', 'pipe', 'pipe'] });
   const words: string[] = [];

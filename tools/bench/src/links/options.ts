@@ -3,19 +3,19 @@ import { securityModes, SIZES } from '../allreduce/options.ts';
 import { readFlags } from '../command-line.ts';
 
 export interface LinksBenchOptions {
-  /** Megabits per second of each link. */
+  /** The link rates to time, in megabits per second. */
   readonly rates: readonly number[];
   readonly hosts: number;
   readonly ranksPerHost: number;
-  /** Megabytes of float32. */
+  /** The size of the float32 buffer. */
   readonly megabytes: number;
-  /** How our ranks keep strangers out: a table for each. */
+  /** The security modes to time, each in a table of its own. */
   readonly security: readonly SecurityMode[];
-  /** Turns of each side, for each rate. */
+  /** The number of timed turns of each side at each rate. */
   readonly pairs: number;
-  /** Python with PyTorch; null: only our own figures. */
+  /** A Python that has PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -35,7 +35,7 @@ model, the link's physical limit and PyTorch's Gloo. Linux, as root, with iprout
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): LinksBenchOptions | null {

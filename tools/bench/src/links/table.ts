@@ -6,23 +6,23 @@ import { type BesidePeer, besidePeer, columns, geometricMean } from '../report.t
 import { LINK_NAME, type LinkedHosts, startLinkedHosts } from './linked-hosts.ts';
 import type { LinksBenchOptions } from './options.ts';
 
-/** `plan`: what the cost model chooses. */
+/** The all-reduce variants. `plan` is the algorithm that the cost model chooses. */
 const KINDS = ['ring', 'ring bf16', 'plan', 'plan bf16'] as const;
 type Kind = (typeof KINDS)[number];
 
-/** One kind of ours on links of one rate; the peer's wire is fp32 always. */
+/** The result of one variant at one link rate. Gloo always sends fp32. */
 export interface LinkCell extends BesidePeer {
   readonly kind: Kind;
   readonly megabits: number;
   readonly security: SecurityMode;
-  /** What the cost model said before. */
+  /** The time that the cost model predicted. */
   readonly modelSeconds: number;
-  /** What the link would need for the bytes alone, without any header or sum. */
+  /** The time that the payload alone needs at the link's rate. */
   readonly limitSeconds: number;
 }
 
 export interface LinksReport {
-  /** By cell, for example `ring 500Mb/s`. Empty without a peer. */
+  /** Gloo's time divided by Circlet's, under keys such as `ring 500Mb/s`. It is empty without PyTorch. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
   readonly cells: readonly LinkCell[];
@@ -34,7 +34,7 @@ export async function timeLinks(options: LinksBenchOptions): Promise<LinksReport
   await using hosts = await startLinkedHosts(options.hosts);
   const cells: LinkCell[] = [];
   let peerVersion: string | null = null;
-  // A turn is one all-reduce after one that is not timed: they take seconds.
+  // A turn times a single all-reduce after one warm-up, because each takes seconds.
   const task: ReduceTask = { elements: taskOf(options.megabytes).elements, rounds: 1 };
   for (const megabits of options.rates) {
     await hosts.limit(megabits);
@@ -71,7 +71,7 @@ async function timeRate(
     interfaceName: LINK_NAME,
     command: (rank, command, args) => hosts.on(Math.floor(rank / ranksPerHost), command, args),
   };
-  // Formed at this rate: the plan follows from what is measured on it.
+  // The groups are formed anew at each rate, because their plan depends on the measured bandwidth.
   const wiringsOf = (rank: number): Record<Kind, Wiring> => {
     const bind = { host: hosts.addresses[Math.floor(rank / ranksPerHost)] as string };
     return {
@@ -104,7 +104,7 @@ interface CellContext {
   readonly plan: CollectivePlan;
 }
 
-/** @param peerSeconds as many as `seconds`, in the same order, or none */
+/** Summarizes one variant. `peerSeconds` has the same turns as `seconds`, or is empty. */
 export function cellOf(
   kind: Kind,
   megabits: number,
@@ -128,8 +128,8 @@ export function cellOf(
 }
 
 /**
- * The bytes that must pass a host's link in each direction, over its rate: 2(N − 1)/N of the buffer, N the ranks of a ring, which
- * passes each link once, or the hosts.
+ * Returns the lower bound on an all-reduce's time. 2(N − 1)/N of the buffer must cross a host's link in each direction,
+ * where N is the number of ranks for a ring and otherwise of hosts.
  */
 function limitSeconds(
   algorithm: string,
@@ -142,7 +142,7 @@ function limitSeconds(
   return ((2 * (size - 1)) / size) * bytes * (8 / (megabits * 1e6));
 }
 
-/** Seconds, then shares: measured over model, limit over measured, and Gloo over measured. */
+/** Formats the seconds, and three ratios: measured over predicted, the bound over measured, and Gloo over measured. */
 export function tableOf(
   megabits: number,
   cells: readonly LinkCell[],

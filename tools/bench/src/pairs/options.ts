@@ -1,14 +1,14 @@
 import { readFlags } from '../command-line.ts';
 
 export interface PairsOptions {
-  /** Samples of a step, over all workers. */
+  /** The global batch sizes to time. */
   readonly batches: readonly number[];
   readonly workers: readonly number[];
-  /** Of embeddings. */
+  /** The dimension of the embeddings. */
   readonly dimension: number;
-  /** Of each way. */
+  /** The number of timed turns of each variant. */
   readonly turns: number;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -25,7 +25,7 @@ each with the pairs of its own anchors (batch.shardAnchors), and in turn each wi
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): PairsOptions | null {

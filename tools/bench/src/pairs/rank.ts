@@ -1,4 +1,4 @@
-// One of our ranks, in a process of its own: node rank.js (see serveRank)
+// This program runs one rank of the benchmark of pair-level losses. `serveRank` describes its protocol.
 import { parseRecipe } from '@circlet/recipe';
 import { lossStep } from '../loss-step.ts';
 import type { RankPlace } from '../rank-processes.ts';
@@ -25,7 +25,7 @@ epochs: 1
   return {
     ...step,
     async run() {
-      // Once more by itself: within the step it would be timed with the wait for the slowest rank.
+      // The all-gather is timed separately, because inside the step it would include the wait for the slowest rank.
       const beginMs = performance.now();
       await group.allGather(own, counts, { name: 'embeddings', lane: 'urgent' });
       const gatherSeconds = (performance.now() - beginMs) / 1000;

@@ -4,7 +4,7 @@ import { type BesidePeer, besidePeer, columns, geometricMean, median, row } from
 import { WARM_UP_STEPS } from '../step/training-step.ts';
 import type { PairsOptions } from './options.ts';
 
-/** What all ranks of one way are told. */
+/** The task of all ranks of one variant. */
 export interface PairsTask {
   readonly batch: number;
   readonly dimension: number;
@@ -13,20 +13,23 @@ export interface PairsTask {
 }
 
 export interface PairsRankStep extends RankAccount {
-  /** Of a gather of the embeddings before the step; part of `seconds`. */
+  /** The part of `seconds` that an all-gather of the embeddings takes. */
   readonly gatherSeconds: number;
 }
 
-/** Own anchors, with all pairs as the peer. Seconds are those of the slowest rank, memory the peak of the largest. */
+/**
+ * Compares sharded anchors, where each rank computes its own rows of the loss, with computing all pairs on every rank.
+ * It has the time of the slowest rank and the memory of the largest.
+ */
 export interface PairsRow extends BesidePeer {
-  /** Batch × workers. */
+  /** The label gives the batch size and the number of workers. */
   readonly name: string;
   readonly gatherSeconds: number;
   readonly megabytes: number | null;
   readonly peerMegabytes: number | null;
 }
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface PairsReport {
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
@@ -35,7 +38,7 @@ export interface PairsReport {
 
 type Steps = readonly (readonly PairsRankStep[])[];
 
-/** Relative, between the losses of both ways: the same float32 numbers, summed in another order. */
+/** The two variants' losses may differ by this fraction, because they sum in a different order. */
 const ROUNDING = 1e-4;
 
 /** Times all configurations and prints them as they come. */
@@ -54,7 +57,7 @@ export async function timePairs(options: PairsOptions): Promise<PairsReport> {
   return { ratios, geomean: geometricMean(Object.values(ratios)), rows };
 }
 
-/** @throws where the two ways, or ranks of one, have come to different losses */
+/** Summarizes one configuration, and throws if the variants or their ranks disagree on the loss. */
 export function pairsRow(name: string, own: Steps, all: Steps): PairsRow {
   [...own, ...all].forEach(mustHaveOneLoss);
   own.forEach(([first], step) => {

@@ -3,20 +3,20 @@ import { NETWORKS, type StepConfiguration } from '../step/configuration.ts';
 
 export interface PredictionBenchOptions {
   readonly configuration: StepConfiguration;
-  /** A table for each. */
+  /** The numbers of workers, each with a table of its own. */
   readonly workers: readonly number[];
-  /** Megabits per second of each link. */
+  /** The link rates to time, in megabits per second. */
   readonly rates: readonly number[];
-  /** Inside an op, of each worker. */
+  /** The intra-op threads of each worker. */
   readonly threads: number;
   readonly classes: number;
-  /** Timed steps at each rate, and for the profile. */
+  /** The number of timed steps, for the profile and at each rate. */
   readonly steps: number;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
-/** The recorder of profiles leaves the first three out. */
+/** A profile needs at least this many steps, because it ignores the first three. */
 const FEWEST_STEPS = 5;
 
 export const USAGE: string = `Trains over links of a limited rate and compares a step's time with what coordinator:predict says of it from steps
@@ -35,7 +35,7 @@ that were measured without links. Hosts are network namespaces of this machine. 
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): PredictionBenchOptions | null {

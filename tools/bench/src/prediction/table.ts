@@ -13,19 +13,19 @@ import { type RankStep, startOurs } from '../train/teams.ts';
 import { writeProfile } from '../train/write-profile.ts';
 import type { PredictionBenchOptions } from './options.ts';
 
-/** Steps over links of one rate, of the slowest rank, beside what was predicted. */
+/** The measured step time of the slowest rank at one link rate, beside the prediction. */
 export interface PredictedRow {
   readonly workers: number;
   readonly megabits: number;
   readonly secondsPerStep: number;
   readonly predictedSeconds: number;
-  /** Of what was measured: below 0 the prediction is too fast. */
+  /** The prediction's relative error. A negative one is too optimistic. */
   readonly error: number;
 }
 
 export interface PredictionReport {
   readonly rows: readonly PredictedRow[];
-  /** The largest error of a row, without its sign. */
+  /** The largest absolute error of any row. */
   readonly worst: number;
 }
 
@@ -40,7 +40,7 @@ export async function timePredictions(options: PredictionBenchOptions): Promise<
     for (const workers of options.workers) {
       const sizes = { ...options, workers };
       const profile = join(folder, `${workers}.json`);
-      // As many ranks as later share these cores, so that the links are all that is different.
+      // The profile is taken with the same number of ranks on the same cores, so that only the links differ.
       const here = await timeSteps(sizes, null);
       writeProfile(profile, here.turns, configuration, sizes, here.version);
       const alone = secondsOf(here.turns).toFixed(3);
@@ -78,7 +78,9 @@ export function tableRow({ megabits, secondsPerStep, predictedSeconds, error }: 
   return `${`${megabits} Mb/s`.padEnd(16)}${columns([secondsPerStep, predictedSeconds])}${share.padStart(10)}`;
 }
 
-/** A new group for each rate: its plan follows from what it measures. */
+/**
+ * Times the steps with a new process group, because a group plans its all-reduce from the bandwidth that it measures.
+ */
 async function timeSteps(
   options: Omit<PredictionBenchOptions, 'workers'> & { readonly workers: number },
   hosts: LinkedHosts | null,
@@ -99,7 +101,7 @@ function secondsOf(turns: readonly (readonly RankStep[])[]): number {
   return median(turns.map((ranks) => slowest(ranks) ?? NaN));
 }
 
-/** What a user is told, with the defaults that a user has. */
+/** Returns the step time that `circlet predict` gives with its default settings. */
 async function predicted(profile: string, workers: number, megabits: number): Promise<number> {
   const flags = [`--profile=${profile}`, `--workers=${workers}`, `--link=${megabits}Mbps`, '--json'];
   const { stdout } = await promisify(execFile)(process.execPath, [COORDINATOR, 'predict', ...flags]);

@@ -4,32 +4,32 @@ import { join } from 'node:path';
 import { startLineProcess } from '../line-process.ts';
 import type { RecoveryOptions } from './options.ts';
 
-/** Milliseconds since the signal. */
+/** The times of one recovery, in milliseconds since a worker was signalled. */
 export interface Recovery {
-  /** The coordinator had noticed, and told the others to abandon the step. */
+  /** The coordinator had noticed the loss and told the other worker to abandon the step. */
   readonly abandoned: number;
-  /** The next generation was ready and began to train. */
+  /** The next process group was ready and began to train. */
   readonly committed: number;
   /** Its first step was applied. */
   readonly step: number;
 }
 
 const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
-/** A slot that fails a third time is set aside, so a run has two kills of each. */
+/** Each of the two workers is killed only twice in a run, because a third failure would quarantine its slot. */
 const KILLS_OF_A_RUN = 4;
 
-/** Starts a run and kills its two workers in turn, each time when both have trained for a while. */
+/** Starts a run and kills its two workers in turn, each time after both have trained for a while. */
 export async function timeRecoveries({ kills, recipe, signal, steps }: RecoveryOptions): Promise<Recovery[]> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-recovery-'));
   const args = ['launch', '--workers=2', `--recipe=${recipe}`, '--log-format=json', '--min-dwell=0'];
-  // Workers that trained on without their coordinator would take the processors from the next run's.
+  // Workers that outlived their coordinator would take the CPU from the next run.
   const flags = ['--coordinator-wait=1', `--run-dir=${join(folder, 'run')}`];
   const run = startLineProcess('the run', process.execPath, [COORDINATOR, ...args, ...flags]);
   const recoveries: Recovery[] = [];
   const pids: number[] = [];
-  /** Of the two, the one that comes next replaces. */
+  /** The slot that the next worker to join will fill. */
   let vacant = 0;
-  /** The next event. A worker may come before the others have made a step, if steps are long. */
+  /** Returns the next event. With long steps, a replacement may join before the other worker has finished a step. */
   const next = async (): Promise<Record<string, unknown>> => {
     const line = await run.next();
     if (line['event'] === 'worker joined') pids[pids.length < 2 ? pids.length : vacant] = Number(line['pid']);
@@ -52,7 +52,7 @@ export async function timeRecoveries({ kills, recipe, signal, steps }: RecoveryO
       isWhole = false;
     }
   } finally {
-    // Its workers notice, and end too.
+    // The workers notice that their coordinator is gone, and exit.
     run.kill();
     await run[Symbol.asyncDispose]();
     rmSync(folder, { recursive: true, force: true });
@@ -60,7 +60,7 @@ export async function timeRecoveries({ kills, recipe, signal, steps }: RecoveryO
   return recoveries;
 
   async function recover(pid: number): Promise<Recovery> {
-    // Somewhere within a step.
+    // The random delay puts the signal anywhere within a step.
     await new Promise((resolve) => setTimeout(resolve, 300 * Math.random()));
     const begin = performance.now();
     kill(pid, signal);
@@ -81,6 +81,6 @@ function kill(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // It has ended.
+    // The process has already exited.
   }
 }

@@ -4,9 +4,9 @@ export interface RecoveryOptions {
   readonly kills: number;
   readonly recipe: string;
   readonly signal: 'SIGKILL' | 'SIGSTOP';
-  /** Steps of a whole generation before the next kill. */
+  /** The number of steps that both workers train before the next kill. */
   readonly steps: number;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -22,7 +22,7 @@ export const USAGE: string = `Kills workers of a run of two, one after the other
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): RecoveryOptions | null {

@@ -2,11 +2,11 @@ import { median } from '../report.ts';
 import { type Recovery, timeRecoveries } from './one-run.ts';
 import type { RecoveryOptions } from './options.ts';
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface RecoveryReport {
   readonly signal: string;
   readonly kills: number;
-  /** Milliseconds since the signal. */
+  /** The median times in milliseconds since the signal. */
   readonly medians: Recovery;
   readonly slowest: Recovery;
 }

@@ -2,12 +2,12 @@ import { locateRuntime, startRuntime, tensorflowEngine, type Engine } from '@cir
 import type { StepConfiguration } from '../step/configuration.ts';
 import { trainingStep } from '../step/training-step.ts';
 
-/** The parts of a start, in the order they are printed in; seconds. */
+/** The phases of a worker's startup, in the order of the table's columns. */
 export const PARTS = ['TensorFlow', 'first values', 'trace and compile', 'first step', 'second step'] as const;
 export type Part = (typeof PARTS)[number];
 export type StartTimes = Readonly<Record<Part, number>>;
 
-/** One start in this process, which must not have started TensorFlow yet. */
+/** Times one startup in seconds. This process must not have started TensorFlow yet. */
 export async function timeStart(configuration: StepConfiguration, threads: number): Promise<StartTimes> {
   const seconds = { ...Object.fromEntries(PARTS.map((part) => [part, 0])) } as Record<Part, number>;
   const timed = <T>(part: Part, run: () => T): T => {
@@ -28,7 +28,7 @@ export async function timeStart(configuration: StepConfiguration, threads: numbe
     compiling += (performance.now() - start) / 1000;
     return program;
   };
-  // What the trainer does beside compiling is drawing and uploading first values.
+  // Apart from compiling, creating the trainer initializes the weights and uploads them.
   await using step = timed('first values', () => trainingStep({ ...engine, compile }, configuration, 1000));
   seconds['first values'] -= compiling;
   seconds['trace and compile'] = compiling;

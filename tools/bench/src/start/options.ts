@@ -4,10 +4,10 @@ import { type NetworkName, NETWORKS } from '../step/configuration.ts';
 export interface StartOptions {
   readonly networks: readonly NetworkName[];
   readonly precision: 'fp32' | 'bf16';
-  /** Starts of each network, each in a process of its own. */
+  /** The number of startups of each network, each in a new process. */
   readonly starts: number;
   readonly threads: number;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -24,7 +24,7 @@ export const USAGE: string = `Times what stands before the first step: loading T
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): StartOptions | null {

@@ -6,18 +6,18 @@ import type { NetworkName } from '../step/configuration.ts';
 import { PARTS, type StartTimes } from './one-start.ts';
 import type { StartOptions } from './options.ts';
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface StartReport {
-  /** What is promised for tracing and compiling, over what it took: above 1 is faster. */
+  /** The time budget for tracing and compiling, divided by the measured time. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
-  /** Medians, in seconds. */
+  /** The median seconds of each phase, by network. */
   readonly rows: Readonly<Record<string, StartTimes>>;
   readonly starts: number;
   readonly versions: { readonly node: string };
 }
 
-/** Seconds in which IResNet100 is to be traced and compiled. */
+/** Tracing and compiling IResNet100 has a budget of this many seconds. */
 const PROMISE = 5;
 
 const HEADINGS = ['TensorFlow', 'values', 'trace', '1st step', '2nd step'];
@@ -50,7 +50,7 @@ export async function timeStarts(options: StartOptions): Promise<StartReport> {
   return { ratios, geomean, rows, starts: options.starts, versions: { node: process.version } };
 }
 
-/** Part by part. @param starts one at least */
+/** Returns the median of each phase over at least one startup. */
 export function medians(starts: readonly StartTimes[]): StartTimes {
   return Object.fromEntries(PARTS.map((part) => [part, median(starts.map((times) => times[part]))])) as StartTimes;
 }

@@ -1,23 +1,23 @@
 import { nameOf, type StepConfiguration } from './configuration.ts';
 
-/** What a step computed. */
+/** The results of a step, by which Circlet and PyTorch are compared. */
 export interface Outcome {
-  /** Of evaluation: the sum of the sizes of all values. */
+  /** For inference, this is the sum of the embeddings' absolute values. */
   readonly loss: number;
-  /** Null of evaluation. */
+  /** This is null for inference. */
   readonly gradientNorm: number | null;
 }
 
-/** The peer's own differ by a third of a percent with another number of threads: an untrained ResNet50 doubles rounding layer by layer. */
+/**
+ * The tolerances are wide, because an untrained ResNet50 amplifies rounding. PyTorch's own results change by 0.3% with
+ * its thread count.
+ */
 const TOLERANCE = {
   fp32: { loss: 1e-3, gradientNorm: 0.02 },
   bf16: { loss: 0.05, gradientNorm: 0.2 },
 };
 
-/**
- * Holds the first step of both sides, from the same weights and images, to each other.
- * @throws where they did not compute the same
- */
+/** Checks that both sides computed the same first step from the same weights and images, and throws if they did not. */
 export function mustAgree(configuration: StepConfiguration, ours: Outcome, peer: Outcome): void {
   for (const [name, tolerance] of Object.entries(TOLERANCE[configuration.precision])) {
     const [own, theirs] = [ours[name as keyof Outcome], peer[name as keyof Outcome]];

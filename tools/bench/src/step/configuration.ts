@@ -1,32 +1,35 @@
 export const NETWORKS = ['r18', 'r34', 'r50', 'r100', 'r200', 'reid50'] as const;
 
-/** r18 to r200: IResNet at 112×112, by default with class-level Circle loss; reid50: ResNet50 at 256×128 with the pair-level form. */
+/**
+ * `r18` to `r200` are IResNets at 112×112, by default with class-level Circle loss. `reid50` is a ResNet50 at 256×128
+ * with the pair-level loss.
+ */
 export type NetworkName = (typeof NETWORKS)[number];
 
 /** One row of the table. */
 export interface StepConfiguration {
   readonly network: NetworkName;
   readonly precision: 'fp32' | 'bf16';
-  /** Images in a step. */
+  /** The batch size. */
   readonly batch: number;
-  /** Default: statistics of each rank's own images. */
+  /** Selects SyncBatchNorm. By default each rank uses the statistics of its own images. */
   readonly batchNorm?: 'synchronised';
-  /** Pair-level Circle loss for an IResNet too. */
+  /** Trains an IResNet with the pair-level loss. */
   readonly pairLevel?: true;
-  /** Of all ranks. Default: one for each. */
+  /** The number of micro-batches over all ranks. The default is one for each rank. */
   readonly shards?: number;
-  /** A rank runs its shards at once. */
+  /** Keeps the activations of all micro-batches, instead of caching gradients. */
   readonly keepActivations?: true;
-  /** Stages whose activations are computed again in the backward pass. */
+  /** The stages that use activation checkpointing. */
   readonly recompute?: readonly number[];
   /** The rank at which PowerSGD compresses gradients. */
   readonly powerSGD?: number;
 }
 
-/** What is timed: a training step, or evaluation. */
+/** A benchmark times either a training step or inference. */
 export type Mode = 'train' | 'embed';
 
-/** What is wrong with a batch for this network. */
+/** Lists the reasons why a batch size does not suit a network. */
 export function batchProblems(
   { network, batch, pairLevel }: Pick<StepConfiguration, 'network' | 'batch' | 'pairLevel'>,
   mode: Mode = 'train',
@@ -43,7 +46,7 @@ export function batchProblems(
     : [];
 }
 
-/** For example `r100 b8 bf16`, `r100 b8 bf16 sync`, `r18 b32 fp32 pair 4s kept`, `r50 b16 fp32 again12`. */
+/** Returns a label such as `r100 b8 bf16` or `r18 b32 fp32 pair 4s kept`. */
 export function nameOf(configuration: StepConfiguration): string {
   const { network, batch, precision, batchNorm, pairLevel, shards, keepActivations, recompute } = configuration;
   return [
@@ -62,22 +65,22 @@ export const PRECISIONS = ['fp32', 'bf16'] as const;
 export const BF16_LEFT_OUT =
   'bf16 is left out: this processor has no arithmetic for it, and both sides would only emulate it. --precision=bf16 times it all the same.';
 
-/** Those of `configurations` that are worth a comparison on a processor: without bf16 arithmetic both sides only emulate it. */
+/** Drops the bf16 configurations on a CPU without bf16, where both sides would only emulate it. */
 export function computedHere(configurations: readonly StepConfiguration[], hasBf16: boolean): StepConfiguration[] {
   return configurations.filter(({ precision }) => precision === 'fp32' || hasBf16);
 }
 
-/** Everything that the project promises a ratio for. */
+/** These configurations run with `--full`. */
 export const WHOLE_TABLE: readonly StepConfiguration[] = (['r18', 'r34', 'r50', 'r100', 'reid50'] as const).flatMap(
   (network) => [8, 32].flatMap((batch) => PRECISIONS.map((precision) => ({ network, batch, precision }))),
 );
 
-/** What two cores do within ten minutes. */
+/** These configurations take about ten minutes on two cores. */
 export const SHORT_TABLE: readonly StepConfiguration[] = (['r18', 'r50', 'r100', 'reid50'] as const).flatMap(
   (network) => PRECISIONS.map((precision) => ({ network, batch: 8, precision })),
 );
 
-/** On a GPU: batches small for it, and one that fills it. */
+/** The GPU tables have small batches, and one that fills the GPU. */
 export const GPU_TABLE: readonly StepConfiguration[] = gpuRows(['r100', 'reid50']);
 export const WHOLE_GPU_TABLE: readonly StepConfiguration[] = gpuRows(['r18', 'r34', 'r50', 'r100', 'reid50']);
 
@@ -87,10 +90,10 @@ function gpuRows(networks: readonly NetworkName[]): StepConfiguration[] {
   );
 }
 
-/** Images that the embedder takes at once. */
+/** Inference is timed with this batch size. */
 export const EMBED_BATCH = 32;
 
-/** Evaluation: the networks of the promise, and with --full all. */
+/** These networks are timed for inference, and all of them with `--full`. */
 export const EMBED_TABLE: readonly StepConfiguration[] = embeddings(['r18', 'r50', 'r100', 'reid50']);
 export const WHOLE_EMBED_TABLE: readonly StepConfiguration[] = embeddings(NETWORKS);
 

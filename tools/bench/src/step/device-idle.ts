@@ -1,13 +1,15 @@
 import type { Engine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 
-/** Waits for a GPU. On the CPU a run ends with its work. */
+/** Waits for a GPU to finish, like `torch.cuda.synchronize()`. A CPU needs no wait. */
 export interface DeviceIdle extends Disposable {
-  /** Resolves when the GPU has done what it was asked to before: it does TensorFlow's work in order, so the last result is read. */
+  /**
+   * Resolves when the GPU has finished all queued work. The GPU works in order, so reading one more result suffices.
+   */
   wait(): Promise<void>;
 }
 
-/** What a training step leaves behind on a GPU would otherwise be counted as part of its peer's. */
+/** Creates the waiter. Without it, a step's remaining GPU work would be counted in PyTorch's turn. */
 export function deviceIdle(engine: Engine): DeviceIdle {
   const spec = { shape: [1], dtype: 'float32' } as const;
   const one = engine.upload(spec, Float32Array.of(1));

@@ -3,17 +3,20 @@ import { createTrainer, type TensorMap } from '@circlet/training';
 import type { StepConfiguration } from './configuration.ts';
 import { noise, stepRecipe } from './training-step.ts';
 
-/** Evaluation of a batch, ready to be timed. */
+/** Inference on one batch, ready to be timed. */
 export interface EmbeddingStep extends AsyncDisposable {
   /**
-   * Upload, forward and download of a batch, as validation does it.
-   * @returns the sum of the sizes of all values
-   * @throws Error when an image's embedding is not that of the first run: then the figures would mean nothing
+   * Uploads a batch, runs the forward pass and downloads the embeddings, as validation does.
+   * @returns The sum of the embeddings' absolute values, as `loss`.
+   * @throws Error if an embedding differs from the first run's.
    */
   run(): Promise<{ readonly loss: number; readonly gradientNorm: null }>;
 }
 
-/** The trainer's own evaluation; uint8 images go in, float32 embeddings come out. The peer's images lie ready as float32. */
+/**
+ * Builds the trainer's own inference step, from uint8 images to float32 embeddings. PyTorch's images are float32
+ * already.
+ */
 export async function embeddingStep(engine: Engine, configuration: StepConfiguration): Promise<EmbeddingStep> {
   const recipe = stepRecipe(configuration);
   const options = { engine, group: null, recipe, numClasses: 16, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
@@ -37,8 +40,8 @@ export async function embeddingStep(engine: Engine, configuration: StepConfigura
 }
 
 /**
- * Filters drawn so that a convolution keeps the size of what goes through it. A network that was never trained has running
- * statistics that normalise nothing: a hundred layers of the presets' first values would end at infinity.
+ * Rescales the filters so that each convolution preserves the scale of its input. An untrained network's running
+ * statistics normalize nothing, so a hundred layers with the usual initialization would overflow.
  */
 export function withUnitGain(tensors: TensorMap): TensorMap {
   const scaled = [...tensors].map(([name, tensor]) => {

@@ -9,13 +9,13 @@ import type { Mode, StepConfiguration } from './configuration.ts';
 export interface FirstWeightsTask {
   readonly configuration: StepConfiguration;
   readonly mode: Mode;
-  /** Of the head. */
+  /** The number of classes of the head. */
   readonly classes: number;
 }
 
 /**
- * The weights that our trainer begins with, in a folder for peers/torch_step.py: `network.safetensors`, and `head.safetensors` where the
- * loss has class weights. Disposing removes it.
+ * Writes Circlet's initial weights into a temporary folder for peers/torch_step.py: `network.safetensors`, and
+ * `head.safetensors` if the loss has class weights. Disposing of the result deletes the folder.
  */
 export async function firstWeights(task: FirstWeightsTask): Promise<AsyncDisposable & { readonly folder: string }> {
   const folder = await mkdtemp(join(tmpdir(), 'circlet-bench-'));

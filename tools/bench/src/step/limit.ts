@@ -1,14 +1,14 @@
 import type { Engine, Program } from '@circlet/tensorflow';
 import type { ProductRates } from './product-rates.ts';
 
-/** How near a step comes to what the cores can do. */
+/** A step's FLOP/s compared with the best that the same cores reach. */
 export interface Limit {
-  /** Floating-point operations of the convolutions and matrix products of a step, forward and backward, as traced. */
+  /** The floating-point operations of a step's traced convolutions and matrix products, forward and backward. */
   readonly flopsPerStep: number;
   readonly flopsPerSecond: number;
   readonly gemmFlopsPerSecond: number;
   readonly convolutionFlopsPerSecond: number;
-  /** The convolution that was fastest. */
+  /** The shape of the fastest convolution. */
   readonly convolutionShape: string;
   readonly shareOfGemm: number;
   readonly shareOfConvolution: number;
@@ -27,7 +27,7 @@ export function limitOf(flopsPerStep: number, secondsPerStep: number, rates: Pro
   };
 }
 
-/** For people. */
+/** Formats the comparison as text. */
 export function describeLimit(limit: Limit): string {
   const giga = (value: number): string => (value / 1e9).toFixed(0);
   const percent = (share: number): string => `${(100 * share).toFixed(0)} %`;
@@ -38,7 +38,7 @@ export function describeLimit(limit: Limit): string {
   );
 }
 
-/** An engine that adds up the operations of the programs it compiles, of those with a name that begins so. */
+/** Wraps an engine to count the FLOPs of the compiled graphs whose names start with `prefix`. */
 export function countingEngine(engine: Engine, prefix: string): { readonly engine: Engine; flops(): number } {
   let flops = 0;
   const compile: Engine['compile'] = (definition): Program => {

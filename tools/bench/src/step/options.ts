@@ -1,22 +1,22 @@
 import { type Flags, readFlags } from '../command-line.ts';
 import { batchProblems, EMBED_BATCH, type Mode, NETWORKS, type StepConfiguration } from './configuration.ts';
 
-/** What is timed, and how. */
+/** The options of `bench:step` and `bench:embed`. */
 export interface StepOptions {
   readonly mode: Mode;
-  /** One configuration; null: a table of them. */
+  /** The only configuration to time, or null for a table. */
   readonly single: StepConfiguration | null;
-  /** The whole table instead of what ten minutes allow. */
+  /** Times the full table instead of the ten-minute one. */
   readonly full: boolean;
-  /** Threads inside an op, for both sides. */
+  /** The intra-op threads of each side. */
   readonly threads: number;
-  /** Timed steps of each side, in turn. */
+  /** The number of timed steps of each side, in alternation. */
   readonly pairs: number;
-  /** Classes of the head of a class-level loss. */
+  /** The number of classes of a class-level loss. */
   readonly classes: number;
-  /** Python with PyTorch; null: only our own figures. */
+  /** A Python that has PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -42,7 +42,7 @@ export const USAGE: string = `Times training steps with Circle loss, or evaluati
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): StepOptions | null {

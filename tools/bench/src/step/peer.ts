@@ -4,11 +4,11 @@ import type { Outcome } from './agreement.ts';
 import { firstWeights } from './first-weights.ts';
 import { type Mode, nameOf, type StepConfiguration } from './configuration.ts';
 
-/** PyTorch in a process of its own; it sleeps between its steps. */
+/** PyTorch in a separate process, which is idle between its steps. */
 export interface Peer extends AsyncDisposable {
-  /** For example `torch 2.13.0+cpu`. */
+  /** A version such as `torch 2.13.0+cpu`. */
   readonly version: string;
-  /** Resolves to the seconds of one step (or evaluation of a batch) and the process's peak resident memory so far. */
+  /** Runs one step, and resolves to its time and the process's peak resident memory. */
   step(): Promise<PeerStep>;
 }
 
@@ -17,7 +17,9 @@ export interface PeerStep extends Outcome {
   readonly peakBytes: number;
 }
 
-/** Starts peers/torch_step.py and waits until its model is built. Rejects with Python's own words where it cannot. */
+/**
+ * Starts peers/torch_step.py and waits until it has built its model. It rejects with Python's error output on failure.
+ */
 export async function startPeer(
   python: string,
   configuration: StepConfiguration,

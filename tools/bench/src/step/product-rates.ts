@@ -2,31 +2,31 @@ import { type Engine, type ProductChain, productRate } from '@circlet/tensorflow
 import * as tf from '@tensorflow/tfjs-core';
 import type { NetworkName, StepConfiguration } from './configuration.ts';
 
-/** The fastest of each kind that these cores were seen to do, in floating-point operations a second. */
+/** The best measured FLOP/s of this device for matrix products and for convolutions. */
 export interface ProductRates {
-  /** Matrix product of 2,048 × 2,048, on a GPU 4,096 × 4,096. */
+  /** The rate of a square matrix product of size 2,048, or 4,096 on a GPU. */
   readonly gemm: number;
-  /** The fastest of the network's convolutions that keep their size, forward. */
+  /** The forward rate of the network's fastest 3×3 convolution with stride 1. */
   readonly convolution: number;
-  /** Its map and channels, for example `14×14×256`. */
+  /** That convolution's height, width and channels, such as `14×14×256`. */
   readonly convolutionShape: string;
 }
 
 interface Size {
-  /** Side of the square matrices. */
+  /** The size of the square matrices. */
   readonly side: number;
-  /** Products in a run. */
+  /** The number of products in one run. */
   readonly chain: number;
 }
 
 const ON_CPU: Size = { side: 2048, chain: 4 };
-/** A GPU does ON_CPU's chain in less time than a run costs. */
+/** A GPU needs more work, because it finishes the CPU's in less than the overhead of a call. */
 const ON_GPU: Size = { side: 4096, chain: 64 };
 const RUNS = 5;
-/** A chain of ones stays one but for bf16's rounding. */
+/** The result must be 1 within this tolerance, which allows for bf16's rounding. */
 const CHAIN_TOLERANCE = 0.1;
 
-/** Height, width and channels of the 3×3 convolutions of stride 1, stage by stage. */
+/** The height, width and channels of the 3×3 convolutions with stride 1, in each stage. */
 const FACE_MAPS = [
   [56, 56, 64],
   [28, 28, 128],
@@ -40,7 +40,7 @@ const REID_MAPS = [
   [16, 8, 512],
 ] as const;
 
-/** Measures with programs of the engine that trains, in its precision, on its threads. */
+/** Measures the rates with the engine, precision and threads that training uses. */
 export async function measureProductRates(
   engine: Engine,
   { network, batch, precision }: StepConfiguration,
@@ -53,7 +53,7 @@ export async function measureProductRates(
     chain,
     x: [side, side],
     weight: [side, side],
-    // A product with ones stays ones.
+    // These weights map a matrix of ones to itself.
     weights: new Float32Array(side * side).fill(1 / side),
     product: (x, weight) => tf.matMul(x as tf.Tensor2D, weight as tf.Tensor2D),
   });
@@ -77,13 +77,13 @@ function mapsOf(network: NetworkName): typeof FACE_MAPS | typeof REID_MAPS {
   return network === 'reid50' ? REID_MAPS : FACE_MAPS;
 }
 
-/** A 3×3 filter that looks at its middle alone: what lies beyond a map's border changes nothing, however long the chain. */
+/** Returns a 3×3 filter with only a center tap, so that padding cannot change the result of a long chain. */
 function meanOfPixel(channels: number): Float32Array {
   const square = channels * channels;
   return new Float32Array(9 * square).fill(1 / channels, 4 * square, 5 * square);
 }
 
-/** @throws Error where a chain of ones does not come out as ones */
+/** Times a chain of products, and throws if ones do not stay ones. */
 function rateOf(engine: Engine, product: Omit<ProductChain, 'runs' | 'onValue'>): Promise<number> {
   return productRate(engine, {
     ...product,

@@ -16,15 +16,15 @@ import type { StepReport } from './time-steps.ts';
 
 export type TableOptions = Pick<StepOptions, 'mode' | 'threads' | 'pairs' | 'classes' | 'peerPython'>;
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface TableReport {
-  /** The peer's time over ours by configuration; above 1 we are faster. */
+  /** PyTorch's time divided by Circlet's for each configuration. Above 1, Circlet is faster. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
   readonly rows: readonly StepReport[];
 }
 
-/** Times configurations, each in a process of its own so that its peak memory is its own. */
+/** Times each configuration in a new process, so that its peak memory is measured alone. */
 export async function timeTable(
   options: TableOptions,
   configurations: readonly StepConfiguration[],
@@ -44,13 +44,13 @@ export async function timeTable(
   return { ratios, geomean: geometricMean(Object.values(ratios)), rows };
 }
 
-/** What bench:step and bench:embed time unless one row is asked for. */
+/** Returns the configurations that `bench:step` and `bench:embed` time by default. */
 export function tableOf({ mode, full }: StepOptions, hasBf16: boolean): readonly StepConfiguration[] {
   const [whole, short] = mode === 'embed' ? [WHOLE_EMBED_TABLE, EMBED_TABLE] : [WHOLE_TABLE, SHORT_TABLE];
   return computedHere(full ? whole : short, hasBf16);
 }
 
-/** A configuration's seconds and memory, ours, the peer's and the ratio; for memory too, above 1 is better for us. */
+/** Formats both sides' seconds and memory with their ratios. A ratio above 1 favors Circlet. */
 export function tableRow(report: StepReport): string {
   const { secondsPerStep, peerSecondsPerStep, geomean, peakMegabytes, peerPeakMegabytes } = report;
   const memoryRatio = peerPeakMegabytes === null ? null : peerPeakMegabytes / peakMegabytes;

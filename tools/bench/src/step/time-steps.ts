@@ -10,21 +10,21 @@ import { startPeer } from './peer.ts';
 import { measureProductRates } from './product-rates.ts';
 import { trainingStep, WARM_UP_STEPS } from './training-step.ts';
 
-/** What a process that timed one configuration has to say; also the last line of `--json`. */
+/** The result of one configuration, which is also the last line of `--json`. */
 export interface StepReport extends StepConfiguration, Summary {
   readonly mode: Mode;
   readonly threads: number;
   readonly classes: number;
-  /** Peak resident memory of the process that trained. */
+  /** The peak resident memory of the training process. */
   readonly peakMegabytes: number;
   readonly peerPeakMegabytes: number | null;
-  /** Of a step, the share in which the event loop was busy: JavaScript and what it called without letting go. */
+  /** The fraction of a step in which the event loop was busy with JavaScript or blocking native calls. */
   readonly javascriptShare: number;
   readonly limit: Limit;
   readonly versions: { readonly node: string; readonly tensorflow: string; readonly peer: string | null };
 }
 
-/** Times whole steps in this process, the peer's in turn, and prints each pair. */
+/** Times Circlet's steps in this process and PyTorch's in alternation, and prints each pair. */
 export async function timeSteps(configuration: StepConfiguration, options: StepOptions): Promise<StepReport> {
   const { mode, threads, classes } = options;
   const { directory } = locateRuntime();
@@ -49,7 +49,7 @@ export async function timeSteps(configuration: StepConfiguration, options: StepO
     const outcome = await step.run();
     await idle?.wait();
     const answer = await peer?.step();
-    // Later steps of an untrained network differ by what rounding has grown to.
+    // Only the first step is compared, because rounding errors grow quickly in an untrained network.
     if (index === 0 && answer !== undefined) mustAgree(configuration, outcome, answer);
   }
   console.log('pair               circlet      peer     ratio');
@@ -73,7 +73,7 @@ export async function timeSteps(configuration: StepConfiguration, options: StepO
     console.log(row(index, [seconds, peerSeconds, peerSeconds === null ? null : peerSeconds / seconds]));
   }
   const summary = summarise(pairs);
-  // Read before the rates are measured, which takes memory of its own.
+  // The peak is read first, because measuring the rates allocates more memory.
   const peakMegabytes = process.resourceUsage().maxRSS / 1024;
   const rates = await measureProductRates(engine, configuration, isGpu);
   return {

@@ -5,30 +5,32 @@ import type { Engine } from '@circlet/tensorflow';
 import { createTrainer, type PendingStep, planShards, stepBallot } from '@circlet/training';
 import type { StepConfiguration } from './configuration.ts';
 
-/** Steps before the clock counts: the first plans the graph and compiles oneDNN's primitives, the second fills caches. */
+/**
+ * These steps are not timed. The first optimizes the graph and compiles oneDNN's kernels, and the second fills caches.
+ */
 export const WARM_UP_STEPS = 2;
 
-/** A step of real training, ready to be timed. */
+/** A real training step, ready to be timed. */
 export interface TrainingStep extends AsyncDisposable {
-  /** Upload, forward, loss, backward, the sums over ranks with their vote, optimiser and running statistics. */
+  /** Runs the upload, the forward and backward pass, the all-reduce and the optimizer's update. */
   run(): Promise<StepOutcome>;
-  /** Equal on all ranks if their replicas are. */
+  /** Returns a hash of the replicated weights. */
   weightsHash(): Promise<string>;
 }
 
 export interface StepOutcome extends Pick<PendingStep, 'loss' | 'gradientNorm' | 'seconds'> {
-  /** For a profile. */
+  /** The timings that a step profile needs. */
   readonly measured: MeasuredStep;
 }
 
-/** Images of each class in a batch for a pair-level loss. */
+/** A batch for a pair-level loss has this many images of each class. */
 const IMAGES_PER_CLASS = 4;
 
 /**
- * The step that a worker runs, from the same trainer: the presets' network and loss, with the optimiser settings of
- * peers/torch_step.py. Images arrive as uint8, as they do in training; the peer's lie ready as float32.
+ * Builds the step that a worker runs, with the built-in recipes' network and loss and the optimizer of
+ * peers/torch_step.py. Images arrive as uint8, as in training, while PyTorch's are float32 already.
  *
- * @param group the ranks of a data-parallel training; `configuration.batch` is the share of each
+ * @param group - The process group for data-parallel training. `configuration.batch` is the batch of each rank.
  */
 export function trainingStep(
   engine: Engine,
@@ -77,7 +79,7 @@ export function trainingStep(
   };
 }
 
-/** Knuth's multiplicative hash of the place: pixels without a pattern that a network could learn. */
+/** Returns pseudo-random pixels from Knuth's multiplicative hash of their indices. */
 export function noise(length: number, first: number): Uint8Array {
   return Uint8Array.from({ length }, (_, index) => Math.imul(first + index + 1, 0x9e3779b1) >>> 24);
 }
@@ -86,13 +88,13 @@ export function isPairLevel({ network, pairLevel }: StepConfiguration): boolean 
   return network === 'reid50' || pairLevel === true;
 }
 
-/** The presets' network and loss. */
+/** Returns a configuration's recipe, with the network and loss of the built-in recipes. */
 export function stepRecipe(configuration: StepConfiguration): Recipe {
   const { network, batch, precision, batchNorm, keepActivations = false, recompute = [] } = configuration;
   const overrides = {
     'batch.global': batch,
     'batch.keepActivations': keepActivations,
-    // The peer does not clip, and decays every parameter.
+    // The PyTorch program does not clip, and decays every parameter.
     optimizer: {
       kind: 'sgd',
       learningRate: 0.01,

@@ -1,5 +1,5 @@
-// What a benchmark's step begins with, as PyTorch has it: node write-first-weights.js FOLDER TASK (see firstWeights).
-// A program of its own, so that a whole network in JavaScript is no part of the memory that is measured.
+// `firstWeights` runs this program as `node write-first-weights.js FOLDER TASK`. It writes a benchmark's initial
+// weights in PyTorch's layout. It is a separate process, so that those arrays do not count in the measured memory.
 import { join } from 'node:path';
 import { drawParameters, initialBuffers } from '@circlet/backbone';
 import { initialClassWeights } from '@circlet/loss';

@@ -1,27 +1,27 @@
 import { readFlags } from '../command-line.ts';
 import { batchProblems, computedHere, NETWORKS, PRECISIONS, type StepConfiguration } from '../step/configuration.ts';
 
-/** What is timed, and how. */
+/** The options of `bench:train`. */
 export interface TrainOptions {
-  /** One for each row; `batch` is a worker's share. */
+  /** One configuration for each row. Its `batch` is that of one worker. */
   readonly configurations: readonly StepConfiguration[];
-  /** Nobody asked for a precision, and the processor has no bf16. */
+  /** Whether the bf16 rows are skipped, because the CPU lacks bf16 and no precision was requested. */
   readonly leavesBf16Out: boolean;
   readonly workers: number;
-  /** Megabits per second of a link to each worker's own network namespace; null: all workers are on this host. */
+  /** The rate of the link to each worker's simulated host, or null to run all workers on this host. */
   readonly linkMegabits: number | null;
-  /** Threads inside an op, of each worker, for both sides. */
+  /** The intra-op threads of each worker, on both sides. */
   readonly threads: number;
   /** The GPU of each worker, as CUDA_VISIBLE_DEVICES names it. Absent: the workers use the CPU. */
   readonly gpus?: readonly string[] | undefined;
-  /** Turns of each side. */
+  /** The number of timed turns of each side. */
   readonly pairs: number;
   readonly classes: number;
-  /** Python with PyTorch; null: only our own figures. */
+  /** A Python that has PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
-  /** File for the profile of rank 0's steps, of the only configuration; null: none. */
+  /** The file for rank 0's step profile, or null. It needs a single configuration. */
   readonly profile: string | null;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -57,8 +57,9 @@ const PEERLESS = [
 ] as const;
 
 /**
- * Null where help was asked for.
- * @param hasBf16 whether the processor computes in bf16: else only --precision=bf16 does
+ * Parses the flags, or returns null for `--help`.
+ *
+ * @param hasBf16 - Whether the CPU has bf16. Without it, only `--precision=bf16` times that precision.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[], hasBf16: boolean): TrainOptions | null {

@@ -1,4 +1,4 @@
-// One of our ranks, in a process of its own: node rank.js (see serveRank)
+// This program runs one rank of the data-parallel benchmark. `serveRank` describes its protocol.
 import { serveRank } from '../rank-program.ts';
 import { deviceIdle } from '../step/device-idle.ts';
 import { trainingStep } from '../step/training-step.ts';

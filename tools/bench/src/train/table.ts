@@ -8,24 +8,24 @@ import type { TrainOptions } from './options.ts';
 import { writeProfile } from './write-profile.ts';
 import { type RankStep, startOurs, startPeers, type TrainTeam } from './teams.ts';
 
-/** One configuration beside the peer. Seconds are those of the slowest rank. */
+/** The result of one configuration beside PyTorch, with the time of the slowest rank. */
 export interface TrainRow extends StepConfiguration, Summary {
   readonly imagesPerSecond: number;
   readonly peerImagesPerSecond: number | null;
   /**
-   * Of the time in which gradients were summed over ranks, the share before the last gradient was made; median of ranks and steps.
-   * Null for one worker, who sums with nobody.
+   * The fraction of the all-reduce time that overlapped the backward pass, as the median of ranks and steps. It is null
+   * for one worker.
    */
   readonly hiddenShare: number | null;
   readonly allReduceSeconds: number;
-  /** The largest of a rank. */
+  /** The largest peak memory of any rank. */
   readonly peakMegabytes: number;
   readonly peerPeakMegabytes: number | null;
 }
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface TrainReport {
-  /** The peer's time over ours by configuration; above 1 we are faster. */
+  /** PyTorch's time divided by Circlet's for each configuration. Above 1, Circlet is faster. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
   readonly rows: readonly TrainRow[];
@@ -64,7 +64,7 @@ export async function timeTraining(options: TrainOptions): Promise<TrainReport> 
   };
 }
 
-/** Seconds, ours, the peer's and the ratio; seconds of sums and their hidden share; megabytes. */
+/** Formats both sides' seconds and their ratio, the all-reduce's time and overlap, and the memory. */
 export function tableRow(each: TrainRow): string {
   return (
     row(nameOf(each), [each.secondsPerStep, each.peerSecondsPerStep, each.geomean, each.allReduceSeconds]) +
@@ -74,8 +74,10 @@ export function tableRow(each: TrainRow): string {
 }
 
 /**
- * @param turns of our ranks, by step
- * @param peerTurns as many, or none
+ * Summarizes one configuration.
+ *
+ * @param turns - The reports of Circlet's ranks for each step.
+ * @param peerTurns - The same steps of the other side, or none.
  */
 export function trainRow(
   configuration: StepConfiguration,
@@ -102,7 +104,7 @@ export function trainRow(
   };
 }
 
-/** What is timed in turn with it: the peer, or Circlet without what is to be judged. */
+/** Starts the other side: PyTorch, or Circlet without the option under test. */
 function startOthers(
   configuration: StepConfiguration,
   options: TrainOptions,
@@ -115,7 +117,7 @@ function startOthers(
     : startPeers(options.peerPython, configuration, options, hosts);
 }
 
-/** Each of our ranks has the loss over the global batch, each of the peer's that of its own images. */
+/** Averages the ranks' losses, because each PyTorch rank has only the loss of its own images. */
 function outcomeOf(ranks: readonly RankStep[]): Outcome {
   const loss = ranks.reduce((sum, rank) => sum + rank.loss, 0) / ranks.length;
   return { loss, gradientNorm: ranks[0]?.gradientNorm ?? null };
@@ -128,7 +130,7 @@ async function timeConfiguration(configuration: StepConfiguration, options: Trai
   const warmUpSteps = WARM_UP_STEPS + (configuration.powerSGD === undefined ? 0 : 1);
   for (let step = 0; step < warmUpSteps; step++) {
     const [own, theirs] = [await ours.step(), await peers?.step()];
-    // Of a pair-level loss the peer's ranks compare fewer pairs.
+    // A pair-level loss is not compared, because PyTorch's ranks see only their own pairs.
     if (step === 0 && theirs !== undefined && !isPairLevel(configuration)) {
       mustAgree(configuration, outcomeOf(own), outcomeOf(theirs));
     }

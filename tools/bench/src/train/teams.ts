@@ -12,7 +12,7 @@ import type { StepConfiguration } from '../step/configuration.ts';
 import { firstWeights } from '../step/first-weights.ts';
 import type { TrainOptions } from './options.ts';
 
-/** What our rank is told once all are bound. */
+/** The task that a rank receives once all ranks have bound their sockets. */
 export interface RankTask extends RankPlace {
   readonly configuration: StepConfiguration;
   readonly threads: number;
@@ -20,32 +20,35 @@ export interface RankTask extends RankPlace {
   readonly onGpu: boolean;
 }
 
-/** What a rank says of one step. */
+/** One rank's report of a step. */
 export interface RankStep extends RankAccount {
-  /** Of the sum over ranks. */
+  /** The norm of the all-reduced gradient. */
   readonly gradientNorm: number;
-  /** In which gradients were summed over ranks; of these, behind the backward pass. Zero for the peer, which does not say. */
+  /**
+   * The all-reduce's time, and the part that overlapped the backward pass. Both are 0 for PyTorch, which does not
+   * report them.
+   */
   readonly allReduceSeconds: number;
   readonly hiddenSeconds: number;
-  /** For a profile; ours only. */
+  /** The timings for a step profile, which only Circlet reports. */
   readonly measured?: MeasuredStep;
 }
 
-/** The processes of one side; they sleep between their steps. */
+/** The processes of one side, which are idle between their steps. */
 export interface TrainTeam extends AsyncDisposable {
   readonly version: string;
-  /** One step of all ranks, each rank's account of it. */
+  /** Runs one step on all ranks and returns their reports. */
   step(): Promise<readonly RankStep[]>;
 }
 
 export interface OurTeam extends TrainTeam {
-  /** @throws where two ranks hold different weights */
+  /** Throws if the weights differ between two ranks. */
   mustHaveEqualReplicas(): Promise<void>;
 }
 
 type Sizes = Pick<TrainOptions, 'workers' | 'threads' | 'classes' | 'gpus'>;
 
-/** @param hosts one for each rank; null: all ranks are on this host */
+/** Starts Circlet's ranks, each on its simulated host, or all on this host if `hosts` is null. */
 export async function startOurs(
   configuration: StepConfiguration,
   { workers, threads, classes, gpus }: Sizes,
@@ -62,7 +65,7 @@ export async function startOurs(
   };
 }
 
-/** peers/torch_step.py, one process per rank. */
+/** Starts peers/torch_step.py once for each rank. */
 export async function startPeers(
   python: string,
   configuration: StepConfiguration,
@@ -85,7 +88,7 @@ export async function startPeers(
   };
   const values = { ...options, weights: weights.folder, store: join(directory, 'store') };
   const loopback = process.platform === 'darwin' ? 'lo0' : 'lo';
-  // Without a name, Gloo takes the interface that the host's name stands for.
+  // By default Gloo would use the interface that the host name resolves to.
   const link = hosts === null ? loopback : LINK_NAME;
   // Every rank sees all GPUs, as under torchrun, so that NCCL can copy between them.
   const environment = { GLOO_SOCKET_IFNAME: link, NCCL_SOCKET_IFNAME: link, ...gpuEnvironment(gpus?.join(',')) };

@@ -5,10 +5,7 @@ import { nameOf, type StepConfiguration } from '../step/configuration.ts';
 import type { TrainOptions } from './options.ts';
 import type { RankStep } from './teams.ts';
 
-/**
- * The step of rank 0 as coordinator:predict takes it.
- * @throws where there were too few turns
- */
+/** Writes rank 0's step profile for `circlet predict`. It throws if there were too few steps. */
 export function writeProfile(
   file: string,
   turns: readonly (readonly RankStep[])[],

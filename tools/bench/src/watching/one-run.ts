@@ -8,26 +8,29 @@ import type { WatchingOptions } from './options.ts';
 import { PROBE_FOLDER, readSamples, type Sample, type Window } from './samples.ts';
 import { watch, type Watcher, WATCHERS } from './watchers.ts';
 
-/** A run, and when it was watched in which way. */
+/** The resource samples of a run, with the time windows in which each kind of monitoring was active. */
 export interface WatchedRun {
   readonly processes: readonly (readonly Sample[])[];
-  /** When steps were applied. */
+  /** The time at which each step was applied. */
   readonly stepsMs: readonly number[];
   readonly windows: Readonly<Record<Watcher, readonly Window[]>>;
 }
 
 const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
 const PROBE = pathToFileURL(join(import.meta.dirname, 'probe.js')).href;
-/** Programs have been compiled, also those for another number of workers and, one a step, the hashes of a replica's 64 slices. */
+/**
+ * By this step, all graphs are compiled, including those for other world sizes and for the 64 slices of the weights'
+ * hash.
+ */
 const FIRST_STEPS = 66;
-/** Each way to watch has several places in a run: what else happens there falls on all of them. */
+/** Each kind of monitoring gets this many windows, so that other changes during the run affect all kinds alike. */
 const ROUNDS = 4;
 
 export async function watchRun({ recipe, seconds }: WatchingOptions, isTraced: boolean): Promise<WatchedRun> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-watching-'));
   const probed = join(folder, 'probed');
   mkdirSync(probed);
-  // Without validations and checkpoints, which would fall into some stretches and not into others.
+  // Validations and checkpoints are off, because they would fall into only some of the windows.
   const length = ['--epochs=1000', '--set=validation.everyEpochs=0', '--set=checkpoints.everySteps=1000000'];
   const args = ['launch', '--workers=2', `--recipe=${recipe}`, ...length, `--run-dir=${join(folder, 'run')}`];
   const flags = ['--log-format=json', '--coordinator-wait=1', ...(isTraced ? ['--trace'] : [])];
@@ -44,7 +47,7 @@ export async function watchRun({ recipe, seconds }: WatchingOptions, isTraced: b
       if (event === 'step') numSteps++;
       origin = /dashboard is at (\S+)\//.exec(String(text))?.[1] ?? origin;
     }
-    // A pipe that nobody reads would stop the coordinator.
+    // The output is drained, because a full pipe would block the coordinator.
     const reading = (async () => {
       while (!isOver) if ((await run.next())['event'] === 'step') stepsMs.push(Date.now());
     })();
@@ -62,7 +65,7 @@ export async function watchRun({ recipe, seconds }: WatchingOptions, isTraced: b
     }
   } finally {
     isOver = true;
-    // Its workers notice, and end too.
+    // The workers notice that their coordinator is gone, and exit.
     run.kill();
     await run[Symbol.asyncDispose]();
     processes = readSamples(probed);

@@ -1,12 +1,12 @@
 import { readFlags } from '../command-line.ts';
 
 export interface WatchingOptions {
-  /** Of a run without a trace, then one with it. */
+  /** Each turn has one run without `--trace` and one with it. */
   readonly turns: number;
   readonly recipe: string;
-  /** Of each way to watch, in a turn. */
+  /** The time that each kind of monitoring gets in a run. */
   readonly seconds: number;
-  /** Ends with one JSON object on the last line. */
+  /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
@@ -22,7 +22,7 @@ on the live page, a scraper of /metrics every 5 s, and --trace, in turn.
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Parses the flags, or returns null for `--help`.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): WatchingOptions | null {
@@ -34,7 +34,7 @@ export function parseOptions(args: readonly string[]): WatchingOptions | null {
     seconds: flags.count('seconds', 40),
     json: flags.isSet('json'),
   };
-  // Four stretches, each of which lacks the time before its first sample.
+  // The time is divided into four windows, and each loses the time before its first sample.
   if (options.seconds < 12) flags.problems.push(`--seconds must be 12 at least, got ${options.seconds}`);
   flags.mustBeRight();
   return options;

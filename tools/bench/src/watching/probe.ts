@@ -4,9 +4,10 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { PROBE_FOLDER, type Sample } from './samples.ts';
 
-// Loaded into every process of a run, by NODE_OPTIONS: writes each second what the process has used, into a file of its own.
+// NODE_OPTIONS preloads this file into every process of a run. It writes the process's CPU usage to a file every
+// second.
 
-/** A turn of the event loop that takes longer is what the benchmark looks for. */
+/** The benchmark looks for event loop iterations that take longer than this. */
 const TURN_MS = 5;
 const SAMPLE_MS = 1_000;
 
@@ -16,14 +17,14 @@ if (isMainThread && folder !== undefined) {
   const program = /apps\/(\w+)\//.exec(process.argv[1] ?? '')?.[1] ?? 'other';
   const delay = monitorEventLoopDelay({ resolution: TURN_MS });
   const threadMs = threadClock();
-  // The other threads' work keeps no message waiting.
+  // Only the JavaScript thread's time counts, because other threads do not delay messages.
   const computedMs = (): number => threadMs() ?? processorMs();
   let turnMs = computedMs();
   let workMs = 0;
-  // Woken 400 times a second, workers would pay more for being measured than for being watched.
+  // Workers get no timer, because 400 wakeups a second would cost them more than the monitoring does.
   if (program === 'coordinator') {
     delay.enable();
-    // What a turn has computed, not how long it lasted: on a busy machine it waits for a processor too.
+    // This measures CPU time, because on a busy machine the wall time includes waiting for a core.
     setInterval(() => {
       const now = computedMs();
       workMs = Math.max(workMs, now - turnMs);
@@ -51,12 +52,12 @@ function processorMs(): number {
   return (user + system) / 1_000;
 }
 
-/** Milliseconds of the thread that runs JavaScript; null where the system does not tell. */
+/** Returns a reader of the JavaScript thread's CPU milliseconds. It gives null if the system does not report them. */
 function threadClock(): () => number | null {
   const path = '/proc/self/schedstat';
   if (!existsSync(path)) return () => null;
   const descriptor = openSync(path, 'r');
-  // One for all readings: a buffer each would bring about the collections whose pauses are then found.
+  // One buffer is reused, because allocating one for each reading would cause the pauses that are being measured.
   const line = Buffer.alloc(64);
   return () => parseInt(line.toString('latin1', 0, readSync(descriptor, line, 0, line.length, 0)), 10) / 1e6;
 }

@@ -1,55 +1,55 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Variable of the environment: where `probe.ts` writes. */
+/** This environment variable names the folder in which `probe.ts` writes. */
 export const PROBE_FOLDER = 'CIRCLET_BENCH_PROBE';
 
-/** A second of one process. */
+/** The usage of one process, sampled once a second. */
 export interface Sample {
-  /** The app: `coordinator`, `worker`, or `other` for what decodes images. */
+  /** This is `coordinator`, `worker`, or `other` for an image decoder. */
   readonly program: string;
   readonly atMs: number;
-  /** Of all its threads, since it began. */
+  /** The total CPU time of all threads. */
   readonly processorMs: number;
-  /** Of the one that runs JavaScript, since it began; null: the system does not tell. */
+  /** The total CPU time of the JavaScript thread, or null if the system does not report it. */
   readonly threadMs: number | null;
-  /** The most that a turn of the event loop has computed in this second. */
+  /** The CPU time of the longest event loop iteration in this second. */
   readonly workMs: number;
-  /** The latest that a timer came in this second, whatever for. */
+  /** The largest delay of a timer in this second. */
   readonly delayMs: number;
 }
 
-/** A stretch of time in which a run was watched in one way. */
+/** A time window in which one kind of monitoring was active. */
 export interface Window {
   readonly beginMs: number;
   readonly endMs: number;
 }
 
-/** What a run has used in some stretches of time, taken together. */
+/** A run's CPU usage over a set of windows. */
 export interface Usage {
-  /** Processor time in a second, of the coordinator. */
+  /** The coordinator's CPU time per second. */
   readonly coordinator: number;
-  /** In a step, of the threads of the workers that run JavaScript. */
+  /** The CPU time of the workers' JavaScript threads per step. */
   readonly workerThreads: number;
-  /** In a step, of all processes. */
+  /** The CPU time of all processes per step. */
   readonly all: number;
-  /** In milliseconds, of the coordinator: the most of each second, in order. */
+  /** The coordinator's longest event loop iteration in each second, in milliseconds. */
   readonly works: readonly number[];
   readonly delays: readonly number[];
 }
 
-/** Samples by process. */
+/** Reads the samples, grouped by process. */
 export function readSamples(folder: string): Sample[][] {
   return readdirSync(folder).map((name) =>
     readFileSync(join(folder, name), 'utf8')
       .split('\n')
-      // The last line may be half written: its process was killed.
+      // The last line may be incomplete, because the process was killed.
       .slice(0, -1)
       .map((line) => JSON.parse(line) as Sample),
   );
 }
 
-/** @param processes the samples of each, in order @param stepsMs when a step was applied */
+/** Sums the usage within the windows, from each process's samples and the times at which steps were applied. */
 export function usageIn(
   processes: readonly (readonly Sample[])[],
   stepsMs: readonly number[],
@@ -69,7 +69,7 @@ export function usageIn(
       ms += last.atMs - first.atMs;
       processorMs += last.processorMs - first.processorMs;
       threadMs += (last.threadMs ?? NaN) - (first.threadMs ?? NaN);
-      // The first one tells of the second before it.
+      // The first sample is skipped, because it covers the second before the window.
       if (first.program === 'coordinator') worst.push(...inside.slice(1));
     }
     if (ms === 0) continue;

@@ -5,27 +5,27 @@ import type { WatchingOptions } from './options.ts';
 import { type Usage, usageIn } from './samples.ts';
 import { type Watcher, WATCHERS } from './watchers.ts';
 
-/** One way to watch, over all turns. */
+/** The cost of one kind of monitoring, over all turns. */
 export interface WatchingRow {
   readonly watcher: Watcher;
   readonly isTraced: boolean;
-  /** Processor time of the coordinator, in per cent of this machine's cores. */
+  /** The coordinator's CPU time, as a percentage of this machine's cores. */
   readonly coordinator: number;
-  /** Milliseconds of JavaScript of all workers in a step. */
+  /** The milliseconds of JavaScript per step, over all workers. */
   readonly workerThreads: number;
-  /** Per cent of processor time more than in the same turn without a trace and without anybody, coordinator and workers together. */
+  /** The extra CPU time of all processes in percent, relative to the same turn without monitoring or a trace. */
   readonly added: number;
-  /** Milliseconds that a turn of the coordinator's event loop has computed: the most of a second, median and largest. */
+  /** The median and maximum of the coordinator's longest event loop iteration in each second, in milliseconds. */
   readonly work: number;
   readonly mostWork: number;
-  /** Seconds in which one took more than 5 ms, of all that were seen. */
+  /** The number of seconds with an iteration above 5 ms, out of all that were sampled. */
   readonly long: number;
   readonly seconds: number;
-  /** Milliseconds that a timer came late, waiting for a processor included: the most of a second, median. */
+  /** The median of each second's largest timer delay, including waits for a core, in milliseconds. */
   readonly delay: number;
 }
 
-/** The last line of `--json`. */
+/** The results that `--json` prints. */
 export interface WatchingReport {
   readonly rows: readonly WatchingRow[];
 }
@@ -35,7 +35,7 @@ const MOST_MS = 5;
 export async function watchAll(options: WatchingOptions): Promise<WatchingReport> {
   const turns: Record<'plain' | 'traced', WatchedRun>[] = [];
   while (turns.length < options.turns) {
-    // The order changes from turn to turn, so that a neighbour who comes or goes falls on both.
+    // The order alternates, so that other load on the machine affects both runs alike.
     const isTracedFirst = turns.length % 2 === 1;
     const first = await watchRun(options, isTracedFirst);
     const second = await watchRun(options, !isTracedFirst);
@@ -73,7 +73,10 @@ function usageOf({ processes, stepsMs, windows }: WatchedRun, watcher: Watcher):
   return usageIn(processes, stepsMs, windows[watcher]);
 }
 
-/** What the coordinator does goes by the clock, what workers do by steps: so neither depends on how fast neighbours let them train. */
+/**
+ * Returns the added CPU time. The coordinator's is counted per second and the workers' per step, so that neither
+ * depends on the training speed.
+ */
 function addedTo(before: Usage, usage: Usage): number {
   return (
     ofCores(usage.coordinator - before.coordinator) + (100 * (usage.workerThreads - before.workerThreads)) / before.all

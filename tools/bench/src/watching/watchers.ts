@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Ways in which a run can be watched. */
+/** The kinds of monitoring: none, an open dashboard, Prometheus, or both. */
 export const WATCHERS = ['nobody', 'page', 'metrics', 'both'] as const;
 export type Watcher = (typeof WATCHERS)[number];
 
-/** As `tools/deploy` has it. */
+/** This is the scrape interval in `tools/deploy`. */
 const SCRAPE_MS = 5_000;
 
 interface TargetGroup {
@@ -12,7 +12,7 @@ interface TargetGroup {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Watches a run until it is told to stop. @param origin of the live page */
+/** Monitors the run whose dashboard is at `origin`, until the signal is aborted. */
 export async function watch(origin: string, watcher: Watcher, signal: AbortSignal): Promise<void> {
   await Promise.all([
     watcher === 'page' || watcher === 'both' ? readPage(origin, signal) : null,
@@ -20,7 +20,7 @@ export async function watch(origin: string, watcher: Watcher, signal: AbortSigna
   ]);
 }
 
-/** What a browser asks for, without drawing it. */
+/** Makes the requests of a browser with the dashboard open, without rendering anything. */
 async function readPage(origin: string, signal: AbortSignal): Promise<void> {
   try {
     await (await get(`${origin}/`, signal)).text();
@@ -35,7 +35,7 @@ async function readPage(origin: string, signal: AbortSignal): Promise<void> {
   }
 }
 
-/** As Prometheus does: the coordinator, and each worker that it lists. */
+/** Scrapes the coordinator and each worker that it lists, as Prometheus does. */
 async function scrape(origin: string, signal: AbortSignal): Promise<void> {
   try {
     for (;;) {
@@ -51,7 +51,7 @@ async function scrape(origin: string, signal: AbortSignal): Promise<void> {
   }
 }
 
-/** @throws where it is not served: what is not watched costs nothing */
+/** Fetches a URL and throws on an error status, because a failed request would make monitoring look free. */
 async function get(url: string, signal: AbortSignal): Promise<Response> {
   const response = await fetch(url, { signal });
   if (!response.ok) throw new Error(`expected ${url} to be served, got ${response.status}`);

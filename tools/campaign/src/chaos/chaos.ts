@@ -2,13 +2,16 @@ import type { Campaign } from '../campaign.ts';
 import { type Faults, runChaos } from './run-chaos.ts';
 
 const FAULTS = 100;
-/** The others wait for a worker that is lost, so that the run is not over before all of them have had their turn. */
+/**
+ * Each fault gets this many steps. The run waits for a lost worker, so it cannot finish before all faults were
+ * injected.
+ */
 const STEPS_EACH = 12;
-/** Behind the last fault, so that it is over and a checkpoint follows before the run ends. */
+/** These steps follow the last fault, so that it ends and a checkpoint is saved before the run finishes. */
 const LAST_STEPS = 60;
 const WORKERS = 4;
 
-/** Faults of every kind to a run of four workers, at random. */
+/** Injects random faults of every kind into a run with four workers. */
 export const chaos: Campaign = {
   name: 'chaos',
   about: `${FAULTS} faults of all kinds to four workers: same bits, nothing lost, nothing left behind`,

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import type { CampaignOptions, CampaignResult } from '../campaign.ts';
 
 export interface Faults {
-  /** The lines of a schedule: docs/fault-tolerance.md. */
+  /** The lines of a fault schedule, as docs/fault-tolerance.md describes them. */
   readonly schedule: readonly string[];
   readonly steps: number;
   readonly workers: number;
@@ -15,10 +15,10 @@ export interface Faults {
 }
 
 const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
-/** How its verdict begins, which stands before all that was measured. */
+/** The report starts at the line with the verdict. */
 const VERDICT = /^(Passed|Failed): /;
 
-/** `circlet chaos`, whose progress is said and whose verdict is the report. */
+/** Runs `circlet chaos`, forwards its progress, and returns its verdict as the report. */
 export async function runChaos(
   { schedule, steps, workers, flags = [] }: Faults,
   { seed, say }: CampaignOptions,

@@ -1,4 +1,4 @@
-/** The largest array that was asked for since the last look, in bytes. */
+/** Tracks the size in bytes of the largest array that was allocated since the last reading. */
 export interface ArrayWatch {
   takeLargest(): number;
 }
@@ -9,8 +9,8 @@ const ARRAYS = [
 ] as const; // prettier-ignore
 
 /**
- * Watches what JavaScript asks for by length, whether or not the memory is ever touched: a length field that is believed shows here
- * before it shows in the process. For this process, from now on.
+ * Patches this process's array constructors to record the requested lengths. This reveals a parser that trusts a length
+ * field, even if the memory is never touched.
  */
 export function watchArrays(): ArrayWatch {
   let largest = 0;

@@ -1,6 +1,6 @@
 import type { Random } from '../random.ts';
 
-/** Numbers at which lengths and counts go wrong. */
+/** These boundary values often break the handling of lengths and counts. */
 const EDGES: readonly number[] = [0, 1, 2, 3, 7, 8, 0x7f, 0x80, 0xff, 0x100, 0x7fff, 0x8000, 0xffff, 0x10000, 0x7fffffff, 0x80000000, 0xffffffff]; // prettier-ignore
 
 type Mutation = (bytes: Buffer, random: Random, other: Buffer) => Buffer;
@@ -44,7 +44,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
 ];
 
-/** Some changes of bytes whose meaning is not known: bits, numbers, lengths, parts left out, doubled and moved. */
+/** Applies a few format-agnostic mutations: flipped bits, boundary numbers, and deleted, repeated or moved ranges. */
 export function mutateBytes(bytes: Uint8Array, random: Random, other: Uint8Array = bytes): Buffer {
   let changedBytes: Buffer = Buffer.from(bytes);
   for (let left = 1 + random.below(3); left > 0; left--) {
@@ -57,9 +57,9 @@ export function noise(random: Random, length: number): Buffer {
   return Buffer.from(Uint8Array.from({ length }, () => random.next()));
 }
 
-/** A number at which lengths and counts go wrong, up to `most`. */
-export function edge(random: Random, most = 0xffffffff): number {
-  return random.isTrue(0.8) ? random.pick(EDGES.filter((value) => value <= most)) : random.next() % (most + 1);
+/** Picks a boundary value up to `max`. */
+export function edge(random: Random, max = 0xffffffff): number {
+  return random.isTrue(0.8) ? random.pick(EDGES.filter((value) => value <= max)) : random.next() % (max + 1);
 }
 
 function changed(bytes: Buffer, at: number, by: readonly number[]): Buffer {
@@ -70,7 +70,7 @@ function changed(bytes: Buffer, at: number, by: readonly number[]): Buffer {
   return copy;
 }
 
-/** Of one to eight bytes, in either order. */
+/** Encodes a number in one to eight bytes, in a random byte order. */
 function numberBytes(value: number, random: Random): number[] {
   const length = random.pick([1, 2, 4, 4, 8]);
   const little = Array.from({ length }, (_, index) => Math.floor(value / 2 ** (8 * index)) % 256);

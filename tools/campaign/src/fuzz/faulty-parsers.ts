@@ -4,10 +4,10 @@ import { type FuzzedParser, mustHold, type OpenParser, SMALL } from './fuzzed-pa
 
 class DocumentedError extends Error {}
 
-/** The eighth of twelve: a process that takes the place of one that ended comes to no eighth. */
+/** The fault is at the eighth of twelve inputs, so a restarted process does not reach it again. */
 const AT = 7;
 
-/** Each does one thing wrong with its eighth input: a campaign that finds nothing in them would find nothing anywhere. */
+/** Each of these parsers has one planted bug, which proves that the fuzzer can find that kind of bug. */
 export const FAULTY_PARSERS: readonly FuzzedParser[] = [
   faulty('faulty-error', () => {
     throw new TypeError('Cannot read properties of undefined');

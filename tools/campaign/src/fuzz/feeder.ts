@@ -7,38 +7,38 @@ import type { FromFeeder, Given, Tally, Task } from './messages.ts';
 import { randomOf } from '../random.ts';
 import { problemOf, signatureOf } from './verdict.ts';
 
-// The process that feeds one parser. What ends or holds it up is seen by its parent (watched-feeder.ts), which has the number of the
-// input that it was at.
+// This process feeds inputs to one parser. Its parent (watched-feeder.ts) detects crashes and hangs, and knows the
+// index of the current input.
 
-/** Of one kind of failure; the rest are counted as inputs. */
-const MOST_ALIKE = 3;
-/** Until then memory is taken for what the parser itself needs, unless one input takes too much. */
+/** At most this many failures of one kind are reported. */
+const MAX_SIMILAR_FAILURES = 3;
+/** Memory growth during these first inputs counts as the parser's baseline, unless a single input takes too much. */
 const WARM_UP_INPUTS = 200;
 
 const coverage = watchCoverage();
 const arrays = watchArrays();
-// Parsers are loaded only now, so that V8 watches them from their first line.
+// The parsers are imported after coverage has started, so that all their lines are counted.
 const { FAULTY_PARSERS } = await import('./faulty-parsers.ts');
 const { loadParser } = await import('./parsers.ts');
 
-const say = (message: FromFeeder): void => void process.send?.(message);
+const send = (message: FromFeeder): void => void process.send?.(message);
 
 process.on('disconnect', () => process.exit(1));
-process.once('message', ({ task, place }: Given) => {
-  perform(task, place).then(
+process.once('message', ({ task, place: folder }: Given) => {
+  perform(task, folder).then(
     (tally) => process.send?.({ kind: 'done', tally } satisfies FromFeeder, () => process.disconnect()),
     (error: unknown) => {
-      // Of the campaign itself: no parser's error comes here.
+      // This is a bug of the fuzzer itself, because a parser's errors are caught earlier.
       console.error(error);
       process.exit(1);
     },
   );
 });
 
-async function perform(task: Task, place: string): Promise<Tally | null> {
+async function perform(task: Task, folder: string): Promise<Tally | null> {
   const parser = FAULTY_PARSERS.find(({ name }) => name === task.parser) ?? (await loadParser(task.parser));
   if (parser === null) throw new Error(`there is no parser ${task.parser}`);
-  const open = await parser.open(place);
+  const open = await parser.open(folder);
   if (task.kind === 'make') {
     writeFileSync(task.path, await open.make(randomOf(task.seed, parser.name, task.index)));
     return null;
@@ -46,7 +46,7 @@ async function perform(task: Task, place: string): Promise<Tally | null> {
   if (task.kind === 'files') {
     for (const [index, path] of task.paths.entries()) {
       const problem = await tryInput(parser, open, readFileSync(path));
-      if (problem !== null) say({ kind: 'failure', failure: { index, problem } });
+      if (problem !== null) send({ kind: 'failure', failure: { index, problem } });
     }
     return null;
   }
@@ -64,7 +64,7 @@ async function feedRange(
     const signature = signatureOf(problem);
     const seen = (alike.get(signature) ?? 0) + 1;
     alike.set(signature, seen);
-    if (seen <= MOST_ALIKE) say({ kind: 'failure', failure: { index: at.index, problem } });
+    if (seen <= MAX_SIMILAR_FAILURES) send({ kind: 'failure', failure: { index: at.index, problem } });
   };
   process.on('uncaughtException', (error) => report(`left an error behind that nobody caught: ${error.message}`));
   process.on('unhandledRejection', (error) => report(`left a promise behind that nobody awaited: ${String(error)}`));
@@ -83,7 +83,7 @@ async function feedRange(
     if (outcome.problem !== null) report(outcome.problem);
     tally.slowestMs = Math.max(tally.slowestMs, outcome.ms);
     tally.largestArrayBytes = Math.max(tally.largestArrayBytes, outcome.arrayBytes);
-    // A promise that nobody awaited shows in the next turn.
+    // An unhandled rejection surfaces in the next iteration of the event loop.
     await nextTurn();
     const peak = peakBytes();
     const grownBytes = peak - firstBytes;
@@ -97,7 +97,7 @@ async function feedRange(
   return { ...tally, coverage: coverage.take(parser.sources) };
 }
 
-/** @returns what went wrong; null where all is as documented */
+/** Feeds one input, and returns the problem, or null if the parser behaved as documented. */
 async function tryInput(parser: FuzzedParser, open: OpenParser, input: Uint8Array): Promise<string | null> {
   const before = peakBytes();
   const { problem } = await measured(parser, open, input);
@@ -106,7 +106,7 @@ async function tryInput(parser: FuzzedParser, open: OpenParser, input: Uint8Arra
 }
 
 interface Outcome {
-  /** What the input was refused with. */
+  /** The error with which the parser rejected the input. */
   readonly error: unknown;
   readonly problem: string | null;
   readonly ms: number;
@@ -134,10 +134,7 @@ async function measured({ limits }: FuzzedParser, open: OpenParser, input: Uint8
   return { error, problem, ms, arrayBytes };
 }
 
-/**
- * The most memory that this process has had so far. Linux's resource usage begins with what the parent had when it started this one,
- * which may be more than anything here.
- */
+/** Returns this process's peak memory. Linux's `getrusage` is not used, because it starts from the parent's peak. */
 function peakBytes(): number {
   const kilobytes = existsSync(STATUS) ? /^VmHWM:\s*(\d+)/m.exec(readFileSync(STATUS, 'latin1'))?.[1] : undefined;
   return 1024 * Number(kilobytes ?? process.resourceUsage().maxRSS);

@@ -7,8 +7,8 @@ import { loadParser, PARSERS } from './parsers.ts';
 import { formatRow, formatTable, type ParserResult, type FoundFailure, merged } from './table.ts';
 import { feed, HANG_MS, indexIn } from './watched-feeder.ts';
 
-/** A parser that ends its process again and again is given up. */
-const MOST_ENDS = 20;
+/** A parser is given up after it has crashed its process this many times. */
+const MAX_CRASHES = 20;
 
 export const fuzz: Campaign = {
   name: 'fuzz',
@@ -37,14 +37,14 @@ export const fuzz: Campaign = {
   },
 };
 
-/** @returns what is wrong with how kept inputs were read, each with its path; none where all is as documented */
+/** Feeds saved inputs to a parser again, and returns each problem with the input's path. */
 export async function replayInputs(parser: string, paths: readonly string[]): Promise<string[]> {
   const { failures, end } = await feed({ kind: 'files', parser, paths });
   const problems = failures.map(({ index, problem }) => `${paths[index]}: ${problem}`);
   return end === null ? problems : [...problems, `${paths.join(', ')}: its process ${end}`];
 }
 
-/** All inputs of a parser; a process that an input ends or holds up is followed by another, which goes on behind it. */
+/** Fuzzes one parser. If an input crashes or hangs the process, a new process continues with the next input. */
 export async function fuzzParser(
   parser: FuzzedParser,
   inputs: number,
@@ -64,7 +64,7 @@ export async function fuzzParser(
   };
   let result: ParserResult = { parser, tally: merged([]), failures, seconds: 0 };
   try {
-    for (let from = 0, ends = 0; from < inputs && ends < MOST_ENDS;) {
+    for (let from = 0, ends = 0; from < inputs && ends < MAX_CRASHES;) {
       writeFileSync(progress, Buffer.alloc(4));
       const fed = await feed({ kind: 'range', parser: parser.name, seed, from, to: inputs, progress }, hangMs);
       for (const { index, problem } of fed.failures) await keep(index, problem);

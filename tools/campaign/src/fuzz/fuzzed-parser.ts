@@ -1,50 +1,50 @@
 import type { Random } from '../random.ts';
 
-/** A parser of foreign bytes, and how hostile ones are made for it. */
+/** A fuzz target: a parser of untrusted bytes, with a generator of malformed inputs for it. */
 export interface FuzzedParser {
   readonly name: string;
-  /** What it reads, for the table. */
+  /** The format that it parses, for the report. */
   readonly reads: string;
-  /** Built files of the parser, by the ends of their paths: their coverage is reported. */
+  /** The path suffixes of the parser's built files, whose coverage is reported. */
   readonly sources: readonly string[];
-  /** At full size. */
+  /** The number of inputs in a full campaign. */
   readonly inputs: number;
   readonly limits: ParserLimits;
-  /** @param place an empty folder, for parsers of files */
-  open(place: string): OpenParser | Promise<OpenParser>;
+  /** Sets up the target. Parsers of files get an empty folder to work in. */
+  open(folder: string): OpenParser | Promise<OpenParser>;
 }
 
-/** Measured for every input; to go beyond is a failure. */
+/** The resources that a parser may use for one input. Exceeding a limit is a failure. */
 export interface ParserLimits {
-  /** Of processor time. */
+  /** The CPU time in milliseconds. */
   readonly ms: number;
-  /** Of one array, beside a share of the input: an input of n bytes may ask for `arrayBytes + arrayPerByte · n`. */
+  /** An input of n bytes may allocate an array of at most `arrayBytes + arrayPerByte · n` bytes. */
   readonly arrayBytes: number;
   readonly arrayPerByte: number;
-  /** What the process may grow by over what it has before the first input. */
+  /** The process may grow by this many bytes over its size before the first input. */
   readonly processBytes: number;
 }
 
 export interface OpenParser {
-  /** A valid input changed in some way; now and then a valid one as it is. */
+  /** Returns a mutated valid input, or occasionally an unchanged one. */
   make(random: Random): Uint8Array | Promise<Uint8Array>;
   /**
-   * Whether an input got past the checks of its first bytes: magic number, version, length, syntax.
-   * @param error what it was refused with; undefined where it was taken
+   * Returns whether an input passed the first checks, such as the magic number, version and length.
+   * @param error - The error that rejected the input, or undefined if it was accepted.
    */
   isPastHeader(input: Uint8Array, error: unknown): boolean | Promise<boolean>;
   /**
-   * Has the parser read an input. Throws what the parser throws; and {@link BrokenPromise} where it took the input and something else
-   * does not hold.
+   * Parses an input. It throws the parser's error, or {@link BrokenPromise} if the input was accepted but violates an
+   * invariant.
    */
   feed(input: Uint8Array): void | Promise<void>;
-  /** Whether an error is of a documented class. */
+  /** Returns whether an error has one of the parser's documented classes. */
   isDocumented(error: unknown): boolean;
-  /** Whether messages of several lines are documented, a line for each problem. Default: false. */
+  /** Whether the parser's messages may have one line for each problem. The default is false. */
   readonly hasManyLines?: boolean;
 }
 
-/** Something that must hold of what a parser has taken, and does not. */
+/** A parser accepted an input, but its result violates an invariant. */
 export class BrokenPromise extends Error {
   constructor(problem: string) {
     super(problem);
@@ -56,5 +56,5 @@ export function mustHold(condition: boolean, problem: string): void {
   if (!condition) throw new BrokenPromise(problem);
 }
 
-/** What reads a message or a small file has: nothing of it is larger than a few times the input. */
+/** These limits suit a parser of messages or small files, which needs only a few times the input's size. */
 export const SMALL: ParserLimits = { ms: 1_000, arrayBytes: 65_536, arrayPerByte: 4, processBytes: 128 * 2 ** 20 };

@@ -1,13 +1,13 @@
 import type { Coverage } from '../coverage.ts';
 
-/** What a feeding process is told. */
+/** The message that starts a feeder process. */
 export interface Given {
   readonly task: Task;
-  /** A folder for it. Whoever started it removes it: a process that is killed cannot. */
+  /** The feeder's working folder. The parent deletes it, because a killed process cannot. */
   readonly place: string;
 }
 
-/** What a feeding process is to do. */
+/** The work of a feeder process. */
 export type Task =
   | {
       readonly kind: 'range';
@@ -17,7 +17,7 @@ export type Task =
       readonly to: number;
       readonly progress: string;
     }
-  /** Makes the input of this number and feeds nothing: what a killed process was given. */
+  /** Generates the input with this index without parsing it, to recover the input that killed a process. */
   | {
       readonly kind: 'make';
       readonly parser: string;
@@ -25,11 +25,11 @@ export type Task =
       readonly index: number;
       readonly path: string;
     }
-  /** Kept inputs, one after the other. */
+  /** Feeds saved inputs, one after another. */
   | { readonly kind: 'files'; readonly parser: string; readonly paths: readonly string[] };
 
 export interface Failure {
-  /** Number of the input, or its place among kept ones. */
+  /** The index of the input, among the generated or the saved ones. */
   readonly index: number;
   readonly problem: string;
 }
@@ -38,11 +38,11 @@ export interface Tally {
   readonly inputs: number;
   readonly pastHeader: number;
   readonly taken: number;
-  /** Of the slowest input, processor time. */
+  /** The CPU time of the slowest input. */
   readonly slowestMs: number;
-  /** The largest array that was asked for. */
+  /** The size of the largest allocated array. */
   readonly largestArrayBytes: number;
-  /** By which the process has grown at most. */
+  /** The largest growth of the process's memory. */
   readonly grownBytes: number;
   readonly coverage: Coverage;
 }

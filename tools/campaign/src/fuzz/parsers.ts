@@ -1,8 +1,8 @@
 import type { FuzzedParser } from './fuzzed-parser.ts';
 
 /**
- * Whatever reads bytes that others have made, by name. Their inputs at full size add up to more than a million. Each is loaded with what it
- * tries, and nothing else, so that a process for one of them begins soon.
+ * The fuzz targets by name. A full campaign feeds them more than a million inputs. Each is imported lazily, so that its
+ * process starts quickly.
  */
 export const PARSERS: Readonly<Record<string, () => Promise<FuzzedParser>>> = {
   frame: async () => (await import('./parsers/frame.ts')).frameParser,
@@ -43,7 +43,7 @@ export const PARSERS: Readonly<Record<string, () => Promise<FuzzedParser>>> = {
   wheel: async () => (await import('./parsers/wheel.ts')).wheelParser,
 };
 
-/** Null where there is none of that name. */
+/** Imports a fuzz target, or returns null for an unknown name. */
 export async function loadParser(name: string): Promise<FuzzedParser | null> {
   return Object.hasOwn(PARSERS, name) ? ((await PARSERS[name]?.()) ?? null) : null;
 }

@@ -1,4 +1,4 @@
-/** Several byte strings as one input: each behind its length, u32 little-endian. */
+/** Packs several byte strings into one input, each after its length as a little-endian u32. */
 export function joinParts(parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat(
     parts.flatMap((part) => {

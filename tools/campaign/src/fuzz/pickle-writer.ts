@@ -1,11 +1,11 @@
-// Pieces of pickles, by their opcodes: Lib/pickletools.py.
+// These functions write single pickle opcodes, which Python's pickletools module documents.
 
-/** `GLOBAL`: a name that is called, or that says of which kind something is. */
+/** Writes `GLOBAL`, which names a function or a class. */
 export function named(module: string, name: string): Buffer {
   return Buffer.from(`c${module}\n${name}\n`);
 }
 
-/** `BINUNICODE`. */
+/** Writes `BINUNICODE`, a UTF-8 string with its length. */
 export function text(bytes: Buffer): Buffer {
   return Buffer.concat([hex('58'), u32(bytes.length), bytes]);
 }

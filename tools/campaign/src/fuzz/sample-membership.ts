@@ -1,6 +1,6 @@
 import { initialState, type MembershipState } from '@circlet/coordinator/simulation';
 
-/** A worker that trains, as its coordinator knows it. */
+/** The coordinator's record of a worker that is training. */
 const SAMPLE_MEMBER: MembershipState['members'][number] = {
   ...{ id: 'w1', rank: 0, standing: null, ready: null, finished: null, hasTrained: true, asideUntilMs: 0 },
   ...{

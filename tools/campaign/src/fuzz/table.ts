@@ -4,7 +4,7 @@ import type { Tally } from './messages.ts';
 export interface FoundFailure {
   readonly index: number;
   readonly problem: string;
-  /** The input, kept. */
+  /** The file in which the failing input was saved. */
   readonly path: string;
 }
 
@@ -25,7 +25,7 @@ const NOTHING: Tally = {
   coverage: { lines: 0, coveredLines: 0, branches: 0, coveredBranches: 0 },
 };
 
-/** Of several processes, one after the other; coverage is that of the last one that told. */
+/** Merges the tallies of consecutive feeder processes. The coverage is that of the last one that reported any. */
 export function merged(tallies: readonly Tally[]): Tally {
   return tallies.reduce(
     (a, b) => ({
@@ -41,7 +41,7 @@ export function merged(tallies: readonly Tally[]): Tally {
   );
 }
 
-/** Markdown, a row for each parser and one for all. */
+/** Formats a Markdown table with a row for each parser and a total. */
 export function formatTable(results: readonly ParserResult[]): string {
   const all = merged(results.map(({ tally }) => tally));
   const failures = results.reduce((sum, { failures: own }) => sum + own.length, 0);
@@ -56,7 +56,7 @@ export function formatTable(results: readonly ParserResult[]): string {
   ].join('\n');
 }
 
-/** What a parser's inputs came to. */
+/** Formats one parser's results. */
 export function formatRow({ parser, tally, failures, seconds }: ParserResult): string {
   return rowOf(`${parser.name}: ${parser.reads}`, tally, failures.length, seconds);
 }

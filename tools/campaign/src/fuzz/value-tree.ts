@@ -1,6 +1,9 @@
 import type { Random } from '../random.ts';
 
-/** A JSON value that may also hold what JSON.stringify would not write: keys twice, `__proto__`, numbers beyond all ranges. */
+/**
+ * A JSON value that can also hold what `JSON.stringify` never writes, such as duplicate keys, `__proto__` and huge
+ * numbers.
+ */
 export type Tree =
   | { readonly kind: 'scalar'; readonly text: string }
   | { readonly kind: 'list'; readonly items: readonly Tree[] }
@@ -37,7 +40,7 @@ const KEYS: readonly string[] = [
   ...['\u001b[31m', 'a.b', '0', '-1', '__metadata__', '\u0000', '\u202e'],
 ];
 
-/** A few changes at places drawn among all. */
+/** Applies a few mutations at random nodes. */
 export function mutateTree(tree: Tree, random: Random): Tree {
   let changed = tree;
   for (let left = random.pick([1, 1, 1, 2, 3]); left > 0; left--) {

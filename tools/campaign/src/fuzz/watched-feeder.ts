@@ -5,21 +5,24 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Failure, FromFeeder, Given, Tally, Task } from './messages.ts';
 
-/** An input that holds its process for this long hangs: many times what it may take of a processor, which others use too. */
+/**
+ * An input that takes this much wall time counts as a hang. It is far above the CPU limits, because the machine may be
+ * busy.
+ */
 export const HANG_MS = 60_000;
-const LOOK_MS = 500;
-/** A parser that keeps what it read runs into it. */
+const POLL_MS = 500;
+/** This heap limit catches a parser that leaks its inputs. */
 const HEAP_MEGABYTES = 384;
 
 export interface Feeding {
   readonly failures: readonly Failure[];
-  /** Null where the process did not come to its end. */
+  /** This is null if the process crashed or hung. */
   readonly tally: Tally | null;
-  /** How it ended before its end: `was killed by SIGSEGV`, `did nothing more for 30 s`. */
+  /** How the process ended early, such as `was killed by SIGSEGV`. */
   readonly end: string | null;
 }
 
-/** Has a process of its own perform a task, and ends it when it gets nowhere. */
+/** Runs a task in a feeder process, and kills that process if it hangs. */
 export function feed(task: Task, hangMs: number = HANG_MS): Promise<Feeding> {
   const child = fork(feederProgram(), [], {
     execArgv: [`--max-old-space-size=${HEAP_MEGABYTES}`],
@@ -43,7 +46,7 @@ export function feed(task: Task, hangMs: number = HANG_MS): Promise<Feeding> {
     const index = task.kind === 'range' ? indexIn(task.progress) : 0;
     if (index !== last.index) last = { index, atMs: performance.now() };
     else if (performance.now() - last.atMs > hangMs) hang = child.kill('SIGKILL');
-  }, LOOK_MS);
+  }, POLL_MS);
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code, signal) => {
@@ -65,13 +68,15 @@ export function feed(task: Task, hangMs: number = HANG_MS): Promise<Feeding> {
   });
 }
 
-/** The input that a feeding process is at. */
+/** Reads the index of a feeder's current input from its progress file. */
 export function indexIn(progress: string): number {
   const bytes = readFileSync(progress);
   return bytes.length < 4 ? 0 : bytes.readUInt32LE(0);
 }
 
-/** Beside this file when built. From sources (vitest) the built program is taken: a child cannot load TypeScript on Node 20. */
+/**
+ * Returns the path of the built feeder, also under Vitest, because a child process on Node 20 cannot load TypeScript.
+ */
 function feederProgram(): string {
   const isSource = import.meta.url.endsWith('.ts');
   return fileURLToPath(new URL(isSource ? '../../dist/fuzz/feeder.js' : './feeder.js', import.meta.url));

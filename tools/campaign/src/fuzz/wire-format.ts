@@ -1,15 +1,15 @@
 import { edge, noise } from './byte-mutations.ts';
 import type { Random } from '../random.ts';
 
-/** A field of a protobuf message as it travels: https://protobuf.dev/programming-guides/encoding */
+/** One field of a protobuf message in its wire format: https://protobuf.dev/programming-guides/encoding */
 export interface Field {
   readonly number: number;
   readonly wire: number;
-  /** Of a varint its number, of a length-delimited field what is in it, else its bytes. */
+  /** The value is a varint's number, a nested message's fields, or raw bytes. */
   readonly value: bigint | readonly Field[] | Buffer;
 }
 
-/** Null where the bytes are no message. */
+/** Parses a message's fields, or returns null if the bytes are malformed. */
 export function readFields(bytes: Buffer): Field[] | null {
   const fields: Field[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -51,7 +51,7 @@ export function writeFields(fields: readonly Field[]): Buffer {
   );
 }
 
-/** One change in some message of the message: lengths around it are right again when it is written. */
+/** Mutates one field at any depth. `writeFields` then recomputes the enclosing lengths. */
 export function mutateFields(fields: readonly Field[], random: Random): readonly Field[] {
   const at = random.below(fields.length);
   const field = fields[at];
@@ -73,7 +73,7 @@ export function mutateFields(fields: readonly Field[], random: Random): readonly
     () => fields.toSpliced(random.below(fields.length + 1), 0, fieldOf(random)),
     () => fields.toReversed(),
     () => [...fields, ...new Array<Field>(random.below(100)).fill(field)],
-    // Groups within groups, which a reader that skips them may follow down.
+    // These bytes open deeply nested groups, into which a reader might recurse while it skips them.
     () => [...fields, { number: 15, wire: 2, value: Buffer.alloc(random.below(4_000), 0x7b) }],
     () => [...fields, ...new Array<Field>(random.below(4_000)).fill({ number: 15, wire: 3, value: Buffer.alloc(0) })],
   ])();

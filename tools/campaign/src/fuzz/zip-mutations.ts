@@ -2,14 +2,14 @@ import { edge, mutateBytes } from './byte-mutations.ts';
 import type { Random } from '../random.ts';
 import { zip, type ZipEntry } from './zip-writer.ts';
 
-/** Names that lead out of a folder, or that some part of a program takes for something else. */
+/** These entry names escape the target folder, or have a special meaning to some code. */
 const NAMES: readonly string[] = [
   ...['../outside.png', 'a/../../outside.png', '/outside.png', 'C:\\outside.png', '..\\outside.png', 'a/./b.png', ''],
   ...['a', 'a/', 'a/b', 'a//b.png', './a.png', 'a/..', '...', '\u0000.png', 'a/\u001b[2J.png', '__proto__/x.png'],
   ...['constructor/1.png', '.hidden/x.png', '__MACOSX/x.png', 'a\nb/c.png', 'x/\u202egnp.exe', 'a/b.png\u0000c', ' / '],
 ];
 
-/** Entries changed, left out, doubled, moved and renamed; then, at times, bytes of the whole file. */
+/** Mutates, deletes, repeats, moves or renames a ZIP file's entries, and sometimes mutates its bytes too. */
 export function mutateZip(entries: readonly ZipEntry[], random: Random): Buffer {
   let changed = [...entries];
   for (let left = 1 + random.below(3); left > 0; left--) {
@@ -45,7 +45,7 @@ function mutateEntry(entry: ZipEntry, random: Random): ZipEntry {
     () => ({ ...entry, offset: edge(random) }),
     () => ({ ...entry, attributes: random.pick([0o120777, 0o040755, 0o020600]) * 2 ** 16 }),
     () => ({ ...entry, extra: zip64Extra(random) }),
-    // A few bytes that become many.
+    // This entry is a small decompression bomb.
     () => ({ ...entry, data: Buffer.alloc(random.pick([1, 1 << 16, 1 << 20])), deflate: true }),
   ])();
 }
@@ -54,7 +54,7 @@ function nameOf({ name }: ZipEntry, random: Random): Uint8Array {
   return mutateBytes(Buffer.from(name), random);
 }
 
-/** Sizes and offset of 64 bits. */
+/** Returns a ZIP64 extra field with 64-bit sizes and offset. */
 function zip64Extra(random: Random): Buffer {
   const extra = Buffer.alloc(4 + 24);
   extra.writeUInt16LE(1, 0);

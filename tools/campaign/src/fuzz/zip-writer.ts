@@ -1,6 +1,6 @@
 import { crc32, deflateRawSync } from 'node:zlib';
 
-/** An entry as it is, or with fields that say something else. */
+/** A ZIP entry whose header fields can be overridden with wrong values. */
 export interface ZipEntry {
   readonly name: string | Uint8Array;
   readonly data: Uint8Array;
@@ -12,11 +12,14 @@ export interface ZipEntry {
   readonly bytes?: number;
   readonly offset?: number;
   readonly extra?: Uint8Array;
-  /** Of Unix in the upper half: 0o120777 is a link. */
+  /** The upper half holds the Unix mode, in which 0o120777 is a symbolic link. */
   readonly attributes?: number;
 }
 
-/** A zip file after APPNOTE 4.3: local headers with data, directory, end record. @param count what the end record says */
+/**
+ * Writes a ZIP file as in APPNOTE 4.3: local headers with data, the directory, and an end record that claims `count`
+ * entries.
+ */
 export function zip(entries: readonly ZipEntry[], count: number = entries.length): Buffer {
   const parts: Buffer[] = [];
   const directory: Buffer[] = [];

@@ -1,12 +1,15 @@
 import { timedQueue } from '@circlet/prediction';
 
-/** Virtual time: nothing waits, the next event is simply the next. Events of one time come in the order in which they were set. */
+/**
+ * A virtual clock that jumps from one event to the next. Events with equal times run in the order in which they were
+ * scheduled.
+ */
 export interface Clock {
   readonly nowMs: number;
   readonly numEvents: number;
-  /** @returns cancels it */
+  /** Schedules an action, and returns a function that cancels it. */
   after(delayMs: number, act: () => void): () => void;
-  /** Takes the next event. @returns whether there was one */
+  /** Runs the next event, and returns whether there was one. */
   advance(): boolean;
 }
 

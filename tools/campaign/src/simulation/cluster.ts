@@ -21,7 +21,7 @@ import {
   type WorkerWorld,
 } from './worker.ts';
 
-/** A job on a simulated cluster: one run after the other, until it is complete. */
+/** A training job on a simulated cluster. It is resumed after each failed run, until it is complete. */
 export interface Cluster {
   readonly clock: Clock;
   readonly network: Network;
@@ -29,13 +29,13 @@ export interface Cluster {
   readonly workers: readonly SimulatedWorker[];
   readonly isComplete: boolean;
   readonly tally: ClusterTally;
-  /** One more worker, by hand. */
+  /** Starts one more worker, as a user would with `circlet join`. */
   join(soundness: Soundness): void;
-  /** What the next workers of this one's slot will be. */
+  /** Gives the next `times` workers in this worker's slot a defect. */
   spoil(worker: SimulatedWorker, soundness: Soundness, times: number): void;
-  /** A worker was disturbed. */
+  /** Records that a fault has hit a worker. */
   disturbed(): void;
-  /** Told of what is said, by kind. */
+  /** Adds a listener that receives the kind of every control message. */
   onSaid(listener: (kind: string) => void): void;
 }
 
@@ -55,7 +55,7 @@ export interface ClusterOptions {
   readonly fail: (invariant: string, text: string) => void;
 }
 
-/** A launcher ends workers that have not left. */
+/** After this time, the launcher kills the workers that have not left. */
 const LEAVE_MS = 4_000;
 const STEPS_PER_EPOCH = 10;
 
@@ -104,7 +104,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     stepMs: settings.computeMs,
     fail,
   });
-  /** The ledger counts runs of one job in which a generation has begun, from 1. */
+  /** The ledger numbers a job's runs from 1, and counts only those that formed a process group. */
   let ledgerRun = 0;
 
   const near = (ms: number): number => ms * (0.8 + random.below(40) / 100);
@@ -221,7 +221,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     clock.after(100, watch);
   }
 
-  /** What a user does then: sees that it is complete, or goes on from the last checkpoint. */
+  /** Reacts to the end of a run as a user would: it resumes from the last checkpoint unless the job is complete. */
   function end(outcome: Outcome): void {
     run.isOver = true;
     tally.outcomes[outcome.kind] = (tally.outcomes[outcome.kind] ?? 0) + 1;
@@ -240,13 +240,13 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
       const { runDirectory } = coordinator.state.settings;
       const own = `${runDirectory}/checkpoints`;
       if (disk.newest(own) !== null) resumePath = own;
-      // Without any checkpoint the job begins anew.
+      // Without a checkpoint, the job starts from the beginning.
       if (resumePath === '') ledger = '';
       begin();
     });
   }
 
-  /** A run may give up where there were too few workers for too long, or what it trains with is broken. */
+  /** Checks that a run failed for a valid reason: too few workers for too long, or defective workers. */
   function mustBeAllowed({ message, code }: Extract<Outcome, { kind: 'failed' }>): void {
     const { hasTrained } = coordinator.state;
     if (!hasTrained || code === 'CIRCLET_TENSORFLOW_FAILED') return;

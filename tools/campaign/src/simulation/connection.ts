@@ -4,36 +4,39 @@ import type { Clock } from './clock.ts';
 import { COORDINATOR, type Network } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 
-/** A control connection between a worker and the coordinator: in order in each direction, held back by cuts, lost where it ends. */
+/**
+ * A simulated control connection between a worker and the coordinator. It keeps messages in order, delays them during a
+ * network partition, and loses them when it closes.
+ */
 export interface Connection {
   readonly id: string;
-  /** What the worker sends. */
+  /** Sends a message from the worker. */
   up(message: ControlMessage): void;
-  /** What the coordinator sends. @returns whether there is still somebody to send to */
+  /** Sends a message from the coordinator, and returns whether the worker is still connected. */
   down<K extends keyof ControlBodies>(kind: K, body: ControlBodies[K]): boolean;
-  /** The worker closes it. */
+  /** Closes the connection from the worker's side. */
   close(): void;
-  /** Whether the coordinator holds it for open. */
+  /** Whether the coordinator still considers it open. */
   readonly isOpen: boolean;
 }
 
 export interface ConnectionEnds {
-  /** At the coordinator. */
+  /** Delivers a message to the coordinator. */
   received(message: ControlMessage): void;
   closed(): void;
-  /** At the worker. */
+  /** Delivers a message to the worker. */
   heard(message: ControlMessage): void;
   disconnected(): void;
 }
 
-/** As the sockets of apps/coordinator/src/job/control-server.ts and apps/worker/src/control/control-link.ts have them. */
+/** These timeouts match the real control sockets of the coordinator and the worker. */
 const LEASE_MS = 2_000;
 const LEASE_LOOK_MS = 250;
 const WORKER_PATIENCE_MS = 5_000;
 const WORKER_LOOK_MS = 1_000;
-/** Times are sums. */
+/** Virtual times are sums of floats, so they are compared with this tolerance. */
 const ROUNDING_MS = 1e-6;
-/** One way. */
+/** This is the largest one-way latency. */
 const SLOWEST_MS = 20;
 
 export function controlConnection(
@@ -50,7 +53,7 @@ export function controlConnection(
   const up = channel(() => network.isCut(place, COORDINATOR));
   const down = channel(() => network.isCut(COORDINATOR, place));
 
-  /** A queue whose messages arrive one after the other, none while the way is cut. */
+  /** Returns a queue that delivers its messages in order, and holds them while the network is partitioned. */
   function channel(isCut: () => boolean) {
     let queue: { readonly atMs: number; readonly deliver: () => void }[] = [];
     let lastMs = 0;
@@ -69,7 +72,7 @@ export function controlConnection(
         clock.after(lastMs - clock.nowMs, drain);
       },
       drain: () => void clock.after(random.below(SLOWEST_MS), drain),
-      /** What is under way is lost, or its last part is. */
+      /** Drops the last `share` of the messages in flight. */
       lose(share: number): void {
         queue = queue.slice(0, queue.length - Math.ceil(queue.length * share));
       },
@@ -81,7 +84,7 @@ export function controlConnection(
     isOpenAbove = false;
     up.lose(1);
     ends.closed();
-    // The worker learns of it behind what has arrived before, where the end of the connection gets through.
+    // The worker sees the disconnection after the earlier messages, once the network lets it through.
     down.push(() => worker.act(disconnect));
   };
   const disconnect = (): void => {
@@ -116,10 +119,10 @@ export function controlConnection(
     if (change !== 'ended') return look();
     isOpenBelow = false;
     if (!isOpenAbove) return;
-    // Of what it sent last, some never left its process.
+    // A killed worker's last messages may never have left its process.
     up.lose(worker.ending?.bySignal === true ? random.below(3) / 2 : 0);
     up.push(closeAbove);
-    // Where nothing gets through, silence tells.
+    // During a partition, the coordinator notices only by the missing heartbeats.
     clock.after(LEASE_MS + random.below(LEASE_LOOK_MS), closeAbove);
   });
   look();

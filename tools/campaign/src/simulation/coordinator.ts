@@ -21,22 +21,22 @@ import type { Network } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { Plant } from './worker.ts';
 
-/** A coordinator with its ledger: the real decisions and records, on simulated connections. */
+/** A coordinator that runs the real membership logic and ledger over simulated connections. */
 export interface SimulatedCoordinator {
   readonly state: MembershipState;
-  /** How the run has ended; null: it has not. */
+  /** The run's outcome, or null while it runs. */
   readonly outcome: Outcome | null;
   readonly ledger: string;
   connect(process: SimulatedProcess, ends: Pick<ConnectionEnds, 'heard' | 'disconnected'>): Connection;
-  /** The process of a slot has ended. */
+  /** Reports that the process in a worker slot has exited. */
   exited(slot: number, process: SimulatedProcess): void;
   dispatch(event: MembershipEvent): void;
 }
 
 export interface CoordinatorObserver {
-  /** Before and after each event. `numEffects`: what followed from it. */
+  /** Is called for each event, with the states before and after it and the number of its effects. */
   decided(event: MembershipEvent, before: MembershipState, after: MembershipState, numEffects: number): void;
-  /** A message that came or was sent. */
+  /** Is called for each message that the coordinator receives or sends. */
   said(who: 'coordinator' | 'worker', id: string, kind: string, body: unknown): void;
   logged(event: string, fields: Readonly<Record<string, unknown>>): void;
 }
@@ -47,14 +47,14 @@ export interface CoordinatorDependencies {
   readonly random: Random;
   readonly settings: MembershipSettings;
   readonly recipe: Recipe;
-  /** Of the run before; empty: there is none. */
+  /** The ledger of the previous run, or an empty string. */
   readonly ledger: string;
   readonly restart: (slot: number) => void;
   readonly observe: CoordinatorObserver;
   readonly plant: Plant | null;
 }
 
-/** As apps/coordinator/src/job/run-job.ts has them. */
+/** These intervals match the real coordinator's. */
 const TICK_MS = 500;
 const ALL_SEEN_MS = 1_500;
 
@@ -160,7 +160,7 @@ export function startCoordinator(dependencies: CoordinatorDependencies): Simulat
   };
 }
 
-/** A planted fault: whatever comes is taken for a word of the generation that there is now. */
+/** Plants a bug for the invariants to find: it relabels every message with the current generation. */
 function asOfNow(message: ControlMessage, { generation }: MembershipState): ControlMessage {
   return 'generation' in message.body
     ? ({ kind: message.kind, body: { ...message.body, generation } } as ControlMessage)

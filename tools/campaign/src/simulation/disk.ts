@@ -7,17 +7,17 @@ export interface SavedCheckpoint {
   readonly progress: Pick<Progress, 'position'>;
 }
 
-/** The folders of runs, which all hosts see: a checkpoint has its name when it is whole. */
+/** The simulated shared disk with the run folders. A checkpoint appears only when it is complete. */
 export interface Disk {
   draft(folder: string, checkpoint: SavedCheckpoint): Draft;
-  /** Whoever goes on from a folder, or begins anew in it, is its one writer from now on: drafts of others never get a name. */
+  /** Makes the caller a folder's only writer, so that other writers' unfinished checkpoints never appear. */
   becomeWriter(folder: string): void;
-  /** The newest in a folder, or the one that a path names. */
+  /** Returns the newest checkpoint in a folder, or the one that a path names. */
   newest(path: string): SavedCheckpoint | null;
 }
 
 export interface Draft {
-  /** Its path; null: another writer has taken the folder over. */
+  /** Publishes the checkpoint and returns its path, or null if another writer has taken the folder over. */
   name(): string | null;
 }
 

@@ -1,9 +1,9 @@
 import type { Random } from '../random.ts';
 import type { SimulatedProcess } from './process.ts';
 
-/** One collective: everybody's value reaches everybody, unless something happens between. */
+/** One simulated collective op, in which every rank's value reaches every rank unless a fault intervenes. */
 export interface Exchange {
-  /** Null, or in what way a rank is in another collective than those before it. */
+  /** Describes the mismatch if a rank calls another op than the earlier ranks did, and otherwise returns null. */
   differs(name: string): string | null;
   arrive(
     rank: number,
@@ -12,16 +12,16 @@ export interface Exchange {
     process: SimulatedProcess,
     signal?: AbortSignal,
   ): Promise<readonly unknown[]>;
-  /** The rank waits no more. */
+  /** Rejects a rank's wait with an error. */
   fail(rank: number, error: Error): void;
-  /** The way around may have become clear. */
+  /** Checks again whether blocked data can now travel around the ring. */
   look(): void;
 }
 
 export interface ExchangeDependencies {
   readonly random: Random;
   readonly soon: () => number;
-  /** Whether data can go all the way around to a rank. */
+  /** Returns whether data can travel around the ring to a rank. */
   readonly isClear: (rank: number) => boolean;
   readonly done: () => void;
 }
@@ -33,13 +33,13 @@ interface Waiting {
 }
 
 /**
- * Ranks have their results one after the other. When a member is lost, stopped or cut off between, whether another has
- * what it needs is drawn: so a vote reaches all, some or none.
+ * Creates a collective op whose ranks get their results one at a time. If a member is lost or cut off meanwhile, chance
+ * decides which others still finish. So a step's commit flags can reach all ranks, some or none.
  */
 export function exchange(size: number, { random, soon, isClear, done }: ExchangeDependencies): Exchange {
   const values: unknown[] = new Array<unknown>(size).fill(undefined);
   const waiting = new Map<number, Waiting>();
-  /** Whose data had not got through when the way was blocked. */
+  /** These ranks had not received their data when the ring was blocked. */
   const blocked = new Set<number>();
   let name: string | null = null;
   let numArrived = 0;

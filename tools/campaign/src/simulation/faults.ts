@@ -3,7 +3,7 @@ import { COORDINATOR } from './network.ts';
 import { type Fault, SOUNDNESS_OF } from './schedule.ts';
 import type { SimulatedWorker } from './worker.ts';
 
-/** Lets the faults of a schedule happen. @returns those that have happened, by kind */
+/** Schedules the faults of a simulation. Returns the counts of those that were injected, by kind. */
 export function befall(
   cluster: Cluster,
   faults: readonly Fault[],
@@ -22,7 +22,7 @@ export function befall(
     const due = waiting.filter(({ when }) => when === kind);
     if (due.length === 0) return;
     waiting = waiting.filter((fault) => !due.includes(fault));
-    // Before, with, or shortly after the message arrives.
+    // The fault lands just before, with or just after the message.
     due.forEach((fault) => clock.after(fault.other % 40, () => happen(fault)));
   });
   for (const fault of faults) {
@@ -34,7 +34,7 @@ export function befall(
   return happened;
 }
 
-/** @returns whether there was anybody whom it could befall */
+/** Injects one fault, and returns whether it found a worker to hit. */
 function apply(cluster: Cluster, fault: Fault, tell: (text: () => string) => void): boolean {
   const { clock, network } = cluster;
   const living = cluster.workers.filter(({ process }) => process.isAlive);
@@ -103,7 +103,9 @@ function apply(cluster: Cluster, fault: Fault, tell: (text: () => string) => voi
   }
 }
 
-/** Cuts between workers matter between neighbours of the ring: mostly those. */
+/**
+ * Picks the other end of a network partition. It prefers a neighbor in the ring, because only those links carry data.
+ */
 function neighbourOf(
   { coordinator }: Cluster,
   living: readonly SimulatedWorker[],

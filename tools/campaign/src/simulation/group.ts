@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { RingEnd } from './ring.ts';
 
-/** The collective contract over a simulated ring: those of its operations that membership, votes and transfers use. */
+/** Implements the `Group` operations that membership, step commits and state transfers use, over a simulated ring. */
 export function simulatedGroup(end: RingEnd, size: number, generation: number): Group {
   const unused = (): never => {
     throw new Error('no simulated worker sums gradients');
@@ -41,7 +41,7 @@ export function simulatedGroup(end: RingEnd, size: number, generation: number): 
   };
 }
 
-/** What all ranks make of the same parts is made once. */
+/** Memoizes a reduction, so that it is computed once for all ranks. */
 function once<T extends readonly unknown[], R extends object>(make: (parts: T) => R): (parts: T) => R {
   const known = new WeakMap<T, R>();
   return (parts) => {

@@ -1,20 +1,23 @@
-/** What a replica has been through: steps, each on the one before. Two replicas are equal when they have the same. */
+/**
+ * Stands in for a model's weights, as the chain of steps that produced them. Two replicas are equal if their chains
+ * are.
+ */
 export interface Replica {
-  /** A small number, which a tensor can hold; 0: freshly initialised. */
+  /** An ID that is small enough for a tensor. The initial weights have 0. */
   readonly id: number;
   readonly before: Replica | null;
-  /** Applied steps in it. */
+  /** The number of applied steps. */
   readonly step: number;
-  /** The last applied step's batch in the global order; −1: none. */
+  /** The index of the last applied batch, or −1. */
   readonly batch: number;
-  /** Which run and generation computed the step's gradients. */
+  /** The run and generation that computed the last step's gradients. */
   readonly run: number;
   readonly generation: number;
-  /** Whether a member of the run applied it, not only somebody who had been left behind. */
+  /** Whether a current member of the run applied the step, and not only a worker that had been dropped. */
   isWitnessed: boolean;
 }
 
-/** Gives the same applied step the same replica, whoever applies it. */
+/** Interns replicas, so that the same step gives the same object on every worker. */
 export interface History {
   readonly fresh: Replica;
   at(id: number): Replica;
@@ -45,7 +48,7 @@ export function trainingHistory(): History {
   };
 }
 
-/** Whether one replica comes from another, or is it. */
+/** Returns whether a replica is `origin` or descends from it. */
 export function isFrom(replica: Replica, origin: Replica): boolean {
   for (let one: Replica | null = replica; one !== null; one = one.before) {
     if (one === origin) return true;

@@ -12,15 +12,15 @@ import type { Recipe } from '@circlet/recipe';
 import { isFrom, type Replica } from './history.ts';
 import { GLOBAL_BATCH, type SimulatedWorker } from './worker.ts';
 
-/** What must hold, whatever happens. */
+/** Checks the safety properties of elastic training, which must hold under any faults. */
 export interface Invariants {
-  /** A run begins, with what it goes on from. */
+  /** Records the start of a run, with the weights that it resumes from. */
   begins(base: Replica): void;
   prepared(record: ControlBodies['prepare']): void;
   decided(event: MembershipEvent, before: MembershipState, after: MembershipState, numEffects: number): void;
   applied(worker: SimulatedWorker, replica: Replica, before: Replica): void;
   trains(worker: SimulatedWorker, generation: number): void;
-  /** The job is complete, by the coordinator's word. */
+  /** Checks the ledger when the coordinator declares the job complete. */
   completed(ledger: string): void;
 }
 
@@ -33,13 +33,16 @@ export interface InvariantsDependencies {
   readonly fail: (invariant: string, text: string) => void;
 }
 
-/** Kinds of messages that carry the generation they are of. */
+/** These messages carry their generation's number, and must be ignored in another. */
 const FENCED = new Set(['available', 'ready', 'suspect', 'settled']);
 
 export function watchInvariants(dependencies: InvariantsDependencies): Invariants {
   const { recipe, isFinite, state, workers, run, fail } = dependencies;
   let base: Replica | null = null;
-  /** Since the last commit workers were sent back to a checkpoint: those that got there have its state, also in a later generation. */
+  /**
+   * Whether the workers were told to restore a checkpoint since the last commit. Those that did keep its state in later
+   * generations.
+   */
   let hasGoneBack = false;
   const committed = new Set<number>();
 
@@ -84,7 +87,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     if (after.generation < before.generation || after.generation > before.generation + 1) {
       fail('counters', `generation ${before.generation} was followed by ${after.generation}`);
     }
-    // A generation begins where its weights are: behind the last step if who applied that was lost, or at a checkpoint if all were.
+    // The step may decrease only when a generation starts, after the loss of the workers that had the newer weights.
     if (after.step < before.step && !hasCommitted(before, after)) {
       fail('counters', `step ${before.step} was followed by ${after.step}`);
     }
@@ -101,7 +104,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     const member = before.members.find(({ id }) => id === event.id);
     const isFirstWord = event.message.kind === 'available' && generation === 0 && (member?.rank ?? -1) < 0;
     if (member === undefined || isFirstWord || generation === before.generation) return;
-    // That somebody was heard of is no effect.
+    // Updating a worker's last heartbeat does not count as an effect.
     const heard = before.members.map((one) => (one === member ? { ...one, lastBeatMs: event.nowMs } : one));
     if (numEffects > 0 || JSON.stringify({ ...before, members: heard }) !== JSON.stringify(after)) {
       fail(
@@ -182,7 +185,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
   };
 }
 
-/** Batches come in their order; only those that are refused are passed over. */
+/** Returns whether a batch follows the previous one, skipping only batches that are not finite. */
 function isNext(before: number, batch: number, isFinite: (batch: number) => boolean): boolean {
   if (batch <= before || !isFinite(batch)) return false;
   for (let between = before + 1; between < batch; between++) if (isFinite(between)) return false;

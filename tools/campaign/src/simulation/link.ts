@@ -3,16 +3,16 @@ import { controlInbox, type WritableInbox, LeftBehindError } from '@circlet/work
 import type { Connection, ConnectionEnds } from './connection.ts';
 import type { SimulatedProcess } from './process.ts';
 
-/** The worker's end of a control connection: the real inbox on a simulated one. */
+/** The worker's end of a simulated control connection, with the real inbox. */
 export interface SimulatedLink {
   readonly inbox: WritableInbox;
   readonly stopRequested: boolean;
   send<K extends keyof ControlBodies>(kind: K, body: ControlBodies[K]): void;
-  /** As the real one: last words are waited for. */
+  /** Closes the link after the coordinator has acknowledged the final message, as the real link does. */
   close(): Promise<void>;
 }
 
-/** Every second in the real one; nothing depends on it but a silence of 30 s. */
+/** Real heartbeats come every second. A longer interval saves events, and only a silence of 30 s has an effect. */
 const HEARTBEAT_MS = 5_000;
 const GOODBYE_MS = 30_000;
 

@@ -3,23 +3,23 @@ import type { Clock } from './clock.ts';
 import type { Network } from './network.ts';
 import type { SimulatedWorker } from './worker.ts';
 
-/** Progress, whenever enough workers could make it. */
+/** Checks that training makes progress whenever enough healthy workers exist. */
 export interface Liveness {
-  /** Looks at every tick. */
+  /** Runs the check. It is called at every tick. */
   tick(): void;
-  /** A member has applied a step, or the run has come to another end. */
+  /** Records that a step was applied, or that the run has ended. */
   progressed(): void;
-  /** Something happened that may cost a generation. */
+  /** Records a fault that may end the current process group. */
   disturbed(): void;
-  /** Whether so many workers as are needed have been well for so long. */
+  /** Returns whether the required number of workers has been healthy for this long. */
   hasHadEnoughFor(ms: number): boolean;
 }
 
-/** A worker that has been well for this long has joined and built, also after it was left behind. */
+/** A worker that has been healthy for this long has joined and compiled, even if it was dropped before. */
 const SETTLED_MS = 40_000;
-/** What a generation may take to be abandoned, formed and to apply a step, with nothing in the way. */
+/** Without faults, abandoning a group, forming the next one and applying a step takes at most this long. */
 const CALM_MS = 60_000;
-/** What one disturbance may cost: a lease, a group that does not form, a state that is copied. */
+/** Each fault may add this delay, for a heartbeat timeout, a group that fails to form and a state transfer. */
 const EACH_MS = 30_000;
 
 export function watchLiveness(dependencies: {

@@ -1,14 +1,17 @@
-/** Between which places nothing arrives, in one direction or both. TCP keeps what was sent and delivers it when the cut has healed. */
+/**
+ * Tracks the partitions between simulated hosts, which can be one-way. As with TCP, data is delivered once a partition
+ * heals.
+ */
 export interface Network {
   isCut(from: string, to: string): boolean;
-  /** Whether a place is cut off from another, in any direction. */
+  /** Returns whether two hosts are cut off from each other in either direction. */
   isApart(a: string, b: string): boolean;
-  /** Whether any cut touches the place. */
+  /** Returns whether any partition involves a host. */
   isTouched(place: string): boolean;
   cut(from: string, to: string): void;
   heal(from: string, to: string): void;
   healAll(): void;
-  /** Told of every change. */
+  /** Adds a listener for every change of the partitions. */
   onChange(listener: () => void): void;
 }
 

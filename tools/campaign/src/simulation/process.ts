@@ -1,25 +1,25 @@
 import type { Clock } from './clock.ts';
 
-/** A process: what happens to it waits while it is stopped, and happens no more when it has ended. */
+/** A simulated process. Its actions are deferred while it is suspended, and dropped once it has exited. */
 export interface SimulatedProcess {
   readonly pid: number;
   readonly place: string;
   readonly isAlive: boolean;
   readonly isStopped: boolean;
-  /** Of virtual time, when it last came to be as it is: started, or continued. */
+  /** The virtual time at which it was last started or resumed. */
   readonly sinceMs: number;
-  /** Factor by which everything that it computes takes longer. */
+  /** All its computations take this many times as long. */
   slowness: number;
-  /** Now, or when it goes on. */
+  /** Runs an action now, or when the process resumes. */
   act(what: () => void): void;
   after(delayMs: number, what: () => void): void;
-  /** Rejects with the signal's reason. */
+  /** Sleeps in virtual time, and rejects if the signal is aborted. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
   stop(): void;
   go(): void;
-  /** @param how completes the sentence "rank 1 …" */
+  /** Ends the process. `how` completes a sentence such as "rank 1 …". */
   end(how: string, bySignal: boolean): void;
-  /** Told of every stop, continuation and end, in this order. */
+  /** Adds a listener for each suspension, resumption and exit. */
   onChange(listener: (change: 'stopped' | 'continued' | 'ended') => void): void;
   readonly ending: { readonly how: string; readonly bySignal: boolean } | null;
 }
@@ -77,7 +77,7 @@ export function simulatedProcess(clock: Clock, pid: number, place: string): Simu
       changed('continued');
       const done = waiting;
       waiting = [];
-      // In the order in which they came; one of them may end or stop the process.
+      // The deferred actions run in order through `act`, because one of them may suspend or end the process.
       done.forEach((what) => process.act(what));
     },
     end(how, bySignal) {

@@ -5,9 +5,9 @@ import { type Exchange, exchange } from './exchange.ts';
 import type { Network } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 
-/** The sockets between the members of one generation, as each of them has them. */
+/** The simulated sockets between the ranks of one process group. */
 export interface Ring {
-  /** @throws ConnectError, or the signal's reason */
+  /** Connects a rank to the ring. @throws ConnectError, or the signal's reason. */
   connect(rank: number, process: SimulatedProcess, signal: AbortSignal): Promise<RingEnd>;
 }
 
@@ -15,9 +15,9 @@ export interface Ring {
 export interface RingEnd {
   readonly rank: number;
   readonly process: SimulatedProcess;
-  /** What every rank brings to a collective, by rank. All ranks must come to the same ones in the same order on a lane. */
+  /** All-gathers one value from each rank. All ranks must call the same ops in the same order on each stream (lane). */
   exchange<T>(name: string, lane: string, own: T, signal?: AbortSignal): Promise<readonly T[]>;
-  /** Ends all collectives here and tells the others. */
+  /** Aborts this rank's collective ops and notifies the other ranks. */
   abort(reason: string): void;
   close(): void;
 }
@@ -26,23 +26,25 @@ export interface RingDependencies {
   readonly clock: Clock;
   readonly network: Network;
   readonly random: Random;
-  /** Told when ranks are in different collectives. */
+  /** Is called if the ranks call different collective ops. */
   readonly onMismatch: (problem: string) => void;
 }
 
-/** As the default connect timeout of apps/worker/src/elastic/generation.ts, and the heartbeats of the lanes. */
+/** These timeouts match the real group's connect timeout and heartbeats. */
 const CONNECT_MS = 10_000;
 const SILENCE_MS = 5_000;
 const SILENCE_LOOK_MS = 1_000;
 const SLOWEST_MS = 20;
-/** What a rank waits for an ABORT that tells more: as packages/collective/src/zeromq/transport.ts has it. */
+/**
+ * After a neighbor disconnects, a rank waits this long for an ABORT with the real cause, as the ZeroMQ transport does.
+ */
 const TRUTH_WITHIN_MS = { predecessor: 250, successor: 2_000 };
 
 interface End extends RingEnd {
   failure: Error | null;
   readonly exchanges: Map<string, number>;
   fail(error: Error): void;
-  /** An ABORT has come, or begins here. */
+  /** Handles an ABORT that arrives at this rank or starts here. */
   aborted(origin: number, reason: string): void;
 }
 
@@ -55,7 +57,7 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
   const successorOf = (rank: number): number => (rank + 1) % size;
   const isEdgeOpen = (from: End | null | undefined, to: End | null | undefined): boolean =>
     from != null && to != null && !network.isCut(from.process.place, to.process.place);
-  /** What keeps data from going all the way around; worked out anew when something has changed. */
+  /** Caches what blocks the ring. It is reset whenever a process or the network changes. */
   let obstacles: { readonly isBroken: boolean; readonly stopped: readonly End[] } | null = null;
   const isClear = (at: End | null | undefined): boolean => {
     if (obstacles === null) {
@@ -75,7 +77,7 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
     isFormed = true;
     ends.forEach((end, rank) => end?.process.after(soon(), () => joining.get(rank)?.resolve(end)));
   };
-  /** The neighbours of a rank see that its end of their connection is gone, or silent. */
+  /** Lets a rank's neighbors notice that its connection has closed or gone silent. */
   const suspect = (end: End, delayMs: number, isStill: () => boolean): void => {
     if (size === 1) return;
     const successor = successorOf(end.rank);
@@ -153,7 +155,7 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
           if (own.failure instanceof GroupAbortedError) return;
           own.failure = null;
           own.fail(new GroupAbortedError(origin, reason));
-          // It goes on around the ring.
+          // The ABORT is forwarded around the ring.
           const next = ends[successorOf(rank)];
           if (next == null || next === own || network.isApart(process.place, next.process.place)) return;
           clock.after(soon(), () => next.process.act(() => next.aborted(origin, reason)));
@@ -177,7 +179,7 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
           if (isFormed) return;
           const before = (rank + size - 1) % size;
           const absent = isEdgeOpen(ends[before], own) ? -1 : before;
-          // Whoever has both neighbours waits for the rest.
+          // Only a rank with a missing neighbor fails. The others keep waiting.
           if (absent >= 0) own.fail(new ConnectError(rank, absent, 'it did not appear'));
         });
         formIfPossible();

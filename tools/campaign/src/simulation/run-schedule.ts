@@ -3,37 +3,37 @@ import { befall } from './faults.ts';
 import type { Schedule } from './schedule.ts';
 import type { Plant } from './worker.ts';
 
-/** What became of a schedule. */
+/** The result of one simulated fault schedule. */
 export interface ScheduleResult {
-  /** Null: everything held, to the end. */
+  /** The first violated invariant, or null if all held. */
   readonly problem: { readonly invariant: string; readonly text: string; readonly atMs: number } | null;
   readonly events: number;
   readonly virtualMs: number;
   readonly tally: ClusterTally;
   readonly faults: Readonly<Record<string, number>>;
-  /** What happened last. */
+  /** The last lines of the simulation's log. */
   readonly last: readonly string[];
 }
 
-const MOST_LINES = 60;
-/** The longest that a host is set aside, that a restart is put off and that workers are waited for, and some more. */
+const MAX_LINES = 60;
+/** This deadline exceeds the longest quarantine, restart backoff and wait for workers together. */
 const END_MS = 1_200_000;
-/** Of events at which virtual time does not go on. */
-const MOST_EVENTS = 5_000_000;
+/** This limit on events ends a simulation whose virtual time does not advance. */
+const MAX_EVENTS = 5_000_000;
 
 export interface RunOptions {
   readonly plant?: Plant | null;
-  /** All lines, as they come. */
+  /** Receives every line of the log. */
   readonly tell?: (line: string) => void;
 }
 
-/** Plays a schedule from its beginning to the end of the job. The same one has always the same result. */
+/** Simulates a job under a fault schedule until it ends. The same schedule always gives the same result. */
 export async function runSchedule(
   schedule: Schedule,
   { plant = null, tell: tellAll }: RunOptions = {},
 ): Promise<ScheduleResult> {
   const { seed, cluster: settings, faults } = schedule;
-  /** Made into text only for whoever reads it. */
+  /** The log's lines are formatted lazily, because most are never read. */
   const last: (readonly [ms: number, text: () => string])[] = [];
   let problem: ScheduleResult['problem'] = null;
   let nowMs = (): number => 0;
@@ -41,7 +41,7 @@ export async function runSchedule(
   const tell = (text: () => string): void => {
     const one = [nowMs(), text] as const;
     last.push(one);
-    if (last.length > 2 * MOST_LINES) last.splice(0, MOST_LINES);
+    if (last.length > 2 * MAX_LINES) last.splice(0, MAX_LINES);
     tellAll?.(lineOf(one));
   };
   const fail = (invariant: string, text: string): void => {
@@ -58,7 +58,7 @@ export async function runSchedule(
     network.healAll();
     cluster.workers.forEach(({ process }) => process.go());
   });
-  // Whoever runs a cluster by hand starts workers where some are missing.
+  // A user who starts the workers by hand replaces those that are missing.
   const topUp = (): void => {
     const { workers } = cluster;
     const sound = workers.filter(
@@ -74,7 +74,7 @@ export async function runSchedule(
     await new Promise((resolve) => setImmediate(resolve));
     if (clock.nowMs > endMs)
       fail('progress', `the job is not complete ${Math.round(END_MS / 1000)} s after the last fault`);
-    if (clock.numEvents > MOST_EVENTS) fail('progress', `${MOST_EVENTS} events and no end`);
+    if (clock.numEvents > MAX_EVENTS) fail('progress', `${MAX_EVENTS} events and no end`);
   }
   return {
     problem,
@@ -82,6 +82,6 @@ export async function runSchedule(
     virtualMs: clock.nowMs,
     tally: cluster.tally,
     faults: happened,
-    last: last.slice(-MOST_LINES).map(lineOf),
+    last: last.slice(-MAX_LINES).map(lineOf),
   };
 }

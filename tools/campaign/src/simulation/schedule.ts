@@ -1,7 +1,7 @@
 import { type Random, randomOf } from '../random.ts';
 import type { Soundness } from './worker.ts';
 
-/** A cluster and what befalls it: all that a seed decides, but for the small delays of messages. */
+/** A simulated cluster and its faults. The seed determines both, and also the messages' small delays. */
 export interface Schedule {
   readonly seed: number;
   readonly cluster: ClusterSettings;
@@ -9,7 +9,9 @@ export interface Schedule {
 }
 
 export interface ClusterSettings {
-  /** Whether the coordinator has started the workers and starts them again; else they come by hand, from hosts of their own. */
+  /**
+   * Whether the coordinator starts and restarts the workers. Otherwise they are started by hand, each on its own host.
+   */
   readonly isLaunched: boolean;
   readonly numWorkers: number;
   readonly minWorkers: number;
@@ -18,10 +20,10 @@ export interface ClusterSettings {
   readonly waitMs: number;
   readonly totalSteps: number;
   readonly checkpointEvery: number;
-  /** Of the gradients of one step on a sound worker. */
+  /** The time that a healthy worker takes for one step's gradients. */
   readonly computeMs: number;
   readonly buildMs: number;
-  /** One batch of so many is not finite; 0: none. */
+  /** One in this many batches has a loss that is not finite, or none if this is 0. */
   readonly refusedOf: number;
 }
 
@@ -43,17 +45,17 @@ export const FAULT_KINDS = [
 export interface Fault {
   readonly kind: (typeof FAULT_KINDS)[number];
   readonly atMs: number;
-  /** Not before this is next said, to or by whomever; empty: at once. */
+  /** The fault waits for the next control message of this kind, or for none if this is empty. */
   readonly when: string;
-  /** Whom it befalls: one of those that live then, by this number. */
+  /** This number selects the victim among the workers that are alive then. */
   readonly who: number;
   readonly other: number;
-  /** Until it is over: a stopped process goes on, a cut heals. */
+  /** The duration of a suspension or a partition. */
   readonly forMs: number;
   readonly isOneWay: boolean;
 }
 
-/** What a fault waits for, so that it falls between two messages of the protocol. */
+/** A fault can wait for one of these messages, so that it lands in the middle of the protocol. */
 const MOMENTS = [
   'prepare',
   'ready',
@@ -71,14 +73,14 @@ const MOMENTS = [
   'goodbye',
 ];
 
-/** Beside its gradients: vote, apply, and what else delays a simulated step. */
+/** Apart from its gradients, a simulated step takes this long. */
 const STEP_MS = 60;
-/** For each fault training takes longer, so that more time is left for others. */
+/** Training is extended by this time for each fault, to leave room for the others. */
 const EACH_MS = 2_000;
 
 export function drawSchedule(seed: number): Schedule {
   const random = randomOf(seed, 'schedule', 0);
-  // On a logarithmic scale from 2 to 64, half of them of up to 5.
+  // The number of workers is drawn on a logarithmic scale from 2 to 64, and is at most 5 half of the time.
   const numWorkers = Math.min(64, Math.floor(2 ** (1 + 5.01 * (random.next() / 2 ** 32) ** 1.7)));
   const isLaunched = random.isTrue(0.5);
   const cluster: ClusterSettings = {
@@ -94,7 +96,7 @@ export function drawSchedule(seed: number): Schedule {
     buildMs: random.pick([200, 2_000, 8_000]),
     refusedOf: random.isTrue(0.3) ? 7 + random.below(20) : 0,
   };
-  // Before the first step, a worker that is lost ends a launched run: most schedules begin behind it.
+  // Most faults start after the first step, because losing a worker before it ends a launched run.
   const firstMs = random.isTrue(0.1) ? 0 : cluster.buildMs + 1_500;
   const numFaults = 1 + random.below(random.pick([4, 10, 24]));
   const kinds = kindsOf(random, isLaunched);
@@ -103,7 +105,10 @@ export function drawSchedule(seed: number): Schedule {
   return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
-/** Some of the kinds, more often than others: a schedule of everything finds what everything together hides least. */
+/**
+ * Picks a weighted subset of the fault kinds, because mixing all kinds in every schedule would let some hide the
+ * effects of others.
+ */
 function kindsOf(random: Random, isLaunched: boolean): readonly Fault['kind'][] {
   const common = FAULT_KINDS.filter((kind) => kind !== 'kill all' && kind !== 'end the run');
   const possible = common.filter((kind) => (isLaunched ? kind !== 'flap' : true));
@@ -127,7 +132,7 @@ function drawFault(random: Random, kinds: readonly Fault['kind'][], firstMs: num
   };
 }
 
-/** One line each, for whoever reads a failing one. */
+/** Describes a schedule with one line for each fault, for the report of a failure. */
 export function describeSchedule({ seed, cluster, faults }: Schedule): string[] {
   const settings = Object.entries(cluster).map(([name, value]) => `${name}=${String(value)}`);
   return [

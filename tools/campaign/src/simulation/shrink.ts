@@ -2,13 +2,13 @@ import { runSchedule, type ScheduleResult } from './run-schedule.ts';
 import type { Schedule } from './schedule.ts';
 import type { Plant } from './worker.ts';
 
-/** Schedules of many workers take a while each. */
-const MOST_RUNS = 60;
+/** Shrinking is limited to this many runs, because a schedule with many workers is slow. */
+const MAX_RUNS = 60;
 
 /**
- * Takes faults away, halves first, for as long as the same invariant is violated.
+ * Minimizes a failing schedule by removing faults, in halves first, while the same invariant still fails.
  *
- * @returns the smallest schedule that was found, and what became of it
+ * @returns The smallest failing schedule that was found, with its result.
  */
 export async function shrink(
   schedule: Schedule,
@@ -18,7 +18,7 @@ export async function shrink(
   let smallest = { schedule, result };
   let numRuns = 0;
   for (let size = Math.ceil(schedule.faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let begin = 0; begin < smallest.schedule.faults.length && numRuns < MOST_RUNS;) {
+    for (let begin = 0; begin < smallest.schedule.faults.length && numRuns < MAX_RUNS;) {
       const { faults } = smallest.schedule;
       const fewer = { ...schedule, faults: [...faults.slice(0, begin), ...faults.slice(begin + size)] };
       const outcome = await runSchedule(fewer, { plant });

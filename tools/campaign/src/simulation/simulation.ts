@@ -6,13 +6,13 @@ import type { ScheduleResult } from './run-schedule.ts';
 import { describeSchedule, drawSchedule, type Schedule } from './schedule.ts';
 import { simulationTally } from './tally.ts';
 
-/** At full size. */
+/** A full campaign simulates this many schedules. */
 const SCHEDULES = 10_000;
-/** A campaign that fails again and again says nothing new. */
-const MOST_FAILURES = 10;
-const TOLD_EVERY = 1_000;
+/** The campaign stops after this many failures, because more rarely add information. */
+const MAX_FAILURES = 10;
+const PROGRESS_INTERVAL = 1_000;
 
-/** Whose coverage is reported: the decisions that the simulation is about, of the coordinator and of workers. */
+/** Coverage is reported for the membership logic of the coordinator and the workers, which the simulation tests. */
 const MEMBERSHIP = 'draining ending forming health joining losing preparing settling step ticking'.split(' ');
 const SOURCES: readonly string[] = [
   ...MEMBERSHIP.map((name) => `/coordinator/dist/membership/${name}.js`),
@@ -26,25 +26,25 @@ export const simulation: Campaign = {
   about: 'a simulated cluster of up to 64 workers under random faults, in virtual time',
 
   async run({ size, seed, found, say }) {
-    // Errors of lost peers are made by the thousand; nobody reads where.
+    // The simulation creates thousands of errors for lost peers, whose stack traces would only cost time.
     Error.stackTraceLimit = 0;
     const coverage = watchCoverage();
-    // Loaded only now, so that V8 watches them from their first line.
+    // The simulation is imported after coverage has started, so that all its lines are counted.
     const { runSchedule } = await import('./run-schedule.ts');
     const tally = simulationTally();
     const beginMs = performance.now();
     const begin = process.cpuUsage();
     const numSchedules = Math.max(1, Math.round(SCHEDULES * size));
     let numFailures = 0;
-    for (let number = 0; number < numSchedules && numFailures < MOST_FAILURES; number++) {
+    for (let number = 0; number < numSchedules && numFailures < MAX_FAILURES; number++) {
       const schedule = drawSchedule(seed + number);
       const result = await runSchedule(schedule);
       tally.add(schedule, result);
       if (result.problem !== null) {
         numFailures++;
-        say(await tellOfFailure(schedule, result, found));
+        say(await reportFailure(schedule, result, found));
       }
-      if ((number + 1) % TOLD_EVERY === 0) say(`${number + 1} schedules, ${numFailures} failures`);
+      if ((number + 1) % PROGRESS_INTERVAL === 0) say(`${number + 1} schedules, ${numFailures} failures`);
     }
     const { user, system } = process.cpuUsage(begin);
     const seconds = (performance.now() - beginMs) / 1000;
@@ -61,8 +61,8 @@ export const simulation: Campaign = {
   },
 };
 
-/** Seed, smallest schedule, and what happened last in it; the schedule is kept. */
-async function tellOfFailure(schedule: Schedule, result: ScheduleResult, found: string): Promise<string> {
+/** Shrinks and saves a failing schedule, and returns a report with its seed and the end of its log. */
+async function reportFailure(schedule: Schedule, result: ScheduleResult, found: string): Promise<string> {
   const { shrink } = await import('./shrink.ts');
   const smallest = await shrink(schedule, result);
   const path = join(found, 'simulation', `seed-${schedule.seed}.json`);

@@ -2,10 +2,10 @@ import type { Coverage } from '../coverage.ts';
 import type { ScheduleResult } from './run-schedule.ts';
 import { FAULT_KINDS, type Schedule } from './schedule.ts';
 
-/** What many schedules came to. */
+/** Sums the results of many simulated schedules. */
 export interface Tally {
   add(schedule: Schedule, result: ScheduleResult): void;
-  /** Markdown. */
+  /** Formats the totals as Markdown. */
   report(seconds: number, processorSeconds: number, coverage: Coverage): string;
 }
 

@@ -4,11 +4,11 @@ import type { History, Replica } from './history.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { RingEnd } from './ring.ts';
 
-/** A trainer whose weights are what they have been through. */
+/** A simulated trainer, whose weights are only the history of the steps that it applied. */
 export interface SimulatedTrainer extends Trainer {
   readonly replica: Trainer['replica'];
   readonly held: Replica;
-  /** The ring of the group that `regroup` names next. */
+  /** This rank's end of the ring, for the group that the next `regroup` sets. */
   end: RingEnd | null;
   put(replica: Replica): void;
 }
@@ -23,15 +23,15 @@ export interface TrainerDependencies {
   readonly process: SimulatedProcess;
   readonly history: History;
   readonly run: () => number;
-  /** Of the gradients of one step. */
+  /** Returns the time that one step's gradients take. */
   readonly computeMs: () => number;
   readonly isFinite: (batch: number) => boolean;
-  /** Ranks have summed gradients of different batches or from different weights. */
+  /** Is called if ranks all-reduce gradients of different batches or from different weights. */
   readonly onMixed: (problem: string) => void;
   readonly onApplied: (replica: Replica, before: Replica) => void;
 }
 
-/** Changing the weights takes so long. */
+/** Applying a step takes this long. */
 const APPLY_MS = 5;
 
 export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTrainer {
@@ -52,13 +52,13 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
     flopsPerStep: 0,
     planHash: 'simulated',
     async gradients(shards, signal, ballot) {
-      // The shards of a simulated step are its batch's number.
+      // In the simulation, a micro-batch is only the number of its batch.
       const batch = shards[0] as unknown as number;
       const before = held;
       await process.sleep(computeMs(), signal);
       const own = `batch ${batch} after ${before.id}`;
       const all = (await trainer.end?.exchange('gradients', 'bulk', own, signal)) ?? [own];
-      // Each compares its own with its successor's: around the ring that is all with all.
+      // Each rank compares itself with its successor, which around the ring covers all ranks.
       const other = [all[((group?.rank ?? 0) + 1) % all.length]].find((one) => one !== own);
       if (other !== undefined) onMixed(`gradients of ${own} and of ${other} were summed`);
       if (ballot !== undefined) {

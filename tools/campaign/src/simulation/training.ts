@@ -32,15 +32,18 @@ export interface SimulatedTraining {
   readonly onDiffer: (problem: string) => void;
 }
 
-/** What a worker writes, in whichever generation. */
+/** Tracks a simulated worker's checkpoint writes across generations. */
 export interface SimulatedSaves {
   writing: Promise<void> | null;
 }
 
-/** Scoring and saving the model. */
+/** Evaluating and saving the final model takes this long. */
 const EVALUATION_MS = 300;
 
-/** What trainGeneration is of real parts: the real loop and vote, over modelled gradients and checkpoints. */
+/**
+ * Stands in for the worker's `trainGeneration`. It runs the real training loop and step commit over simulated gradients
+ * and checkpoints.
+ */
 export async function trainSimulated(training: SimulatedTraining): Promise<ControlBodies['finished'] | null> {
   const { process, trainer, group, link, standing, signal, wishes, totalSteps } = training;
   const { inbox } = link;
@@ -100,7 +103,9 @@ const NO_SCORES = {
   ...{ positiveQuantiles: [], negativeQuantiles: [] },
 };
 
-/** As checkpoints.ts of the worker: all agree, the ledger comes first, rank 0 writes while training goes on. */
+/**
+ * Models the worker's checkpoints: all ranks agree, the ledger is flushed first, and rank 0 writes in the background.
+ */
 function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]['checkpoints'] {
   const { process, trainer, group, link, standing, signal, saves, disk, folder, checkpointEvery } = training;
   const written = (): Promise<void> => unlessAborted(saves.writing ?? Promise.resolve(), signal);

@@ -20,21 +20,21 @@ import type { Ring } from './ring.ts';
 import { type SimulatedTrainer, simulatedTrainer, type TrainerDependencies } from './trainer.ts';
 import { type SimulatedSaves, trainSimulated } from './training.ts';
 
-/** What kind of worker it is. */
+/** The defect of a simulated worker, if it has one. */
 export type Soundness =
   | 'sound'
-  /** Its process is killed for want of memory while it builds. */
+  /** The process is killed for lack of memory while it compiles. */
   | 'out of memory'
-  /** Fails by an error of its own when it is to train. */
+  /** The worker throws an error when it starts to train. */
   | 'failing'
-  /** Ends its connection by an error as soon as it has built. */
+  /** The worker drops its connection with an error as soon as it has compiled. */
   | 'flapping';
 
 export interface WorkerWorld {
   readonly history: History;
   readonly disk: Disk;
   readonly facts: WorkerFacts;
-  /** Null: nobody listens there. */
+  /** Connects to the coordinator, or returns null if none is listening. */
   readonly connect: (
     process: SimulatedProcess,
     ends: Pick<ConnectionEnds, 'heard' | 'disconnected'>,
@@ -55,15 +55,15 @@ export interface WorkerFacts {
   readonly isFinite: (batch: number) => boolean;
 }
 
-/** Told of what a worker does, with what it is. */
+/** Receives a simulated worker's actions, for the invariants. */
 export interface WorkerObserver {
   applied(worker: SimulatedWorker, replica: SimulatedTrainer['held'], before: SimulatedTrainer['held']): void;
-  /** It begins to train in a generation. */
+  /** Is called when the worker starts to train in a generation. */
   trains(worker: SimulatedWorker, generation: number): void;
   problem(invariant: string, text: string): void;
 }
 
-/** Faults of the protocol, put in on purpose: the invariants must find each. */
+/** Bugs that can be planted in the protocol, to prove that the invariants detect each. */
 export type Plant =
   'apply-alone' | 'no-fence' | 'commit-once-one-is-ready' | 'rejoin-without-state' | 'forget-survivors' | 'commit-once';
 
@@ -72,19 +72,22 @@ export interface SimulatedWorker {
   readonly slot: number;
   readonly soundness: Soundness;
   readonly trainer: SimulatedTrainer;
-  /** Batches that it has taken from the global order. */
+  /** The number of batches that the worker has drawn. */
   readonly position: number;
   readonly hasBuilt: boolean;
-  /** Of its connection; empty: it has none. */
+  /** The ID of its control connection, or an empty string. */
   readonly connection: string;
   readonly isLeaving: boolean;
-  /** A signal that asks it to leave. */
+  /** Asks the worker to leave, as SIGTERM does. */
   leave(): void;
 }
 
 const RETRY_MS = 500;
 
-/** A worker's process: joins, builds, takes part, and joins anew when it was left behind, as apps/worker/src/join.ts does. */
+/**
+ * Starts a simulated worker. Like apps/worker/src/join.ts, it joins, compiles and trains, and joins again if it was
+ * dropped.
+ */
 export function startWorker(
   process: SimulatedProcess,
   slot: number,
@@ -227,7 +230,7 @@ export function startWorker(
   ): GenerationWork {
     const { rank, members, generation } = record;
     const folder = `${welcome.runDirectory}/checkpoints`;
-    /** As apps/worker/src/checkpoint/restore.ts has it. */
+    /** This mirrors how the real worker picks the checkpoint to resume. */
     const newestOf = (resumePath: string): SavedCheckpoint | null => {
       world.disk.becomeWriter(folder);
       return world.disk.newest(folder) ?? (resumePath === '' ? null : world.disk.newest(resumePath));
@@ -289,10 +292,10 @@ export function startWorker(
   return worker;
 }
 
-/** Positions of a step. */
+/** The number of samples in a simulated step. */
 export const GLOBAL_BATCH = 4;
 
-/** What a worker that is not sound fails with. */
+/** The error that a defective worker throws. */
 class OwnFailure extends Error {
   readonly code = 'CIRCLET_TENSORFLOW_FAILED';
 }

@@ -27,7 +27,7 @@ const POINTERS: readonly string[] = [
   'step-000007/../..',
 ];
 
-/** A folder of checkpoints with one in it: `latest`, the state and both files of tensors, digests right or not. */
+/** Fuzzes a checkpoint folder: the `latest` pointer, the state and both tensor files, with correct or wrong digests. */
 export const checkpointParser: FuzzedParser = {
   name: 'checkpoint',
   reads: 'checkpoint folder with its state',
@@ -95,7 +95,7 @@ function mutateCheckpoint([state, model, optimizer]: readonly Buffer[], kinds: B
   if (random.isTrue(0.3)) weights = mutateSafetensors(random.isTrue(0.5) ? weights : kinds, random);
   if (random.isTrue(0.1)) momenta = mutateSafetensors(momenta, random);
   const { sha256: _, format, ...body } = JSON.parse((state as Buffer).toString()) as Record<string, unknown>;
-  // Digests first, so that a change of the state may be one of them.
+  // The digests are set first, so that a mutation of the state can hit them.
   const files = random.isTrue(0.1)
     ? body['files']
     : { 'model.safetensors': digestOf(weights), 'optimizer.safetensors': digestOf(momenta) };
@@ -107,7 +107,7 @@ function mutateCheckpoint([state, model, optimizer]: readonly Buffer[], kinds: B
   return joinParts([pointer, Buffer.from(whole), weights, momenta]);
 }
 
-/** A state of about so many bytes in which a reader could lose itself. */
+/** Returns a large, pathological state file that could make a reader slow. */
 function extreme([, model, optimizer]: readonly Buffer[], random: Random): Buffer {
   const bytes = random.below(1_100_000);
   const state = random.pick([
@@ -123,7 +123,7 @@ function digestOf(bytes: Buffer): { bytes: number; sha256: string } {
   return { bytes: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') };
 }
 
-/** With the digest that a reader computes of it, or a wrong one. */
+/** Adds the digest that a reader expects, or a wrong one. */
 function sealed(text: string, format: unknown, isRight: boolean): string {
   try {
     const parsed = JSON.parse(text) as unknown;

@@ -40,7 +40,7 @@ export const controlParser: FuzzedParser = {
         const { kind, body } = decodeControl(input);
         mustHold(Object.hasOwn(BODIES, kind), `a message of the kind ${kind} came out, which there is not`);
         mustHold(typeof body === 'object', 'a message without a body came out');
-        // What came in can go out: nothing is in a body that its type cannot hold.
+        // Any decoded message must encode again.
         mustHold(decodeControl(encodeControl(kind, body as never)).kind === kind, 'a message became another kind');
       },
       isDocumented: (error) => error instanceof ProtocolError,
@@ -48,7 +48,7 @@ export const controlParser: FuzzedParser = {
   },
 };
 
-/** As large as a message may be: empty messages in messages, groups in groups, a number without end. */
+/** Returns a pathological message of the maximum size: nested empty messages, nested groups or an endless varint. */
 function extreme(sample: Buffer, random: Random): Buffer {
   const filled = (pattern: readonly number[]): Buffer => Buffer.alloc(MAX_CONTROL_BYTES - 64, Buffer.from(pattern));
   const kinds = [3, 4, 6, 11, 14, 21].map((number) => ({ number, wire: 2, value: filled([0x12, 0x00]) }));
@@ -86,7 +86,7 @@ const entry = {
   ...{ chunk: 4_096, waits: ['receive from 1'], beganAgo: 0.5, endedAgo: -1, failed: false },
 };
 
-/** One of each kind, with every field set: one that is missing here is a type error. */
+/** One sample of each kind of message, with every field set. The type makes a missing one a compile error. */
 const BODIES: ControlBodies = {
   join: { circletVersion: '0.1.0', host: 'host', pid: 4242, slot: -1, instance: 'one' },
   ready: {

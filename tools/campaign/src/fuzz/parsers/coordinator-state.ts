@@ -11,7 +11,7 @@ import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
 const RELEASE = '0.1.0';
 
-/** Of the manual of ZeroMQ (zmq_curve(7)): always the same, so that inputs are. */
+/** This key pair is the example in zmq_curve(7). It is fixed, so that the inputs are repeatable. */
 const PAIR = {
   publicKey: 'Yne@$w-vo<fVvi]a<NY6T1ed:M$fCG*[IaLV{hID',
   secretKey: 'D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs',
@@ -31,8 +31,8 @@ const STATE: DurableState = {
 };
 
 /**
- * What a killed coordinator leaves for the next one. The state has a checksum, and is what was written or is refused; keys have none, and are
- * looked at.
+ * Fuzzes the files that a killed coordinator leaves for its successor. The state has a checksum, so it must be read
+ * back exactly or rejected. The keys have none and are validated.
  */
 export const coordinatorStateParser: FuzzedParser = {
   name: 'coordinator-state',
@@ -69,13 +69,13 @@ export const coordinatorStateParser: FuzzedParser = {
       },
       isDocumented: (error) =>
         /^CIRCLET_COORDINATOR_STATE_/.test(String((error as { code?: unknown }).code)) &&
-        // Messages end in logs.
+        // Error messages go into logs, so they must not contain a secret key.
         !(error as Error).message.includes(PAIR.secretKey.slice(0, 8)),
     };
   },
 };
 
-/** The head is changed as JSON; behind it bytes, with the length right again. */
+/** Mutates the JSON header and the bytes after it, and repairs the length. */
 function mutateState(valid: Buffer, random: Random): Buffer {
   const end = valid.indexOf('\n');
   const head = JSON.parse(valid.toString('utf8', 0, end)) as object;

@@ -8,7 +8,7 @@ import { splitParts } from '../parts.ts';
 import type { Random } from '../../random.ts';
 import { imageProblem } from './image.ts';
 
-/** A window of 256 KiB, or the table of a column, is the largest that a reader asks for. */
+/** The largest array of a data reader is a window of 256 KiB, or the table of one column. */
 export const SET_LIMITS: ParserLimits = {
   ms: 2_000,
   arrayBytes: 2 ** 20,
@@ -19,20 +19,23 @@ export const SET_LIMITS: ParserLimits = {
 export interface FuzzedFormat {
   readonly name: string;
   readonly reads: string;
-  /** Below packages/data/dist. */
+  /** The reader's files, relative to packages/data/dist. */
   readonly sources: readonly string[];
   readonly kind: DatasetKind;
-  /** What is opened below the place, and the files that the parts of an input are; default: the path alone. */
+  /**
+   * The path to open in the working folder, and the files that an input's parts are written to. By default there is
+   * only that path.
+   */
   readonly path: string;
   readonly files?: readonly string[];
-  /** Other files that are always there. */
+  /** Other files that must exist beside the input. */
   readonly beside?: Readonly<Record<string, Uint8Array>>;
   make(random: Random): Uint8Array;
-  /** What an input is refused with that has fallen at its first bytes. */
+  /** Matches the error of an input that fails the first checks. */
   readonly firstBytes: RegExp;
 }
 
-/** A kind of data set: opened, and its first images read. */
+/** Creates the fuzz target of a data set format, which opens the set and reads its first images. */
 export function fuzzedFormat(format: FuzzedFormat): FuzzedParser {
   const { name, reads, sources, kind, path, files = [path], beside = {}, make, firstBytes } = format;
   return {
@@ -61,7 +64,7 @@ export function fuzzedFormat(format: FuzzedFormat): FuzzedParser {
   };
 }
 
-/** Opens a set and reads its first images. What is wrong with one of these must be said in a sentence too. */
+/** Opens a data set and reads its first images. A corrupt image must also get a well-formed message. */
 export async function readSet(path: string, kind: DatasetKind): Promise<void> {
   await using dataset = await openDataset(path, { kind });
   using reader = imageReader({});

@@ -6,7 +6,7 @@ import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
-/** A part's counts as another process wrote them: gzip over a line of JSON and numbers. */
+/** Fuzzes the distractor counts that another process wrote, which are a gzipped line of JSON followed by numbers. */
 export const distractorCountsParser: FuzzedParser = {
   name: 'distractor-counts',
   reads: 'counts of a part of the distractors (--merge)',

@@ -23,12 +23,12 @@ type Layout = (typeof LAYOUTS)[number];
 interface Sample {
   readonly layout: Layout;
   readonly about: Buffer;
-  /** A line for each row; none of JSON lines, which say it themselves. */
+  /** The file that names each row's image. It is empty for JSON Lines, whose rows include their names. */
   readonly items: Buffer;
   readonly embeddings: Buffer;
 }
 
-/** A file of embeddings with its description and the names of its images, as somebody else has embedded them. */
+/** Fuzzes an embeddings file with its description and its list of images. */
 export const embeddingsParser: FuzzedParser = {
   name: 'embeddings',
   reads: 'embeddings that are searched, with description and names',
@@ -69,7 +69,7 @@ export const embeddingsParser: FuzzedParser = {
   },
 };
 
-/** The model is looked for where the description says: what is said of a place without one is a sentence too. */
+/** Looks for the model that the description names. A missing one must also get a well-formed message. */
 function mustBeSought(path: string): void {
   try {
     findModel(path);
@@ -97,7 +97,7 @@ function mutateEmbeddings({ layout, about, items, embeddings }: Sample, random: 
     isSame && random.isTrue(0.9)
       ? printTree(mutateTree(treeOf(JSON.parse(about.toString())), random))
       : about.toString();
-  // It is right about the length again, mostly.
+  // The description's length is usually repaired, so that the mutation gets past that check.
   const text = isSame || random.isTrue(0.1) ? described : described.replace(/("bytes": ?)\d+/, `$1${stored.length}`);
   const whole = random.isTrue(0.05) ? mutateBytes(Buffer.from(text), random) : Buffer.from(text);
   return joinParts([Buffer.from(layout), whole, named, stored]);

@@ -11,7 +11,10 @@ import { joinParts, splitParts } from '../parts.ts';
 import { mutateTree, printTree, type Tree, treeOf } from '../value-tree.ts';
 import type { Random } from '../../random.ts';
 
-/** Of its types some are a browser's, which this program does not know: it is imported by a name that the compiler does not follow. */
+/**
+ * The name is a plain string, so that the compiler does not follow the import into browser types that this project
+ * lacks.
+ */
 const EMBEDDER: string = '@circlet/embedder';
 interface Embedder {
   readonly dimension: number;
@@ -19,7 +22,7 @@ interface Embedder {
   dispose(): void;
 }
 
-/** One channel wide, so that an image takes no time. */
+/** The network is one channel wide, so that embedding an image is fast. */
 const network = iresnet({ depth: 18, widthMultiplier: 1 / 64, inputShape: [16, 16, 1], embeddingDimension: 2 });
 const metadata = {
   ...{ 'circlet.mean': '127.5', 'circlet.deviation': '127.5', 'circlet.kernel': 'linear', 'circlet.fit': 'fill' },
@@ -70,7 +73,10 @@ export const exportedModelParser: FuzzedParser = {
   },
 };
 
-/** Its parts are changed alike often: most of the text is nodes of the graph, where few changes are seen before it is computed. */
+/**
+ * Mutates each part of the model equally often. Otherwise most mutations would hit the graph's nodes, where few matter
+ * before it runs.
+ */
 function mutateModel(model: Tree, weights: Buffer, random: Random): Buffer {
   const described = (): Buffer => Buffer.from(printTree(mutatePart(model, random)));
   const whole = (): Buffer => Buffer.from(printTree(model));

@@ -4,7 +4,10 @@ import { DataError, openFolder } from '@circlet/data';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 
-/** How a folder is made: one line for each entry, `file PATH`, `folder PATH` or `link PATH TARGET` with tabs between. */
+/**
+ * An input describes a folder with one tab-separated line for each entry: `file PATH`, `folder PATH` or `link PATH
+ * TARGET`.
+ */
 const NAMES: readonly string[] = [
   ...[
     'a',
@@ -100,7 +103,7 @@ function layoutOf(random: Random): Buffer {
       () => `link\t${random.pick(['a', 'b', 'self', 'a/b', 'b/a'])}\t${random.pick(TARGETS)}`,
     ])(),
   );
-  // Each level reached in two ways, so that a walk of all ways would not end.
+  // Each level is reachable by two links, so a walk that follows all paths would take exponential time.
   if (random.isTrue(0.05)) {
     for (let level = 0; level < 40; level++) {
       lines.push(`link\tl${level}/x\t../l${level + 1}`, `link\tl${level}/y\t../l${level + 1}`);
@@ -110,10 +113,10 @@ function layoutOf(random: Random): Buffer {
   return Buffer.from(lines.join('\n'));
 }
 
-/** What the system does not take is left out. */
+/** Creates one entry, and skips it if the file system rejects it. */
 function build(root: string, line: string): void {
   const [kind, path = '', target = ''] = line.split('\t');
-  // Not through a link: all that is made lies below the root.
+  // Nothing is created through a link, so that everything stays inside the root.
   const full = join(root, path);
   if (!full.startsWith(`${root}${sep}`)) return;
   try {
@@ -121,6 +124,6 @@ function build(root: string, line: string): void {
     if (kind === 'file') writeFileSync(full, 'x');
     if (kind === 'link') symlinkSync(target, full);
   } catch {
-    // A name that is too long, a file where a folder would have to be.
+    // The name is too long, or a file is in the way.
   }
 }

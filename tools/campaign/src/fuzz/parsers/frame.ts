@@ -45,7 +45,7 @@ export function headerOf(random: Random): FrameHeader {
   };
 }
 
-/** Bytes changed; at times magic number, version and length of the name are put right again. */
+/** Mutates a frame's bytes, and sometimes repairs its magic number, version and name length. */
 export function mutateFrame(bytes: Buffer, random: Random): Buffer {
   const changed = mutateBytes(bytes, random);
   if (changed.length < FIXED_BYTES || random.isTrue(0.3)) return changed;

@@ -6,7 +6,7 @@ import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
-/** Would be an element of the page if nobody escaped it. */
+/** This text would become an element of the page if it were not escaped. */
 const MARKUP = '<i title="\'">';
 
 const map = { positive: [-1, -0.5, -0.25, 0], negative: [0, 0.25, 0.5, 1] };

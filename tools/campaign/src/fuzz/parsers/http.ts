@@ -12,13 +12,13 @@ import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 const TOKEN = 'a-token-of-this-campaign-0123456789';
 const METRICS = 'circlet_steps_total 7';
 const HOST = '127.0.0.1:9464';
-/** What a page answers whoever asks for something else. */
+/** These statuses are documented answers to a bad request. */
 const REFUSALS = [400, 401, 403, 404, 405, 408, 409, 413, 415, 417, 421, 431, 503];
 
-/** A request was answered by a status that says no: documented, unlike 500. */
+/** The server rejected a request with a documented status, which 500 is not. */
 class RefusedError extends Error {}
 
-/** Bytes on a connection to the coordinator's pages: one that readers of this host see, and one for readers with a token. */
+/** Fuzzes the coordinator's HTTP server with raw bytes, both in its local mode and with a token. */
 export const httpParser: FuzzedParser = {
   name: 'http',
   reads: 'HTTP requests to a run’s pages, and their buttons',
@@ -27,7 +27,7 @@ export const httpParser: FuzzedParser = {
     '/apps/coordinator/dist/dashboard/actions.js',
   ],
   inputs: 5_000,
-  // The page's own program is read and packed when it is first asked for.
+  // The dashboard's script is read and compressed on its first request.
   limits: { ...SMALL, arrayBytes: 2 ** 20 },
   async open() {
     let done: string[] = [];
@@ -75,12 +75,12 @@ export const httpParser: FuzzedParser = {
   },
 };
 
-/** All that comes back until the page closes the connection, which it does soon after our half is closed. */
+/** Sends a request, half-closes the connection, and returns everything that the server sends until it closes. */
 async function answerTo(origin: string, request: Buffer): Promise<string> {
   const socket = connect(Number(new URL(origin).port), '127.0.0.1');
   const parts: Buffer[] = [];
   socket.on('data', (part) => parts.push(part));
-  // Of a page that has refused before all was sent.
+  // The server may reject a request and close before all of it was sent.
   socket.on('error', () => undefined);
   socket.end(request);
   await once(socket, 'close');
@@ -114,7 +114,7 @@ const ODD_VALUES = [
 ];
 const ODD_HEADERS = ['Transfer-Encoding: chunked', 'Content-Length: 2', 'Host: evil.example', 'Expect: 100-continue', 'Upgrade: websocket', 'Connection: upgrade', '__proto__: x', ' folded', 'no colon', ': no name', 'Range: bytes=0-']; // prettier-ignore
 
-/** A button's request, or a reader's, with some of its parts changed. The length is right again, mostly. */
+/** Mutates parts of a dashboard request, and usually repairs its content length. */
 function mutateRequest(random: Random): Buffer {
   const path = random.isTrue(0.9) ? random.pick(PATHS) : random.pick(ODD_PATHS);
   const isAction = path.startsWith('/actions');

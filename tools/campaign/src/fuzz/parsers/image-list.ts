@@ -10,12 +10,12 @@ import { readSet, SET_LIMITS } from './data-file.ts';
 
 interface ListedSet {
   readonly kind: DatasetKind;
-  /** Below the folder of the set. */
+  /** The path to open, relative to the data set's folder. */
   readonly path?: string;
-  /** By name. */
+  /** The text of each list file, by file name. */
   readonly lists: Readonly<Record<string, string>>;
   readonly images: readonly string[];
-  /** Reads the lists that are only for scoring. */
+  /** Reads the lists that only evaluation uses. */
   readonly score?: (root: string) => Promise<unknown>;
 }
 
@@ -23,7 +23,7 @@ const POINTS = '38.29 51.69 73.53 51.5 56.02 71.73 41.54 92.36 70.72 92.2';
 const SUBJECTS = 'TEMPLATE_ID,SUBJECT_ID,FILENAME\n1,7,img/1.jpg\n2,8,img/2.jpg\n';
 const SPLITS = 'splits_new_labeled.json';
 
-/** Two or three images of each, listed as their publishers do. */
+/** Each sample set has two or three images, listed in its publisher's format. */
 const SETS: readonly ListedSet[] = [
   {
     kind: 'lst',
@@ -106,7 +106,7 @@ const SETS: readonly ListedSet[] = [
   },
 ];
 
-/** Files that name images, their classes and parts, of the sets that have such: an input is the number of its set, and its lists. */
+/** Fuzzes the list files of published data sets. An input consists of the index of a sample set and its lists. */
 export const imageListParser: FuzzedParser = {
   name: 'image-list',
   reads: 'lists of images, their classes, landmarks, templates and pairs',
@@ -183,7 +183,7 @@ function mutateLists(random: Random): Buffer {
   return joinParts([Buffer.of(set), ...lists]);
 }
 
-/** A field of a line, or a line, is changed: left out, doubled, moved or exchanged for an odd one. */
+/** Deletes, repeats, moves or replaces one field or line of a list. */
 function mutateList(text: string, random: Random): string {
   if (text.startsWith('[')) return printTree(mutateTree(treeOf(JSON.parse(text)), random));
   const lines = text.trimEnd().split('\n');

@@ -50,7 +50,7 @@ export const imageParser: FuzzedParser = {
   },
 };
 
-/** Broken images are refused with an Error that has a sentence; one of the language's own kinds is a mistake of ours. */
+/** Checks that a corrupt image was rejected with a well-formed message. A built-in error such as TypeError is a bug. */
 export function imageProblem(error: unknown): string | null {
   if (!(error instanceof Error)) return 'threw no error';
   if (['TypeError', 'RangeError', 'ReferenceError', 'SyntaxError', 'BrokenPromise'].includes(error.name)) {
@@ -59,7 +59,7 @@ export function imageProblem(error: unknown): string | null {
   return sentenceProblem(error.message.split('\n', 1)[0] ?? '');
 }
 
-/** PNG, JPEG, P2, P5 first; then other kinds and depths of them, and files that are neither. */
+/** Returns valid sample files: PNG, JPEG, P2 and P5 first, then other variants, and then files that are no images. */
 export async function sampleImages(): Promise<Buffer[]> {
   const pixels = Buffer.from(Uint8Array.from({ length: 16 * 12 * 4 }, (_, index) => (index * 73) % 256));
   const image = () => sharp(pixels, { raw: { width: 16, height: 12, channels: 4 } });
@@ -81,7 +81,7 @@ export async function sampleImages(): Promise<Buffer[]> {
   ];
 }
 
-/** Chunks changed, left out, doubled and moved, their checksums put right; dimensions far beyond the data. */
+/** Mutates, deletes, repeats or moves a PNG's chunks and repairs their checksums, or claims a huge size. */
 function mutatePng(png: Buffer, random: Random): Buffer {
   let chunks: { readonly type: Buffer; readonly data: Buffer }[] = [];
   for (let at = 8; at + 12 <= png.length;) {
@@ -120,7 +120,7 @@ function mutatePng(png: Buffer, random: Random): Buffer {
   return Buffer.concat([png.subarray(0, 8), ...parts]);
 }
 
-/** Segments changed, left out, doubled and moved, their lengths put right; then the coded data. */
+/** Mutates, deletes, repeats or moves a JPEG's segments and repairs their lengths, or mutates its coded data. */
 function mutateJpeg(jpeg: Buffer, random: Random): Buffer {
   let segments: Buffer[] = [];
   let at = 2;
@@ -153,7 +153,7 @@ function mutateJpeg(jpeg: Buffer, random: Random): Buffer {
   return Buffer.concat([jpeg.subarray(0, 2), ...segments, rest]);
 }
 
-/** Two numbers of the same length one behind the other, one of them or both at an edge. */
+/** Sets one or both of two adjacent size fields to a boundary value. */
 function dimensions(bytes: Buffer, random: Random, at: number, length: 2 | 4): Buffer {
   const copy = Buffer.from(bytes);
   for (const place of [at, at + length]) {

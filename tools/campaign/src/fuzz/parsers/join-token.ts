@@ -6,7 +6,7 @@ import type { Random } from '../../random.ts';
 
 const PREFIX = 'circlet1-';
 
-/** The keys of ZeroMQ's own examples (zmq_curve(7)): always the same, so that inputs are. */
+/** These keys are the examples in zmq_curve(7). They are fixed, so that the inputs are repeatable. */
 const KEYS = [
   'rq:rM>}U?@Lns47E1%kR.o@n%FcmmsL/@{H8]yf7',
   'Yne@$w-vo<fVvi]a<NY6T1ed:M$fCG*[IaLV{hID',

@@ -19,7 +19,10 @@ const PLAIN = { guard: { mode: 'plain', onStranger: () => undefined }, inspector
 
 type Socket = Parameters<typeof readLane>[0];
 
-/** Multipart messages as ZeroMQ gives them: nothing of sockets is in an input, so nothing of them is waited for. */
+/**
+ * Fuzzes the reader of a collective stream with multipart messages, as ZeroMQ delivers them. No real socket is
+ * involved.
+ */
 export const laneParser: FuzzedParser = {
   name: 'lane',
   reads: 'messages on a lane between ranks',
@@ -74,7 +77,7 @@ function messagesOf(random: Random): Buffer {
   return mutateMessages(validMessages(random), random);
 }
 
-/** Two ranks name themselves and send. */
+/** Returns a valid exchange in which two ranks introduce themselves and send data. */
 export function validMessages(random: Random): Buffer[][] {
   const hello = (rank: number): FrameHeader => header(FRAME.HELLO, rank, { name: EXPECTED.job, total: EXPECTED.size });
   const data = (rank: number): Buffer[] => [

@@ -36,7 +36,7 @@ export const ledgerParser: FuzzedParser = {
         mustHold(stored.wholeBytes + stored.tornBytes <= bytes.length, 'more bytes were read than there are');
         const problem = stored.damage === null ? null : sentenceProblem(stored.damage.problem);
         mustHold(problem === null, `of damage it says what is no sentence: ${problem}`);
-        // What was read is what was written: its lines are the first ones.
+        // The records that were read must be a prefix of those that were written.
         let chain = NO_CHAIN;
         const lines = stored.records.map((record) => ({
           line: encodeRecord(chain, record).line.length,
@@ -53,7 +53,7 @@ export const ledgerParser: FuzzedParser = {
   },
 };
 
-/** Two runs of a job with all kinds of records. */
+/** Returns the ledger of two runs of a job, with every kind of record. */
 function history(globalBatch: number): readonly LedgerRecord[] {
   const plan = {
     ...{
@@ -85,7 +85,7 @@ function history(globalBatch: number): readonly LedgerRecord[] {
   ];
 }
 
-/** Many records, or one that has no end. */
+/** Returns a pathological ledger with very many records, or with one endless record. */
 function extreme(records: readonly LedgerRecord[], random: Random): Buffer {
   const [format, began, ...rest] = records;
   const many = Array.from({ length: random.below(3_000) }, () => random.pick(rest));
@@ -104,7 +104,7 @@ function chained(bodies: readonly string[]): Buffer {
   return Buffer.from(bodies.map((body) => lineOf(body, (chain = next(chain, body)))).join(''));
 }
 
-/** As encodeRecord does, for whatever is in a line. */
+/** Extends the hash chain as `encodeRecord` does, but for any line. */
 function next(chain: string, body: string): string {
   return createHash('sha256').update(chain).update(Buffer.from(body)).digest('hex').slice(0, 16);
 }
@@ -132,7 +132,7 @@ function mutateLedger(records: readonly LedgerRecord[], random: Random): Buffer 
   let chain = NO_CHAIN;
   const lines = bodies.map((body) => {
     chain = next(chain, body);
-    // Now and then the chain breaks.
+    // The hash chain is occasionally broken on purpose.
     return lineOf(body, random.isTrue(0.01) ? chain.replace(/./, 'f') : chain);
   });
   const text = Buffer.from(lines.join(''));

@@ -7,7 +7,7 @@ import type { FuzzedParser } from '../fuzzed-parser.ts';
 import { type Field, mutateFields, readFields, writeFields } from '../wire-format.ts';
 import { fuzzedWeights } from './weights-file.ts';
 
-/** One channel wide, so that little of a file is weights. */
+/** The network is one channel wide, so that most of the file is structure and not weights. */
 const network = iresnet({ depth: 18, widthMultiplier: 1 / 64, inputShape: [16, 16, 1], embeddingDimension: 2 });
 
 export const onnxParser: FuzzedParser = fuzzedWeights({

@@ -29,7 +29,7 @@ export const pairsParser: FuzzedParser = {
   }),
 };
 
-/** About so many bytes in which a reader could lose itself. */
+/** Each function returns a pathological input of about the given size. */
 const EXTREMES: readonly ((bytes: number) => string)[] = [
   (bytes) => `2 1\na${' '.repeat(bytes)}x\t1 2`,
   (bytes) => `2 1\na\t${'\t'.repeat(bytes)}x`,

@@ -24,7 +24,7 @@ export const pickleParser: FuzzedParser = fuzzedFormat({
   },
 });
 
-/** Two pairs in one of the dialects. */
+/** Returns a pickle with two image pairs, in a random one of the supported encodings. */
 function pickleOf(random: Random): Buffer {
   const images = Array.from({ length: 4 }, () => random.pick(IMAGES)(PGM));
   const flags = random.pick([
@@ -44,7 +44,7 @@ const IMAGES: readonly ((image: Buffer) => Buffer)[] = [
   (image) => array('u1', image, `4b${image.length.toString(16)}`),
 ];
 
-/** As numpy pickles an array: reconstructed empty, then given its state. */
+/** Encodes an array as NumPy pickles it: an empty array is reconstructed and then given its state. */
 function array(type: string, data: Buffer, shape: string): Buffer {
   const dtype = Buffer.concat([named('numpy', 'dtype'), text(Buffer.from(type)), hex('4b004b018752')]);
   const empty = [
@@ -57,7 +57,7 @@ function array(type: string, data: Buffer, shape: string): Buffer {
   return Buffer.concat([...empty, ...state]);
 }
 
-/** Opcodes in any order: what they do to each other is what matters. */
+/** Returns a random sequence of pickle opcodes, to test how they interact. */
 function program(random: Random): Buffer {
   const codes = ['28', '30', '31', '32', '4e', '88', '4b01', '5d', '29', '7d', '74', '85', '86', '87', '61', '65', '73', '75', '7101', '6801', '94', '52', '81', '62', '51', '550161', '8c0161', '8a0201ff', '93', '2e']; // prettier-ignore
   return hex('8004', ...Array.from({ length: random.below(400) }, () => random.pick(codes)), '2e');

@@ -14,7 +14,7 @@ const SAMPLE = {
   ],
 }; // prettier-ignore
 
-/** About so many bytes in which a reader could lose itself. */
+/** Each function returns a pathological input of about the given size. */
 const EXTREMES: readonly ((bytes: number) => string)[] = [
   (bytes) => '['.repeat(bytes),
   (bytes) => JSON.stringify({ ...SAMPLE, exchanges: new Array(Math.floor(bytes / 100)).fill(SAMPLE.exchanges[0]) }),

@@ -18,19 +18,22 @@ export const pytorchParser: FuzzedParser = fuzzedWeights({
 
 const STORAGES = [Buffer.alloc(24, 0x3f), Buffer.alloc(8, 0x3f)] as const;
 
-/** In the layout since version 1.6, or in the one before. */
+/** Returns a `torch.save` file in the ZIP format of PyTorch 1.6, or in the legacy format. */
 function fileOf(random: Random): Buffer {
-  const whole = pickleOf(random);
-  const pickle = random.isTrue(0.5) ? mutateBytes(whole, random) : whole;
+  const integer = pickleOf(random);
+  const pickle = random.isTrue(0.5) ? mutateBytes(integer, random) : integer;
   return random.isTrue(0.5) ? archiveOf(pickle, random) : picklesOf(pickle, random);
 }
 
-/** A magic number, the version, the machine, the value and the keys of its storages, then for each how many values it has, and those. */
+/**
+ * Writes the legacy format: a magic number, the version, system information, the value, its storage keys, and each
+ * storage's length and values.
+ */
 function picklesOf(pickle: Buffer, random: Random): Buffer {
   const machine = Buffer.concat([hex('7d'), utf8('little_endian'), hex('8873')]);
   const keys = Buffer.concat([hex('5d28'), utf8('0'), utf8('1'), hex('65')]);
   const behind = [
-    ...[whole(1001), machine].map(pickled),
+    ...[integer(1001), machine].map(pickled),
     pickle,
     pickled(keys),
     ...STORAGES.flatMap((bytes) => [u32(bytes.length / 4), u32(0), bytes]),
@@ -59,7 +62,9 @@ function archiveOf(pickle: Buffer, random: Random): Buffer {
 
 const KINDS = ['FloatStorage', 'HalfStorage', 'LongStorage', 'BoolStorage', 'QInt8Storage'];
 
-/** A state_dict, now and then within a checkpoint, of two tensors whose numbers may be others than their storages'. */
+/**
+ * Pickles a `state_dict` of two tensors, sometimes inside a checkpoint. Their shapes may disagree with their storages.
+ */
 function pickleOf(random: Random): Buffer {
   const few = (): number => random.pick([0, 1, 2, 3, 6, 255]);
   const kind = random.isTrue(0.8) ? 'FloatStorage' : random.pick(KINDS);
@@ -72,7 +77,7 @@ function pickleOf(random: Random): Buffer {
 
 const EMPTY = Buffer.concat([named('collections', 'OrderedDict'), hex('2952')]);
 
-/** `_rebuild_tensor_v2` of a persistent id. */
+/** Pickles a call of `_rebuild_tensor_v2` on a persistent ID. */
 function tensor(
   key: string,
   kind: string,
@@ -81,9 +86,9 @@ function tensor(
   shape: readonly number[],
   strides: readonly number[],
 ): Buffer {
-  const id = [hex('28'), utf8('storage'), named('torch', kind), utf8(key), utf8('cpu'), whole(stored), hex('7451')];
-  const tuple = (values: readonly number[]): Buffer => Buffer.concat([hex('28'), ...values.map(whole), hex('74')]);
-  const given = [...id, whole(offset), tuple(shape), tuple(strides), hex('89'), EMPTY];
+  const id = [hex('28'), utf8('storage'), named('torch', kind), utf8(key), utf8('cpu'), integer(stored), hex('7451')];
+  const tuple = (values: readonly number[]): Buffer => Buffer.concat([hex('28'), ...values.map(integer), hex('74')]);
+  const given = [...id, integer(offset), tuple(shape), tuple(strides), hex('89'), EMPTY];
   return Buffer.concat([named('torch._utils', '_rebuild_tensor_v2'), hex('28'), ...given, hex('7452')]);
 }
 
@@ -91,7 +96,7 @@ function utf8(value: string): Buffer {
   return text(Buffer.from(value));
 }
 
-/** `BININT`. */
-function whole(value: number): Buffer {
+/** Pickles an integer with the opcode `BININT`. */
+function integer(value: number): Buffer {
   return Buffer.concat([hex('4a'), u32(value)]);
 }

@@ -49,10 +49,10 @@ export const recipeParser: FuzzedParser = {
   },
 };
 
-/** Share of inputs that are as large as a recipe may be, or larger. */
+/** This fraction of the inputs reaches or exceeds a recipe's size limit. */
 const EXTREME = 0.002;
 
-/** About so many bytes in which a reader could lose itself. */
+/** Each function returns a pathological input of about the given size. */
 const EXTREMES: readonly ((bytes: number) => string)[] = [
   (bytes) => '['.repeat(bytes),
   (bytes) => '{a: '.repeat(bytes / 4),
@@ -71,7 +71,10 @@ const EXTREMES: readonly ((bytes: number) => string)[] = [
   (bytes) => '"\\u'.repeat(bytes / 3),
 ];
 
-/** What YAML has beyond JSON: anchors, aliases, merges, tags, documents, keys of any kind, and ways to write a lot in little. */
+/**
+ * These lines use YAML features beyond JSON: anchors, aliases, merges, tags, several documents, complex keys and
+ * expansion bombs.
+ */
 const LINES: readonly string[] = [
   ...[
     'a: &a [x, x]',

@@ -44,7 +44,7 @@ function recordOf(key: number, random: Random): Buffer {
   return Buffer.concat([header, random.pick([PGM, Buffer.alloc(0), Buffer.concat([PGM, MAGIC, PGM])])]);
 }
 
-/** Whole, or cut into parts, rightly or not. */
+/** Returns a record whole or split into parts, whose flags may be wrong. */
 function chunksOf(record: Buffer, random: Random): Buffer[] {
   const cut = 4 * random.below(8);
   const parts = random.isTrue(0.3) ? [record.subarray(0, cut), record.subarray(cut)] : [record];

@@ -4,7 +4,10 @@ import { openRegion } from '@circlet/collective/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 
-/** Addresses of memory, as another rank tells them: `PID` and `FILE` stand for this process and a file that it has open. */
+/**
+ * These are shared-memory addresses as another rank sends them. `PID` and `FILE` stand for this process and a file that
+ * it has open.
+ */
 const SAMPLES: readonly string[] = [
   'memfd:PID:FILE:00000000000000000000000000000000',
   'memfd:PID:EMPTY:00000000000000000000000000000000',

@@ -8,10 +8,10 @@ import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
-/** Would be an element of the page if nobody escaped it. */
+/** This text would become an element of the page if it were not escaped. */
 const MARKUP = '<i title="\'">';
 
-/** What a run leaves for its report, for `--resume` and for the live page of a coordinator that takes over. */
+/** Fuzzes the files of a run folder that the report, `--resume` and a coordinator's successor read. */
 export const runFolderParser: FuzzedParser = {
   name: 'run-folder',
   reads: 'files of a run, and its report',
@@ -48,7 +48,7 @@ export const runFolderParser: FuzzedParser = {
   },
 };
 
-/** One of them is changed, seldom two. */
+/** Mutates one of the files, or occasionally two. */
 function mutateRun(random: Random): Buffer {
   const parts = Object.values(FILES).map((values) => values.map((value) => JSON.stringify(value)));
   for (let left = random.pick([0, 1, 1, 1, 1, 1, 1, 2]); left > 0; left--) {
@@ -125,7 +125,7 @@ const summary = {
   gallery: { sheet, best: [row], worst: [row] },
 };
 
-/** Each with its lines. */
+/** The JSON lines of each file. */
 const FILES: Readonly<Record<string, readonly object[]>> = {
   'run.json': [began],
   'report.json': [report],

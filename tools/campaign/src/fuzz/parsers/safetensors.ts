@@ -42,7 +42,7 @@ export const safetensorsParser: FuzzedParser = {
   },
 };
 
-/** Headers of about so many bytes in which a reader could lose itself. */
+/** Each function returns a pathological header of about the given size. */
 const EXTREMES: readonly ((bytes: number) => string)[] = [
   (bytes) => '['.repeat(bytes),
   (bytes) => '{"a":'.repeat(bytes / 5),
@@ -53,7 +53,7 @@ const EXTREMES: readonly ((bytes: number) => string)[] = [
   (bytes) => `{"${'n'.repeat(bytes)}":1}`,
 ];
 
-/** Files as we write them, and one with every kind of number. */
+/** Returns valid files as Circlet writes them, and one with every dtype. */
 export async function sampleFiles(place: string): Promise<Buffer[]> {
   const path = join(place, 'sample.safetensors');
   const tensors = new Map([
@@ -78,7 +78,7 @@ export async function sampleFiles(place: string): Promise<Buffer[]> {
   return [own, join8(Buffer.from(JSON.stringify(Object.fromEntries(header))), data)];
 }
 
-/** The header changed as the JSON that it is, its length put right; the data left, changed, or made as long as the header says. */
+/** Mutates the JSON header and repairs its length. The data is kept, mutated, or resized to match the header. */
 export function mutateSafetensors(file: Buffer, random: Random): Buffer {
   if (random.isTrue(0.15)) return mutateBytes(file, random);
   const length = Number(file.readBigUInt64LE(0));
@@ -98,7 +98,7 @@ export function mutateSafetensors(file: Buffer, random: Random): Buffer {
   return bytes;
 }
 
-/** Shapes and ranges that fit each other and not the file, or the file and not each other. */
+/** Changes shapes and offsets so that they agree with each other but not with the file, or the other way around. */
 function offsetsMoved(tree: Tree, random: Random): Tree {
   if (tree.kind !== 'mapping') return tree;
   const entries = tree.entries.map(([name, value], index): readonly [string, Tree] => {

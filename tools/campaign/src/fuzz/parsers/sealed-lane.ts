@@ -9,7 +9,10 @@ import { EXPECTED, mutateMessages, socketOf, validMessages } from './lane.ts';
 
 const keyOf = (rank: number): Uint8Array => new Uint8Array(32).fill(rank);
 
-/** Nothing is let in that no member has sealed, nor twice, nor out of its order; and strangers end nothing. */
+/**
+ * Fuzzes an authenticated collective stream. It must accept only frames that a member signed, once each and in order,
+ * and an unauthorized peer must not end it.
+ */
 export const sealedLaneParser: FuzzedParser = {
   name: 'sealed-lane',
   reads: 'messages with seals on a lane between ranks',
@@ -30,7 +33,7 @@ export const sealedLaneParser: FuzzedParser = {
     async feed(input) {
       const messages = splitParts(input).map((message) => splitParts(message));
       const sealers = new Map(EXPECTED.ranks.map((rank) => [rank, frameSealer(keyOf(rank))]));
-      // What is let in was in the input with the very seal that the sender's next frame has.
+      // An accepted frame must be in the input, with exactly the tag of the sender's next frame.
       const mustBeNext = (header: FrameHeader, payload: Uint8Array): void => {
         const seal = sealers.get(header.rank)?.seal(encodeFrame(header), payload) ?? new Uint8Array(0);
         const isThere = messages.some(([head, body]) => head?.equals(seal) === true && body?.equals(payload) === true);

@@ -41,7 +41,7 @@ function anyMember(random: Random): Buffer[] {
   return member(random.pick(NAMES), changed, random.pick(['0', '\0', '5', 'L', 'x', 'g', '7', '2']), random);
 }
 
-/** Its checksum right behind most changes. */
+/** Returns a tar member with mutations, after which its checksum is usually repaired. */
 function member(name: string, data: Buffer, type: string, random: Random): Buffer[] {
   let header: Buffer = Buffer.alloc(512);
   header.write(name, 0, 100);

@@ -11,7 +11,7 @@ const DIMENSION = 3;
 const LAYOUTS = ['npy', 'jsonl'] as const;
 const FILES = ['progress.json', 'embeddings', 'items', 'broken'];
 
-/** What `coordinator:embed` has left where it was killed, and goes on from. */
+/** Fuzzes the partial output from which an interrupted `circlet embed` resumes. */
 export const unfinishedEmbeddingsParser: FuzzedParser = {
   name: 'unfinished-embeddings',
   reads: 'half of a file of embeddings, gone on with',
@@ -68,7 +68,7 @@ function blockOf(item: number) {
   return { next: item + 1, items, rows_BD: new Float32Array(DIMENSION).fill(item + 0.5), broken: [], numZero: 0 };
 }
 
-/** The files of an output whose process ended behind the first image. */
+/** Returns the files of an output whose process was killed after the first image. */
 async function half(path: string, layout: (typeof LAYOUTS)[number]): Promise<readonly Buffer[]> {
   const { unfinished } = embeddingFiles(path);
   {

@@ -11,10 +11,10 @@ import { readSet, SET_LIMITS } from './data-file.ts';
 
 const FILES = ['preparing.json', 'broken.jsonl', 'images-00000.crec'];
 const IMAGES = ['a/0.pgm', 'a/1.pgm', 'b/2.pgm', 'b/3.pgm'];
-/** The second and the third are the same to the byte. */
+/** The second and third images are byte-for-byte duplicates. */
 const bytesOf = (place: number): Buffer => Buffer.from(`P5 1 1 255\n${place === 2 ? 1 : place}`);
 
-/** What `coordinator:prepare` has left where it was killed, and goes on from. */
+/** Fuzzes the partial output from which an interrupted `circlet prepare` resumes. */
 export const unfinishedSetParser: FuzzedParser = {
   name: 'unfinished-set',
   reads: 'half of a prepared set, gone on with',
@@ -48,7 +48,7 @@ export const unfinishedSetParser: FuzzedParser = {
   },
 };
 
-/** The first images, each a whole record, some with other numbers in it than its own. */
+/** Returns complete records of the first images, some with wrong header fields. */
 function mutateHalf(begun: object, random: Random): Buffer {
   const other = (value: number, most?: number): number => (random.isTrue(0.07) ? edge(random, most) : value);
   const records = Array.from({ length: random.below(4) }, (_, place) =>

@@ -8,24 +8,24 @@ import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
 export interface FuzzedWeights {
   readonly name: string;
   readonly reads: string;
-  /** Below packages/weights/dist. */
+  /** The reader's files, relative to packages/weights/dist. */
   readonly sources: readonly string[];
-  /** What an input is refused with that has fallen at its first bytes. */
+  /** Matches the error of an input that fails the first checks. */
   readonly firstBytes: RegExp;
-  /** How inputs are made, once what they are made of is there. */
+  /** Prepares the valid samples and returns the generator of inputs. */
   open(place: string): Promise<(random: Random) => Uint8Array>;
-  /** What is done with the tensors of a file that was taken. */
+  /** Uses the tensors of a file that was accepted. */
   use?(file: WeightsFile): Promise<void>;
 }
 
-/** A file of another program's weights, as `coordinator:import` and `model.initialWeights` read it. */
+/** Creates the fuzz target of a weights format that `circlet import` and `model.initialWeights` read. */
 export function fuzzedWeights({ name, reads, sources, firstBytes, open, use }: FuzzedWeights): FuzzedParser {
   return {
     name,
     reads,
     sources: sources.map((source) => `/packages/weights/dist/${source}`),
     inputs: 10_000,
-    // A file is read into memory as a whole, and each of its tensors becomes float32, from a single byte at times.
+    // The whole file is read into memory, and each value becomes a float32, even from a single byte.
     limits: { ms: 2_000, arrayBytes: 2 ** 20, arrayPerByte: 16, processBytes: 256 * 2 ** 20 },
     async open(place) {
       const make = await open(place);

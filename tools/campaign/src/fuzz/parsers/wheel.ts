@@ -28,7 +28,7 @@ export const wheelParser: FuzzedParser = {
           await unpackWheel({ wheel, directory, wanted: (path) => !path.endsWith('/RECORD') });
           cudaRequirements(Buffer.from(input).toString('latin1'));
         } finally {
-          // Whatever came of it, nothing was made beside the folder, and in it are files and folders only.
+          // Whatever the outcome, unpacking must create nothing outside its folder, and no links inside it.
           mustHold(readdirSync(place).join() === 'in', 'something was written two folders above');
           const beside = readdirSync(join(place, 'in')).filter((name) => name !== 'files' && name !== 'x.whl');
           mustHold(beside.length === 0, `something was written beside the folder: ${beside.join()}`);

@@ -20,7 +20,7 @@ export const zipParser: FuzzedParser = {
     '/packages/data/dist/image/read-image.js',
   ],
   inputs: 10_000,
-  // A block of the directory is a megabyte, an image at most what docs/reference/limits.md says.
+  // The directory is read in blocks of a megabyte, and an image's size has its own limit.
   limits: { ms: 2_000, arrayBytes: 2 * 2 ** 20, arrayPerByte: 8, processBytes: 256 * 2 ** 20 },
   async open(place) {
     const [png, , , pgm] = (await sampleImages()) as [Buffer, Buffer, Buffer, Buffer];
@@ -63,7 +63,7 @@ export const zipParser: FuzzedParser = {
   },
 };
 
-/** A directory that is all there is: as deep as a name can be, another on the way of each. */
+/** Returns an archive that is all directory, with entries nested as deeply as a name allows. */
 function manyEntries(random: Random): Buffer {
   const depth = random.pick([1, 30, 60, 2_000, 30_000]);
   const count = 1 + random.below(Math.min(20_000, 3_000_000 / depth));
