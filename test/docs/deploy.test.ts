@@ -37,7 +37,7 @@ function namesIn(text: string): string[] {
 }
 
 describe('dashboard and rules', () => {
-  it('ask for metrics that there are', () => {
+  it('query only metrics that exist', () => {
     expect(metrics.size).toBe(69);
     expect(asked.flatMap(namesIn).filter((name) => !metrics.has(name))).toEqual([]);
   });
@@ -59,7 +59,7 @@ describe('dashboard and rules', () => {
     }
   });
 
-  it('record what is asked for by name, and nothing else', () => {
+  it('define exactly the recording rules that are used', () => {
     const used = new Set(
       asked.flatMap((text) => [...text.replaceAll(/record: \S+/g, '').matchAll(/circlet:\w+/g)].map(String)),
     );

@@ -44,7 +44,7 @@ describe('the table in apps/coordinator/src/error-codes.ts', () => {
     expect([...ERROR_CODES].toSorted()).toEqual([...inSources.keys()].toSorted());
   });
 
-  it('knows every code there is: none is written in a way that the search above does not see', () => {
+  it('misses no code that the sources build in another way', () => {
     const words = projects().flatMap((project) =>
       sourceFiles(join(root, project, 'src')).flatMap((file) => readFileSync(file, 'utf8').match(codePattern) ?? []),
     );

@@ -16,7 +16,7 @@ function numbersOf(name: string): string | undefined {
   return / ([\d.]+(?: \/ [\d.]+)+)\.$/.exec(parseRecipe(presetText(name)).description)?.[1];
 }
 
-it('has one row for every recipe, and none for a recipe that is not there', () => {
+it('has exactly one row for every recipe', () => {
   const named = rows.map(({ recipe }) => recipe);
   expect(named.toSorted()).toEqual(paperNames());
 });

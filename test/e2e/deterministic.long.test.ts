@@ -29,7 +29,7 @@ function launchDeterministic(place: Place, args: readonly string[]): RunningProg
 }
 
 describe('a deterministic run', () => {
-  it('has the bits of one worker with three of which one is killed and one leaves', async () => {
+  it('gives the bits of one worker with three workers, of which one is killed and one leaves', async () => {
     using place = temporaryPlace();
     await using program = launchDeterministic(place, ['--workers=3', '--run-dir=disturbed']);
     await program.logged({ event: 'checkpoint saved' });

@@ -39,7 +39,7 @@ describe.skipIf(obstacle !== null)(
       );
     }
 
-    it('finds equal hosts on equal links fit, and tells everybody', async () => {
+    it('passes identical hosts on equal links, and reports to all of them', async () => {
       await using hosts = await startLinkedHosts(3);
       await hosts.limit(400);
       const all = await examine(hosts, [{}, {}, {}]);
@@ -105,7 +105,7 @@ describe.skipIf(obstacle !== null)(
       expect(all[3]?.findings).toEqual(findings);
     });
 
-    it('tells packets of the full MTU that get lost from hosts that are not reached', async () => {
+    it('distinguishes lost full-size packets from unreachable hosts', async () => {
       await using hosts = await startLinkedHosts(2);
       // As a tunnel with a smaller MTU on the way does: host 1 announces segments that its link does not take.
       await inside(hosts, 0, 'ip', 'link', 'set', 'dev', 'eth0', 'gso_max_segs', '1');
@@ -130,7 +130,7 @@ describe.skipIf(obstacle !== null)(
       expectFinding(findings, 'mtu', 'error', '10.99.0.1', '10.99.0.2');
     });
 
-    it('does without a host that never comes, and one that is asked for where nobody is says so', async () => {
+    it('reports a host that never joins, and a peer address where no doctor listens', async () => {
       await using hosts = await startLinkedHosts(2);
       const elsewhere = { peer: `tcp://${hosts.addresses[0]}:7001`, patienceMs: 500 };
       const [lead, guest] = await examine(hosts, [{ patienceMs: 1_500 }, elsewhere]);
@@ -139,7 +139,7 @@ describe.skipIf(obstacle !== null)(
       expect(guest?.stderr).toContain('tcp://10.99.0.1:7001');
     });
 
-    it('works as users start it, and what one host lacks all of them say', async () => {
+    it("runs from the command line, and shows one host's problem on all hosts", async () => {
       await using hosts = await startLinkedHosts(2);
       using place = temporaryPlace();
       const run = (host: number, ...flags: string[]) => {

@@ -10,7 +10,7 @@ import { succeeded } from './support/runs.ts';
 const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 
 describe('circlet doctor on one machine', () => {
-  it('finds TensorFlow, memory between workers and sockets working, in a /dev/shm of 64 kB too, and sees a low limit of files', async () => {
+  it('passes TensorFlow, shared memory and sockets with a /dev/shm of 64 kB, and reports a low file limit', async () => {
     using place = temporaryPlace();
     const before = place.files();
     const own = [process.execPath, entries.circlet, 'doctor', '--json', `--runs=${join(place.path, 'runs')}`] as const;

@@ -54,7 +54,7 @@ describe('elastic training', () => {
     expect(generations.map(({ workers }) => workers)).toEqual(begun.map(({ workers }) => workers));
   });
 
-  it('puts a spare in the place of a lost worker', async () => {
+  it('replaces a lost worker with a spare', async () => {
     using place = temporaryPlace();
     const limits = ['--workers=2', '--min-workers=2', '--max-workers=2', '--min-dwell=0'];
     await using coordinator = serve(place, [`--recipe=${place.recipe({ steps: ENDLESS })}`, ...limits]);

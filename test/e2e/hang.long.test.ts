@@ -29,7 +29,7 @@ function flightFile(path: string, name: string): FlightRecordFile {
 }
 
 describe('a run whose worker hangs in its input', () => {
-  it('names the worker within seconds, keeps what all did last, and goes on when it can', async () => {
+  it('names the worker within seconds, saves the flight records, and continues when the input returns', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
     const flags = ['--workers=3', `--recipe=${recipe}`, '--run-dir=run', `--hang-timeout=${HANG_SECONDS}`];

@@ -41,7 +41,7 @@ describe('circlet launch', () => {
     expect(existsSync(join(place.path, 'runs'))).toBe(false);
   });
 
-  it('waits for workers that come on their own, and stops when one is asked to leave that cannot be done without', async () => {
+  it('waits for workers that join by hand, and stops when a required one leaves', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS });
     await using coordinator = serve(place, ['--workers=2', '--min-workers=2', `--recipe=${recipe}`]);

@@ -19,7 +19,7 @@ const PROGRESS = new RegExp(`[1-9]\\d*/${ENDLESS}`);
 const IN_ONE_PROCESS = { NX_ISOLATE_PLUGINS: 'false' };
 
 describe('the help', () => {
-  it('comes through Nx whole', async () => {
+  it('is printed in full through Nx', async () => {
     const help = await wholeHelp();
     expect(await printedBy(npxNx('coordinator:help', ['all'], { env: IN_ONE_PROCESS }))).toContain(help.trimEnd());
   });

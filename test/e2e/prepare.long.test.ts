@@ -10,7 +10,7 @@ import { screenOf } from './support/screen.ts';
 /** Of one class, so many that Ctrl-C comes before the last. */
 const IMAGES_PER_CLASS = 2_000;
 
-it('circlet prepare is interrupted, goes on, and says what it has made', async () => {
+it('circlet prepare resumes after an interruption and reports what it wrote', async () => {
   using place = temporaryPlace();
   const photos = writeImageFolder(join(place.path, 'photos'), { classes: 2, imagesPerClass: IMAGES_PER_CLASS });
   writeFileSync(join(photos, 'class-01/broken.png'), 'no image');

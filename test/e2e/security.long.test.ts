@@ -32,7 +32,7 @@ function metric(text: string, reason: string): number {
 }
 
 describe('a run between hosts', () => {
-  it('goes on among strangers, counts them, and leaves no secret anywhere', async () => {
+  it('keeps training despite unauthorized peers, counts them, and leaks no secret', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS });
     const tokenFile = join(place.path, 'join.token');
@@ -106,8 +106,8 @@ describe('a run between hosts', () => {
   });
 });
 
-describe('a run of this host', () => {
-  it('has workers with tokens that nobody else sees, and goes on among strangers of the same host', async () => {
+describe('a run on one host', () => {
+  it('keeps its tokens private, and keeps training despite unauthorized local peers', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS });
     await using program = launch(place, [`--recipe=${recipe}`, '--workers=2']);

@@ -49,7 +49,7 @@ function mustAgree(actual: TensorMap, expected: TensorMap, tolerance: number = 1
 }
 
 describe('a sharded head', () => {
-  it('trained by 2 workers goes on with 3 as the whole head does, and back to a whole head and to its best', async () => {
+  it('resumes from 2 workers on 3 like a replicated head, and converts back to one', async () => {
     using place = temporaryPlace();
     const more = 'validation: { everySteps: 4 }\nmovingAverage: { decay: 0.9 }';
     const recipe = place.recipe({ steps: 8, checkpointEvery: 4, losses: LOSSES, more });
@@ -110,7 +110,7 @@ describe('a sharded head', () => {
     expectSameBits(place, 'killed', 'undisturbed');
   });
 
-  it('that is sampled trains, goes back to its best weights, and goes on with another number of workers', async () => {
+  it('trains with sampling, restores its best weights, and resumes with another number of workers', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({
       steps: 12,

@@ -133,13 +133,13 @@ describe.skipIf(obstacle !== null)(`edges${obstacle === null ? '' : ` (not here:
     }
   }
 
-  it('the slow one of three is named with its hosts', async () => {
+  it('names the slowest of three links with its hosts', async () => {
     const verdict = judgeStragglers(await pacesOf(['400mbit', '40mbit', '400mbit']));
     expect(verdict).toMatchObject({ rank: 1, who: 'edge 1→2', cause: 'network' });
     expect(verdict?.text).toMatch(/host1.*host2/);
   });
 
-  it('none is named where all are alike', async () => {
+  it('names no link if all are equally fast', async () => {
     expect(judgeStragglers(await pacesOf(['100mbit', '100mbit', '100mbit']))).toBeNull();
   });
 });

@@ -6,7 +6,7 @@ import { recallsOf } from './support/runs.ts';
 import { screenOf } from './support/screen.ts';
 
 describe('progress in a terminal', () => {
-  it.each([80, 30])('moves in its place, of %d columns, and leaves no part of it behind', async (columns) => {
+  it.each([80, 30])('updates in place in %d columns, and is erased at the end', async (columns) => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: 60, checkpointEvery: 10, more: 'validation: { everySteps: 20 }' });
     const args = ['launch', `--recipe=${recipe}`, '--workers=2', '--run-dir=run'];

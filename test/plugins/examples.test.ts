@@ -26,7 +26,7 @@ describe('the examples', () => {
     expect(last).toBeLessThan(first / 2);
   });
 
-  it('train an own model with an own loss on own data, and the stored recipe loads no code', async () => {
+  it('train a custom model, loss and data set, and the stored recipe loads no code', async () => {
     const folder = join(place.path, 'mine');
     cpSync(examples, folder, { recursive: true });
     await using program = launch(place, [

@@ -133,7 +133,7 @@ describe('in a bf16 step, loss and head gradients are those of the fp32 head on 
     expect(difference(low['embeddings'], high['embeddings'])).toBeGreaterThan(1e-3);
   });
 
-  it('which the head outside of fp32() misses by far', async () => {
+  it('and differ widely for a head outside of fp32()', async () => {
     const head = HEADS['class-level Circle loss, γ 256'] as Head;
     const low = await run(
       'bf16',

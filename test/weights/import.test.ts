@@ -37,7 +37,7 @@ optimizer: { kind: sgd, learningRate: 0.1 }
 epochs: 1
 `;
 
-it('says where embeddings would come out of a layer that the weights do not have', async () => {
+it('reports a final layer that the weights do not include', async () => {
   const [recipe, weights, out] = ['new.yaml', 'new-weights', 'new-model'].map((name) => join(folder, name)) as [string, string, string]; // prettier-ignore
   writeFileSync(recipe, recipeOf('embeddingDimension: 16'));
   const whole = buildNetwork(parseRecipe(recipeOf('embeddingDimension: 128')).model);

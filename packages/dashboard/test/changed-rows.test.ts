@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { changedRows, withChanges } from '../src/feed/changed-rows.ts';
 
-describe('the rows of a list that have changed', () => {
+describe('changedRows', () => {
   const before = [
     { id: 'a', step: 1 },
     { id: 'b', step: 1 },
@@ -29,13 +29,13 @@ describe('the rows of a list that have changed', () => {
     ['one more', [...before, { id: 'd', step: 1 }], 1],
     ['the first is gone', before.slice(1), 2],
     ['all are gone', [], 0],
-  ])('are all that is told: %s', (_, now, numTold) => {
+  ])('lists only the changed rows: %s', (_, now, numTold) => {
     const changes = changedRows(before, now);
     expect(changes.rows).toHaveLength(numTold);
     expect(withChanges(before, changes)).toEqual(now);
   });
 
-  it('leave the others the objects that they were', () => {
+  it('keeps the identity of unchanged rows', () => {
     const [first] = withChanges(
       before,
       changedRows(before, [

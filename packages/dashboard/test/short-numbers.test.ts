@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { short, shortened } from '../src/feed/short-numbers.ts';
 
-describe('numbers with six digits', () => {
-  it('are those that toPrecision makes, but for what lies half way', () => {
+describe('rounding to six digits', () => {
+  it('agrees with toPrecision, except in ties', () => {
     fc.assert(
       fc.property(fc.double({ noNaN: true }), (value) => {
         const exact = Number(value.toPrecision(6));
@@ -19,7 +19,7 @@ describe('numbers with six digits', () => {
     expect(short(value)).toBe(value);
   });
 
-  it('leave the steps of a series whole', () => {
+  it('leaves the steps of a series exact', () => {
     const data = { stride: 1, lastCount: 1, columns: { step: [12_345_678], loss: [1 / 3] } };
     expect(shortened(data).columns).toEqual({ step: [12_345_678], loss: [0.333333] });
   });

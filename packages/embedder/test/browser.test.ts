@@ -108,7 +108,7 @@ describe.skipIf(chromium === null)('loadEmbedder in a browser', () => {
           .jpeg()
           .toBuffer(),
     ],
-  ])('sees of %s the pixels that training sees', async (_, type, make) => {
+  ])('decodes %s to the same pixels as training', async (_, type, make) => {
     const bytes = await make();
     const wanted = await decodeImage(bytes, { height: 24, width: 20, channels: 3 }, {});
     const seen = await page.evaluate<number[]>(`(async () => {
@@ -121,7 +121,7 @@ describe.skipIf(chromium === null)('loadEmbedder in a browser', () => {
     expect(seen).toEqual([...wanted]);
   });
 
-  it('takes the files of the folder, says what is missing, and what is no image', async () => {
+  it('loads a model from files, and reports missing files and undecodable images', async () => {
     const files = ['model.json', 'group1-shard1of1.bin'].map(
       (name) => [name, readFileSync(join(root, 'model', name)).toString('base64')] as const,
     );

@@ -61,7 +61,7 @@ function expectNear(actual: Float32Array | undefined, wanted: readonly number[])
 }
 
 describe.each(['cpu', 'wasm'])('loadEmbedder on the backend %s', (backend) => {
-  it('embeds images of any size and any number of channels as training saw them, in their order', async () => {
+  it('preprocesses images of any size and channel count as training does, and keeps their order', async () => {
     await setBackend(backend);
     const before = memory().numTensors;
     const embedder = await loadEmbedder(folder(at('model')), { batchSize: 2 });
@@ -92,7 +92,7 @@ describe('loadEmbedder', () => {
     }
   });
 
-  it('shows what the network sees', async () => {
+  it("returns the network's input for display", async () => {
     const embedder = await loadEmbedder(folder(at('model')));
     const given = pixels(5, 6, 3);
     const { width, height, data } = await embedder.seen(given);
@@ -125,7 +125,7 @@ describe('loadEmbedder', () => {
     });
   });
 
-  it('refuses what is at no URL, and what is none', async () => {
+  it('refuses a URL without a model, and a source that is no URL', async () => {
     await expect(loadEmbedder(`${origin}/none`)).rejects.toThrow(
       failure('CIRCLET_EMBEDDER_MODEL', 'none/model.json', 404),
     );
@@ -138,7 +138,7 @@ describe('loadEmbedder', () => {
     );
   });
 
-  it('refuses what is no image, what has no direction, and work after its end', async () => {
+  it('refuses malformed images, zero embeddings and use after dispose', async () => {
     await setBackend('cpu');
     const embedder = await loadEmbedder(folder(at('model')));
     const fine = pixels(5, 6, 3);

@@ -58,7 +58,7 @@ describe.skipIf(chromium === null)('the page in a browser', () => {
     return { page, cosine, requests, complaints, [Symbol.asyncDispose]: () => context.close() };
   }
 
-  it('is used by keys alone: the part that is compared, quarter turns, and what is no image is said', async () => {
+  it('can be cropped and rotated by keyboard alone, and reports a file that is no image', async () => {
     await using open = await opened();
     const { page, cosine, requests, complaints } = open;
     await page.keyboard.press('Tab');
@@ -90,7 +90,7 @@ describe.skipIf(chromium === null)('the page in a browser', () => {
     expect(requests.filter((request) => request !== url && request !== 'data:,')).toEqual([]);
   });
 
-  it('takes a picture of the camera, and lets go of it; works without WebGL too, and says so', async () => {
+  it('captures a camera frame and releases the camera, and falls back to the CPU without WebGL', async () => {
     await using open = await opened(DESKTOP, NO_WEBGL);
     const { page, cosine } = open;
     expect(await page.locator('#about-backend').textContent()).toMatch(/processor|CPU/);
@@ -105,7 +105,7 @@ describe.skipIf(chromium === null)('the page in a browser', () => {
     expect(await page.evaluate<string>('document.activeElement.id')).toBe('second-camera');
   });
 
-  it('has no violation that axe knows of, in light on a desktop, in the dark on a phone', async () => {
+  it("passes axe's accessibility checks on a light desktop and a dark phone", async () => {
     const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
     for (const [size, colorScheme] of [
       [DESKTOP, 'light'],

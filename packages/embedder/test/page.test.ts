@@ -21,14 +21,14 @@ afterAll(() => rmSync(root, { recursive: true }));
 describe('the file of the page', () => {
   const text = (): string => readFileSync(at('index.html'), 'utf8');
 
-  it('lets nothing in or out: its policy knows its program and style by their hashes', () => {
+  it('has a content security policy that allows only its own script and style', () => {
     const policy = /Content-Security-Policy" content="([^"]*)"/.exec(text())?.[1] ?? '';
     expect(policy).toMatch(/^default-src 'none'; script-src 'sha256-[\w+/]+=*'; style-src 'sha256-[\w+/]+=*'; /);
     expect(policy).not.toMatch(/unsafe|\*|https?:|connect-src/);
     expect(text()).not.toMatch(/<(?:script|link|img)[^>]*(?:src|href)="(?!data:)/);
   });
 
-  it('is not written where its parts are not built', async () => {
+  it('is not written if its parts have not been built', async () => {
     const nowhere = { folder: at('model'), name: 'tiny', colours: '', parts: pathToFileURL(`${at('none')}/`) };
     await expect(writePage(at('other.html'), nowhere)).rejects.toMatchObject({
       code: 'CIRCLET_EMBEDDER_PAGE',
@@ -42,7 +42,7 @@ describe('the file of the page', () => {
     });
   });
 
-  it('has names as text, whatever is in them', () => {
+  it("escapes the model's name", () => {
     expect(text()).toContain('<strong>&lt;b&gt;tiny&lt;/b&gt; &amp; more</strong>');
   });
 });

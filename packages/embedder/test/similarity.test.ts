@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { similarity } from '../src/index.ts';
 
-it('is the cosine, whatever the lengths', () => {
+it('returns the cosine, whatever the norms', () => {
   expect(similarity([3, 0], [0, 2])).toBe(0);
   expect(similarity([2, 2], [5, 0])).toBeCloseTo(Math.SQRT1_2, 15);
   expect(similarity([1, 2, 3], [-2, -4, -6])).toBeCloseTo(-1, 15);
@@ -19,7 +19,7 @@ it('is the cosine, whatever the lengths', () => {
   );
 });
 
-it('refuses embeddings of two models, and those without a direction', () => {
+it('refuses embeddings of different dimensions, and zero embeddings', () => {
   expect(() => similarity([1, 2], [1, 2, 3])).toThrow(failure({ name: 'RangeError' }, 2, 3));
   expect(() => similarity([], [])).toThrow(failure({ name: 'RangeError' }, 0));
   expect(() => similarity([0, 0], [1, 0])).toThrow(failure({ name: 'RangeError' }, 'NaN'));

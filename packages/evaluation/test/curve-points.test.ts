@@ -4,7 +4,7 @@ import { failure } from '../../../vitest.matchers.ts';
 import { curvePoints, equalErrorRate, rocOfScores, tarAtFar } from '../src/index.ts';
 
 describe('curvePoints', () => {
-  it('has every point of a small curve, by both of its errors', () => {
+  it('keeps every point of a small curve, with both error rates', () => {
     const curve = rocOfScores([4, 3, 2, 1], [true, false, true, false]);
     expect(curvePoints(curve)).toEqual([
       { threshold: 4, falseAccept: 0, trueAccept: 0.5, falseReject: 0.5 },
@@ -29,7 +29,7 @@ describe('curvePoints', () => {
 });
 
 describe('equalErrorRate', () => {
-  it('is where as many are accepted wrongly as are refused wrongly', () => {
+  it('returns the rate at which false accepts equal false rejects', () => {
     expect(equalErrorRate(rocOfScores([4, 3, 2, 1], [true, true, false, false]))).toEqual({ rate: 0, threshold: 3 });
     expect(equalErrorRate(rocOfScores([4, 3, 2, 1], [true, false, true, false])).rate).toBe(0.5);
     expect(equalErrorRate(rocOfScores([1, 1], [true, false])).rate).toBe(0.5);
@@ -60,7 +60,7 @@ describe('equalErrorRate', () => {
 });
 
 describe('the rule nearest-corner', () => {
-  it('passes over points on a straight line, as scikit-learn draws no point there', () => {
+  it("skips collinear points, as scikit-learn's roc_curve does", () => {
     // Same, then three different ones, then same: the points at FAR 1/3 and 2/3 lie on one line.
     const curve = rocOfScores([5, 4, 3, 2, 1], [true, false, false, false, true]);
     expect(tarAtFar(curve, 0.4, 'nearest')).toMatchObject({ achievedFar: 1 / 3, tar: 0.5 });

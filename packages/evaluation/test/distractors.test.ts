@@ -19,7 +19,7 @@ const labelled = (probes: { row: number[]; label: number }[]) => ({
 });
 
 describe('evaluateDistractors', () => {
-  it('equals the written-out challenge, whatever ranges and blocks the distractors are counted in', async () => {
+  it('matches a naive implementation for any ranges and blocks', async () => {
     await fc.assert(
       fc.asyncProperty(sets, async ({ probes, distractors, cuts }) => {
         const sizes = [Math.ceil(distractors.length / 3), distractors.length];
@@ -105,7 +105,7 @@ describe('evaluateDistractors', () => {
     expect(rank1).toBe(0);
   });
 
-  it('takes a distractor that is left out for none, and others for where they stand', async () => {
+  it('ignores a skipped distractor, and keeps the positions of the others', async () => {
     const [near, far] = [[1, 0.5], [0, -1]]; // prettier-ignore
     const distractors = [{ embeddings: flat([far, near]), positions: [0, 2] }, { embeddings: flat([far]) }];
     const counts = await countDistractors({ probes, distractors, sizes: [2, 4] });
@@ -115,7 +115,7 @@ describe('evaluateDistractors', () => {
     });
   });
 
-  it('refuses counts that are not of every distractor once, and probes without mates', async () => {
+  it('refuses counts that do not cover every distractor once, and probes without mates', async () => {
     const far = [0, -1];
     const [head, tail] = [await count([far, far]), await count([far, far], 2)];
     expect(evaluateDistractors({ probes, counts: mergeDistractorCounts([tail, head]) }).rank1).toBe(1);

@@ -12,7 +12,7 @@ const distances = Array.from({ length: 6000 }, (_, i) => {
 const same = distances.map((_, i) => Math.floor(i / 300) % 2 === 0);
 
 describe('evaluateFoldVerification', () => {
-  it('has the numbers of numpy and scikit-learn', () => {
+  it('matches NumPy and scikit-learn', () => {
     const scores = evaluateFoldVerification({ distances, same });
     const rounded = (values: readonly number[]): number[] => values.map((value) => Number(value.toFixed(6)));
     expect(rounded(scores.foldAccuracies)).toEqual([
@@ -54,7 +54,7 @@ describe('evaluateFoldVerification', () => {
     );
   });
 
-  it('validates at the threshold that a line between the two nearest false-accept rates of the other folds gives', () => {
+  it('interpolates the threshold between the two nearest false accept rates of the other folds', () => {
     // Within six steps of the thresholds, and never at one or at a share of a step that few pairs can give.
     const pair = fc.record({ distance: fc.nat(59).map((d) => (d + 0.37) / 10_000), same: fc.boolean() });
     fc.assert(

@@ -9,22 +9,22 @@ const golden = JSON.parse(readFileSync(new URL('golden/metrics.json', import.met
   reIdentification: { map: number; cmc: Record<string, number> };
 };
 
-describe('scores computed by numpy', () => {
-  it('are those of retrieval', async () => {
+describe('metrics against NumPy', () => {
+  it('match for retrieval', async () => {
     const scores = await evaluateRetrieval({ embeddings, dimension, labels });
     for (const [k, recall] of Object.entries(golden.retrieval.recall))
       expect(scores.recallAt[Number(k)]).toBeCloseTo(recall, 12);
     expect(scores.mapAtR).toBeCloseTo(golden.retrieval.mapAtR, 12);
   });
 
-  it('are those of verification', async () => {
+  it('match for verification', async () => {
     const fars = Object.keys(golden.verification.tar).map(Number);
     const scores = await evaluateVerification({ embeddings, dimension, labels, fars });
     expect(scores.rocAuc).toBeCloseTo(golden.verification.auc, 5); // the histogram makes ties of the closest pairs
     expect(scores.tarAtFar.map(({ tar }) => tar)).toEqual(Object.values(golden.verification.tar));
   });
 
-  it('are those of re-identification', async () => {
+  it('match for re-identification', async () => {
     const part = (start: number, end: number) => ({
       embeddings: embeddings.subarray(start * dimension, end * dimension),
       dimension,

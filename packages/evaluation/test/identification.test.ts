@@ -8,7 +8,7 @@ const row = fc.array(fc.integer({ min: -3, max: 3 }), { minLength: 2, maxLength:
 const set = (rows: number[][], labels: number[]) => ({ embeddings: flat(rows), dimension: 2, labels });
 
 describe('evaluateIdentification', () => {
-  it('equals the written-out rule, with ties and zeros', async () => {
+  it('matches a naive implementation, with ties and zero embeddings', async () => {
     const subjects = fc.array(row, { minLength: 2, maxLength: 6 });
     await fc.assert(
       fc.asyncProperty(
@@ -55,7 +55,7 @@ describe('evaluateIdentification', () => {
     );
   });
 
-  it('refuses galleries in which a probe has no mate or several, and rates that are none', async () => {
+  it('refuses a probe with no mate or several, and invalid rates', async () => {
     const two = set([[1, 0], [0, 1]], [3, 4]); // prettier-ignore
     const of = (changes: object) => evaluateIdentification({ probes: two, gallery: two, ...changes });
     await expect(of({ probes: set([[1, 0]], [5]) })).rejects.toThrow(failure('CIRCLET_EVALUATION_INPUT', 0, 5));

@@ -24,7 +24,7 @@ async function reRanked(queries: number[][], gallery: number[][], k1: number, k2
 }
 
 describe('k-reciprocal re-ranking', () => {
-  it('equals the equations written out over whole matrices', async () => {
+  it("matches the paper's equations on dense matrices", async () => {
     const options = fc.record({ k1: fc.integer({ min: 1, max: 6 }), k2: fc.integer({ min: 1, max: 2 }) });
     await fc.assert(
       fc.asyncProperty(rows(1), rows(2), options, async (queries, gallery, { k1, k2 }) => {
@@ -37,7 +37,7 @@ describe('k-reciprocal re-ranking', () => {
     );
   });
 
-  it('is the order of the distances where λ is 1', async () => {
+  it('keeps the original ranking when λ is 1', async () => {
     const [found] = await reRanked(
       [[1, 0]],
       [
@@ -53,7 +53,7 @@ describe('k-reciprocal re-ranking', () => {
     expect(ranking(found ?? [], () => true)).toEqual([1, 2, 0, 3]);
   });
 
-  it('refuses numbers that mean nothing', async () => {
+  it('refuses invalid options', async () => {
     const one = {
       embeddings: flat([
         [1, 0],

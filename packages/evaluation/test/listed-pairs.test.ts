@@ -39,7 +39,7 @@ describe('evaluateListedPairs', () => {
     }
   });
 
-  it('refuses pairs without an answer', () => {
+  it('refuses pairs without a label', () => {
     expect(() => evaluateListedPairs({ embeddings, dimension: 2, pairs, same: [true], numFolds: 2 })).toThrow(
       failure('CIRCLET_EVALUATION_INPUT', 16, 1),
     );

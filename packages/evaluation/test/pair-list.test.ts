@@ -17,7 +17,7 @@ describe('parsePairList', () => {
     expect(parsePairList('\uFEFF2 1\r\nAda  1 4\r\nAda 0012 Bo 3\r\nAda 0 04\r\nAda 12 Bo 3\r\n\r\n')).toEqual(list);
   });
 
-  it('takes blanks for a part of names where tabs separate', () => {
+  it('allows spaces in names if tabs separate the columns', () => {
     const { pairs } = parsePairList('2\t1\nAda L.\t1\t4\nAda L.\t1\t7\t2\nAda L.\t1\t3\nBo \t1\tAda L.\t3');
     expect(pairs[0]?.first).toEqual({ name: 'Ada L.', number: 1 });
     // A name may be a number: the column it stands in decides.
@@ -76,7 +76,7 @@ describe('parsePairList of videos', () => {
     });
   });
 
-  it('takes the last column for the answer: corrected lists have both', () => {
+  it('reads the label from the last column, which corrected lists add', () => {
     const corrected = rows.map((row, index) => `${row}, ${index % 2}`);
     const { pairs } = parsePairList([`${header}, corrected`, ...corrected].join('\n'));
     expect(pairs.map(({ same }) => same)).toEqual([false, true, false, true]);

@@ -25,7 +25,7 @@ describe('rawPixelEmbeddings', () => {
     expect((await scoresOf([0, 1, 1, 0, 2, 3, 3, 2])).recallAt1).toBe(0);
   });
 
-  it('refuses bytes that are no whole images', () => {
+  it('refuses a length that is not a multiple of the image count', () => {
     expect(() => rawPixelEmbeddings(new Uint8Array(7), 2)).toThrow(failure('CIRCLET_EVALUATION_INPUT', 7, 2));
     expect(() => rawPixelEmbeddings(new Uint8Array(0), 0)).toThrow(failure('CIRCLET_EVALUATION_INPUT', 0));
   });

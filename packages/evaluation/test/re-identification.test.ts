@@ -47,7 +47,7 @@ describe('evaluateReIdentification', () => {
     expect(scores.cmc).toEqual({ 1: 0, 2: 1 });
   });
 
-  it('equals the written-out rule, with ties, junk, distractors and skipped queries', async () => {
+  it('matches a naive implementation, with ties, junk, distractors and skipped queries', async () => {
     const seen = fc.record({
       row: fc.array(fc.integer({ min: -2, max: 2 }), { minLength: 2, maxLength: 2 }),
       label: fc.integer({ min: -1, max: 3 }),
@@ -89,7 +89,7 @@ describe('evaluateReIdentification', () => {
     );
   });
 
-  it('gives with one gallery image of each person the mean over all draws', async () => {
+  it('gives the mean over all single-shot galleries', async () => {
     const seen = fc.record({
       row: fc.array(fc.integer({ min: -2, max: 2 }), { minLength: 2, maxLength: 2 }),
       label: fc.integer({ min: -1, max: 3 }),

@@ -29,8 +29,8 @@ const part = (start: number, end: number, labelOf = (label: number): number => l
   cameras: cameras.slice(start, end),
 });
 
-describe('scores by the programs that published figures come from', () => {
-  it('are those of re-identification: fast-reid, and the trapezoid of layumi, which skips junk itself', async () => {
+describe('metrics against the reference programs', () => {
+  it("match fast-reid for re-identification, and layumi's code for the trapezoidal mAP", async () => {
     const junked = (label: number): number => (label === 8 ? -1 : label);
     const ks = [1, 5, 10, 20];
     const scores = await evaluateReIdentification({ queries: part(0, 40, junked), gallery: part(40, 120, junked), ks });
@@ -65,7 +65,7 @@ describe('scores by the programs that published figures come from', () => {
     },
   );
 
-  it('are those of InsightFace on 1:N identification', async () => {
+  it('match InsightFace for 1:N identification', async () => {
     const { rank, tpir, threshold } = golden.identification;
     const scores = await evaluateIdentification({ probes: part(9, 120), gallery: part(0, 9) });
     [1, 5, 10].forEach((k, index) => expect(scores.rank[k]).toBeCloseTo(rank[index] as number, 12));
@@ -75,7 +75,7 @@ describe('scores by the programs that published figures come from', () => {
     });
   });
 
-  it.each(Object.entries(golden.templates))('are those of InsightFace on templates, %s', (name, expected) => {
+  it.each(Object.entries(golden.templates))('match InsightFace for templates, %s', (name, expected) => {
     const templates = labels.map((_, image) => 10 * (image % 25) + 3);
     const media = labels.map((_, image) => Math.floor(image / 25) % 3);
     const options = {

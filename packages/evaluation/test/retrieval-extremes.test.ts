@@ -11,7 +11,7 @@ function circle(...degrees: number[]): Float32Array {
 const options = { dimension: 2, numQueries: 8, numNeighbours: 2 };
 
 describe('retrievalExtremes', () => {
-  it('has the query that is right by most first, and the one that is wrong by most', async () => {
+  it('sorts the best and the worst queries by margin', async () => {
     // Class 0 at 0° and 2°; class 1 at 90° and 130°; class 2 at 92° and 200°, nearer to class 1 than to itself.
     const embeddings = circle(0, 2, 90, 130, 92, 200);
     const { best, worst } = await retrievalExtremes({ ...options, embeddings, labels: [0, 0, 1, 1, 2, 2] });
@@ -59,7 +59,7 @@ describe('retrievalExtremes', () => {
     best.forEach(({ margin }, index) => expect(margin).toBeCloseTo(expectedBest[index] ?? NaN, 5));
   });
 
-  it('leaves out who has no class mate, and finds nothing where there is one class', async () => {
+  it('skips classes with one image, and finds nothing for a single class', async () => {
     const alone = await retrievalExtremes({ ...options, embeddings: circle(0, 10, 20), labels: [0, 1, 2] });
     expect(alone).toEqual({ best: [], worst: [] });
     const same = await retrievalExtremes({ ...options, embeddings: circle(0, 10, 20), labels: [0, 0, 0] });

@@ -16,7 +16,7 @@ const onCircle = (degrees: number): number[] => [
 ];
 
 describe('evaluateRetrieval', () => {
-  it('equals the written-out ranking, with ties, duplicates and zero rows, in blocks of any size', async () => {
+  it('matches a naive ranking, with ties, duplicates and zero rows, in blocks of any size', async () => {
     await fc.assert(
       fc.asyncProperty(labelledRows, fc.integer({ min: 1, max: 80 }), async ({ rows, labels }, blockValues) => {
         fc.pre(new Set(labels).size < labels.length);
@@ -186,7 +186,7 @@ describe('evaluateRetrieval', () => {
     );
   });
 
-  it('refuses bad options and blocks that are none', async () => {
+  it('refuses invalid options and malformed similarity blocks', async () => {
     const set = { embeddings: flat([[1], [1]]), dimension: 1, labels: [0, 0] };
     await expect(evaluateRetrieval({ ...set, ks: [0] })).rejects.toThrow(failure('CIRCLET_EVALUATION_INPUT', 'ks', 0));
     await expect(evaluateRetrieval({ ...set, dimension: 0 })).rejects.toThrow(

@@ -45,12 +45,12 @@ describe('searching a gallery', () => {
     });
   });
 
-  it('finds nothing in nothing, and for nobody', async () => {
+  it('handles an empty gallery and no queries', async () => {
     expect([...(await search(rowsOf(1, 1), [], 2, 4)).rows_QK]).toEqual([-1, -1]);
     expect((await search([], rowsOf(3, 1), 2, 4)).rows_QK).toHaveLength(0);
   });
 
-  it('names the row that is no number, counted from the first of the gallery', async () => {
+  it('names a row that is not finite by its index in the whole gallery', async () => {
     const gallery = [...rowsOf(5, 3), [0, NaN, 0, 0, 0]];
     await expect(search(rowsOf(1, 1), gallery, 2, 4)).rejects.toThrow(
       failure({ code: 'CIRCLET_EVALUATION_NOT_FINITE', row: 5 }),

@@ -19,7 +19,7 @@ const scaled = (row: number[], factor: number): number[] => row.map((value) => v
 const sum = (rows: number[][]): number[] => rows.reduce(([a = 0, b = 0], [c = 0, d = 0]) => [a + c, b + d], [0, 0]);
 
 describe('templateEmbeddings', () => {
-  it('equals the written-out rule: mean over the images of a medium, sum of the media, length 1', () => {
+  it('averages each medium, sums the media and normalizes', () => {
     fc.assert(
       fc.property(images, fc.boolean(), fc.boolean(), (list, keepNorms, detects) => {
         const result = templateEmbeddings({
@@ -84,14 +84,14 @@ describe('evaluateTemplatePairs', () => {
     media: [0, 0, 0, 0],
   };
 
-  it('scores listed pairs: 1 and 20 are alike, 300 is another, 4000 has no direction', () => {
+  it('scores similar, different and zero templates', () => {
     const scores = evaluateTemplatePairs({ ...set, pairs: [1, 20, 1, 300, 20, 4000], same: [1, 0, 0], fars: [0.1] });
     expect(scores.tarAtFar[0]).toMatchObject({ tar: 1, achievedFar: 0, resolvable: false });
     expect([scores.rocAuc, scores.equalErrorRate, scores.numZeroTemplates]).toEqual([1, 0, 1]);
     expect(scores.conventions['template']).toEqual(naming('N1', 'D0'));
   });
 
-  it('refuses what does not go together', () => {
+  it('refuses inconsistent inputs', () => {
     const of = (changes: object) => () =>
       evaluateTemplatePairs({ ...set, pairs: [1, 20, 1, 300], same: [1, 0], ...changes });
     expect(of({ pairs: [1, 20, 1, 2] })).toThrow(failure('CIRCLET_EVALUATION_INPUT', 'pair 1', 'template 2'));

@@ -39,7 +39,7 @@ describe('ROC of listed pairs', () => {
     );
   });
 
-  it('reads one curve by its rules', () => {
+  it('applies each rule to a small curve', () => {
     // Scores descending: same 9, different 8, same 7, same 7, different 6, different 5, same 4, different 3.
     // Points (FAR, TAR): (0, ¼) (¼, ¼) (¼, ¾) (½, ¾) (¾, ¾) (¾, 1) (1, 1)
     const curve = rocOfScores([9, 8, 7, 7, 6, 5, 4, 3], [true, false, true, true, false, false, true, false]);
@@ -62,7 +62,7 @@ describe('ROC of listed pairs', () => {
     expect(tarAtFar(tied, 0.5)).toMatchObject({ tar: 0, threshold: null });
   });
 
-  it('refuses what has no curve', () => {
+  it('refuses pairs from which no curve follows', () => {
     expect(() => rocOfScores([1, 2], [true, true])).toThrow(failure('CIRCLET_EVALUATION_INPUT', 2, 0));
     expect(() => rocOfScores([1, NaN], [true, false])).toThrow(failure('CIRCLET_EVALUATION_INPUT', 1, 'NaN'));
     expect(() => rocOfScores([1], [true, false])).toThrow(failure('CIRCLET_EVALUATION_INPUT', 1, 2));

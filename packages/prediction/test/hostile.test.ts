@@ -10,12 +10,12 @@ const profile = (exchanges: readonly unknown[]): string =>
     measured: { when: '', command: '', engine: '', machine: '', workers: 2, threads: 1, steps: 3 },
   });
 
-describe('a step profile from somebody else', () => {
+describe('a malicious step profile', () => {
   it.each([
     ['exchanges beyond number', profile(new Array(2_001).fill(exchange)), 2_000],
     ['bytes beyond measure', profile([exchange, { ...exchange, bytes: 4e15 }]), 2 ** 34],
     ['a megabyte of text', profile([{ ...exchange, name: 'n'.repeat(2 ** 20) }]), 2 ** 20],
-  ])('with %s is refused: a prediction would take all time and memory', (_what, text, limit) => {
+  ])('with %s is refused, because it would exhaust time or memory', (_what, text, limit) => {
     expect(() => parseProfile(text, 'profile.json')).toThrow(failure('CIRCLET_PREDICTION_PROFILE', limit));
   });
 });

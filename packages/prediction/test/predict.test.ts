@@ -49,7 +49,7 @@ describe('predict', () => {
     );
   });
 
-  it('knows how long runs take whose ends are rounded to behind the next one’s begin', () => {
+  it('handles ready times that round past the start of the next micro-batch', () => {
     const exchanges = [0, 0.1].map((readySeconds, index) => ({
       ...{ name: `statistics${index}`, kind: 'allReduce' as const, lane: 'urgent' as const, bytes: 0, readySeconds },
     }));
@@ -62,13 +62,13 @@ describe('predict', () => {
     expect(predict(slow).stepSeconds).toBeGreaterThan(1.6);
   });
 
-  it('speaks of images per second of all workers', () => {
+  it('reports the throughput of all workers together', () => {
     const each = scenario(8, {}, { strategy: strategyOf({ accumulation: 4 }) });
     const { imagesPerSecond, stepSeconds } = predict(each);
     expect(imagesPerSecond).toBeCloseTo((8 * 4 * profile.images) / stepSeconds, 9);
   });
 
-  it('promises for a change just what predicting it gives', () => {
+  it('predicts the same for a suggested change as for the changed scenario', () => {
     const before = predict(scenario(8, { link: { bytesPerSecond: ethernet(1), latencySeconds: 100e-6 } }));
     const help = before.helps.find(({ strategy }) => strategy.wire === 'bf16');
     const after = predict(
@@ -96,17 +96,17 @@ describe('predict', () => {
       scenario(64, { link: { bytesPerSecond: ethernet(100), latencySeconds: 1e-6 } }, { spread: 0.1 }),
     ],
     ['computation', scenario(2, { link: { bytesPerSecond: ethernet(100), latencySeconds: 1e-6 } })],
-  ])('finds that %s holds the step up', (what, each) => {
+  ])('finds that the bottleneck is %s', (what, each) => {
     expect(predict(each).bottleneck.what).toBe(what);
   });
 
-  it('knows what helps against latency: fewer hops, or fewer sums', () => {
+  it('suggests fewer hops or fewer all-reduces against latency', () => {
     const found = changes(predict(scenario(256, { workersPerHost: 8 })));
     expect(found).toContain('accumulation');
     expect(found).toContain('algorithm');
   });
 
-  it('knows what helps against a narrow link, and leaves out what would not', () => {
+  it('suggests only changes that help against a slow link', () => {
     const narrow = predict(scenario(8, { link: { bytesPerSecond: ethernet(1), latencySeconds: 10e-6 } }));
     expect(changes(narrow)).toEqual(expect.arrayContaining(['accumulation', 'wire']));
     expect(changes(narrow)).not.toContain('lanes');

@@ -41,7 +41,7 @@ function profileOf(steps: readonly MeasuredStep[]) {
 const warmUp = [step(900), step(800), step(700)];
 
 describe('stepRecorder', () => {
-  it('takes waiting for others out of the computing', () => {
+  it('subtracts waits for other ranks from the compute time', () => {
     expect(profileOf([...warmUp, step(100)])).toMatchObject({
       dataSeconds: 0.001,
       computeSeconds: 0.1,
@@ -55,7 +55,7 @@ describe('stepRecorder', () => {
     });
   });
 
-  it('counts time once in which two are waited for', () => {
+  it('counts overlapping waits once', () => {
     const [statistics, ...buckets] = step(100).exchanges;
     const second = {
       ...statistics,
@@ -83,12 +83,12 @@ describe('stepRecorder', () => {
     expect(profileOf(long)).toMatchObject({ computeSeconds: 0.1, computeSpread: 0, measured: { steps: 200 } });
   });
 
-  it('has no profile of too few steps, nor of a worker that exchanges nothing', () => {
+  it('has no profile for too few steps or without collective ops', () => {
     expect(profileOf(warmUp)).toBeNull();
     expect(profileOf([...warmUp, step(100, { exchanges: [] })])).toBeNull();
   });
 
-  it('writes what can be read', () => {
+  it('writes a profile that parseProfile accepts', () => {
     const profile = profileOf([...warmUp, step(100), step(90), step(120)]);
     expect(parseProfile(JSON.stringify(profile), 'it')).toEqual(profile);
   });

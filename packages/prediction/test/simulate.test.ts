@@ -9,8 +9,8 @@ import { anyCluster, anyProfile, anyStrategy, bucket, clusterOf, profileOf, stra
 /** Sums of floating point in another order. */
 const ROUNDING = 1e-9;
 
-describe('one host stands for all', () => {
-  it('exactly, for rings and two levels', () => {
+describe('simulating one host equals simulating all', () => {
+  it('for the ring and the two-level algorithm', () => {
     fc.assert(
       fc.property(anyProfile, anyCluster, anyStrategy, (profile, cluster, strategy) => {
         const one = simulate(profile, cluster, strategy);
@@ -22,7 +22,7 @@ describe('one host stands for all', () => {
     );
   });
 
-  it('exactly, for halving-doubling', () => {
+  it('for halving-doubling', () => {
     const powers = fc.record({ hosts: fc.constantFrom(1, 2, 4, 8), perHost: fc.constantFrom(1, 2, 4) });
     fc.assert(
       fc.property(anyProfile, anyCluster, anyStrategy, powers, (profile, cluster, strategy, { hosts, perHost }) => {
@@ -41,7 +41,7 @@ describe('a step', () => {
   const aloneSeconds = (profile: ReturnType<typeof profileOf>, accumulation: number) =>
     accumulation * (profile.dataSeconds + profile.computeSeconds) + profile.settleSeconds + profile.applySeconds;
 
-  it('of one worker is what it computes', () => {
+  it('takes only its compute time with one worker', () => {
     fc.assert(
       fc.property(anyProfile, anyStrategy, (profile, strategy) => {
         const { stepSeconds, reduceSeconds } = simulate(profile, clusterOf(1), strategy);
@@ -91,7 +91,7 @@ describe('a step', () => {
     );
   });
 
-  it('hides a sum behind the backward pass that goes on', () => {
+  it('overlaps an all-reduce with the backward pass', () => {
     const hidden = profileOf([bucket(1e6, 0.1)], { computeSeconds: 0.2 });
     const step = simulate(hidden, clusterOf(2), strategyOf());
     expect(step.backwardEndSeconds).toBe(0.2);
@@ -101,7 +101,7 @@ describe('a step', () => {
     expect(late.stepSeconds - step.stepSeconds).toBeCloseTo(step.reduceSeconds, 12);
   });
 
-  it('waits in the pass for what is urgent, in each accumulated run', () => {
+  it('blocks on urgent ops in every micro-batch', () => {
     const urgent = { name: 'statistics', kind: 'allReduce', lane: 'urgent', bytes: 0, readySeconds: 0.05 } as const;
     const profile = profileOf([urgent], { computeSeconds: 0.1 });
     // Two hops of 100 µs, each run.
@@ -109,7 +109,7 @@ describe('a step', () => {
     expect(stepSeconds).toBeCloseTo(0.3 + 3 * 200e-6, 9);
   });
 
-  it('sums what is urgent in a number of hops that grows with the logarithm of that of ranks', () => {
+  it('all-reduces urgent buffers in a logarithmic number of hops', () => {
     const urgent = { name: 'statistics', kind: 'allReduce', lane: 'urgent', bytes: 400, readySeconds: 0.05 } as const;
     const seconds = (workers: number) =>
       simulate(profileOf([urgent], { computeSeconds: 0.1 }), clusterOf(workers), strategyOf()).stepSeconds - 0.1;
@@ -124,7 +124,7 @@ describe('a step', () => {
     }
   });
 
-  it('takes 0.6 µs more at 1,000 workers for a ballot in the last bucket', () => {
+  it('takes 0.6 µs more at 1,000 workers for the commit flags in the last bucket', () => {
     const seconds = (bytes: number) =>
       simulate(profileOf([bucket(bytes, 0.1)], { computeSeconds: 0.1 }), clusterOf(1_000), strategyOf()).stepSeconds;
     expect(1e6 * (seconds(300_780) - seconds(300_000))).toBeCloseTo(0.6, 1);
@@ -137,7 +137,7 @@ describe('a step', () => {
     expect(inChunks.reduceSeconds).toBeLessThan(0.75 * whole.reduceSeconds);
   });
 
-  it('fills a link that one lane does not, with more lanes', () => {
+  it('saturates a link with several streams where one cannot', () => {
     const buckets = Array.from({ length: 8 }, () => bucket(1e7, 0));
     const cluster = clusterOf(4, { laneBytesPerSecond: clusterOf(4).link.bytesPerSecond / 4 });
     const [one, four, eight] = [1, 4, 8].map(
@@ -154,7 +154,7 @@ describe('a step', () => {
     expect(oneSlow.stepSeconds - all.stepSeconds).toBeCloseTo(0.05, 3);
   });
 
-  it('of ranks that vary takes on average what the expected slowest does', () => {
+  it('takes on average the expected time of the slowest rank', () => {
     const profile = profileOf([bucket(2e7, 0.05), bucket(2e7, 0.1)]);
     const cluster = clusterOf(8);
     const spread = 0.1;

@@ -49,7 +49,7 @@ const facts: FigureFacts = {
 };
 
 describe('the figures of the paper', () => {
-  it('are a page with their numbers and a picture each; one of which nothing was trained is left out', async () => {
+  it('form a page with tables and plots, and leave out a figure without runs', async () => {
     const { page, pictures } = composeFigures(facts, options);
     expect(pictures.map(({ name }) => name)).toEqual(['gradients', 'robustness-gamma', 'similarities-pair']);
     for (const { name, svg } of pictures) expect((await pngOf(svg)).length, name).toBeGreaterThan(1_000);
@@ -59,7 +59,7 @@ describe('the figures of the paper', () => {
     expect(page).not.toMatch(/<script|<link|\son\w+=|@import|url\(|(?:src|href)="(?!#|data:)/);
   });
 
-  it('shade a square by what is there: the strongest full, nothing blank, neighbours of a row as one', () => {
+  it('shade heat maps from blank to full, and merge adjacent cells', () => {
     const [{ svg = '' } = {}] = composeFigures(facts, options).pictures;
     // Two parts each way; rows from the bottom: ∂L/∂s_p is 4 in all of the lower row, 1 at the upper right.
     expect(svg).toContain('<path d="M0 1h2v1h-2z" fill="#0e6f6a" fill-opacity="1"/>');
@@ -68,7 +68,7 @@ describe('the figures of the paper', () => {
     expect(svg.match(/fill-opacity/g)).toHaveLength(3);
   });
 
-  it('without any run are the gradients alone', () => {
+  it('show only the gradients if nothing was trained', () => {
     const { page, pictures } = composeFigures(
       { ...facts, facts: [], robustness: [], balance: [], missing: [] },
       options,
@@ -77,7 +77,7 @@ describe('the figures of the paper', () => {
     expect(page).not.toContain('The paper’s claims');
   });
 
-  it('have text of others as text', () => {
+  it('escape untrusted text', () => {
     const hostile = composeFigures(
       { ...facts, facts: [{ name: HOSTILE, value: HOSTILE }], missing: [HOSTILE] },
       options,
@@ -86,8 +86,8 @@ describe('the figures of the paper', () => {
   });
 });
 
-describe('what runs bear out of what the paper claims', () => {
-  it('is said by their numbers where Circle loss wins', () => {
+describe("the checks of the paper's claims", () => {
+  it('give the numbers when Circle loss wins', () => {
     const panel = {
       level: 'class',
       runs: [balanceRun('AM-Softmax', 0.4, 0.5, 0.3), balanceRun('Circle', 0.5, 0.9, 0.1)],
@@ -99,7 +99,7 @@ describe('what runs bear out of what the paper claims', () => {
     ]);
   });
 
-  it('and where it does not', () => {
+  it('give the numbers when Circle loss loses', () => {
     expect(claims([sweep([0.1, 0.5], [0.5, 0.4])], facts.balance)).toEqual([
       'Over 2 values of γ the Recall@1 of Circle spans 0.400, that of Unified 0.100: it is not the more robust one here.',
       'Circle loss does not have the best Recall@1 of these: Triplet reaches 0.600, Circle 0.500.',
@@ -107,13 +107,13 @@ describe('what runs bear out of what the paper claims', () => {
     ]);
   });
 
-  it('says of a loss at one value how often Circle loss is above it', () => {
+  it('count how often Circle loss beats a loss that has a single run', () => {
     expect(claims([{ ...sweep([0.3, 0.5, 0.6], [0.4]), parameter: 'margin' }], [])).toEqual([
       'Over 3 values of m the Recall@1 of Circle spans 0.300; at 2 of them it is above the 0.400 of Unified.',
     ]);
   });
 
-  it('is nothing where too little was trained', () => {
+  it('are empty if too little was trained', () => {
     expect(claims([sweep([0.4], [0.5])], [{ level: 'pair', runs: [balanceRun('Circle', NaN, 1, 0)] }])).toEqual([]);
   });
 });

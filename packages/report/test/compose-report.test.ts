@@ -26,7 +26,7 @@ describe('the report of a run', () => {
     expect(page).not.toMatch(/<script|<link|\son\w+=|@import|url\(|(?:src|href)="(?!#|data:)/);
   });
 
-  it('of a run that kept no history says so, and has all else', () => {
+  it('says that the curves are missing if the run kept no history', () => {
     const run = runOf('a', {}, 0);
     const validations = { step: [], recallAt1: [], recallAt8: [], mapAtR: [] };
     const { page, pictures } = composeReport([{ ...run, steps: 3, curves: { ...run.curves, validations } }], options);
@@ -35,7 +35,7 @@ describe('the report of a run', () => {
     expect(page).toContain('Similarity is the cosine');
   });
 
-  it('of a failed run says why', () => {
+  it('gives the cause of a failed run', () => {
     const outcome = { kind: 'failed', text: 'no space left' } as const;
     const { page } = composeReport([runOf('a', { outcome, scores: null, rawPixels: null })], options);
     expect(page).toContain('no space left');
@@ -53,7 +53,7 @@ describe('several runs', () => {
     expect(pictures.find(({ name }) => name === 'loss')?.svg).toMatch(/>a<\/text>[^]*>b<\/text>/);
   });
 
-  it('can be told apart, as many as there may be', () => {
+  it('get distinct line styles, up to the limit', () => {
     const runs = Array.from({ length: MAX_COMPARED_RUNS }, (_, index) => runOf(`run-${index}`));
     const svg = composeReport(runs, options).pictures[0]?.svg ?? '';
     const styles = [...svg.matchAll(/stroke="([^"]*)" stroke-width="2.5" stroke-dasharray="([^"]*)"/g)];
@@ -62,7 +62,7 @@ describe('several runs', () => {
   });
 });
 
-describe('bare pixels', () => {
+describe('the raw-pixel baseline', () => {
   const raw = (recallAt1: number, rocAuc: number) => {
     const summary = summaryOf(['a', 'b']);
     return { rawPixels: { recallAt1 }, summary: { ...summary, rawPixels: { ...summary.scores, rocAuc } } };
@@ -73,14 +73,14 @@ describe('bare pixels', () => {
       options,
     );
 
-  it('of the same images stand once', () => {
+  it('appears once for runs on the same images', () => {
     const { page } = textOf(['a', raw(0.327, 0.61)], ['b', raw(0.327, 0.61)]);
     expect(page).toContain('raw pixels 0.327');
     expect(page).toContain('raw pixels 0.610.');
     expect(page).not.toContain('raw pixels of');
   });
 
-  it('of other images stand for each run, in tables and pictures', () => {
+  it('appears for each run if the images differ', () => {
     const { page, pictures } = textOf(['a', raw(0.327, 0.61)], ['b', raw(0.382, 0.72)]);
     const said = (name: string) => pictures.find((picture) => picture.name === name)?.svg ?? '';
     for (const run of ['a', 'b']) {
@@ -91,11 +91,11 @@ describe('bare pixels', () => {
   });
 });
 
-describe('what a model makes of images', () => {
+describe('the embedding results', () => {
   const names = ['roc', 'cmc', 'pca', 'umap', 'best', 'worst', 'distributions'];
   const summary = summaryOf([HOSTILE, 'b']);
 
-  it('is figures, curves, maps and retrievals, whose small pictures are in the page once', () => {
+  it('include tables, curves, maps and retrievals, with each sprite sheet defined once', () => {
     const { page, pictures } = composeReport([runOf('a', { summary })], options);
     expect(pictures.map(({ name }) => name).slice(-names.length)).toEqual(names);
     for (const said of ['0.900', '0.500 (too few pairs)', 'Pairs: each once', 'sampled from 8 images', '50.0 %']) {
@@ -106,7 +106,7 @@ describe('what a model makes of images', () => {
     expect(page).not.toContain('<img');
   });
 
-  it('compares cosines with those of the same network before training, and scores with those of bare pixels', () => {
+  it('are compared with the untrained network and with raw pixels', () => {
     const { page, pictures } = composeReport([runOf('a', { summary })], options);
     expect(page).toContain('Means after training: s_p 0.500, s_n -0.125; before: s_p 0.750, s_n 0.750.');
     expect(page).toContain('Area under the curve: this model 0.900, raw pixels 0.600.');
@@ -118,7 +118,7 @@ describe('what a model makes of images', () => {
     expect(pictures.find(({ name }) => name === 'distributions')?.svg).toContain('s_p before training');
   });
 
-  it('is files of their own too, each with the pictures that it needs', async () => {
+  it('are also standalone files, each with its sprite sheet', async () => {
     for (const { name, svg } of composeReport([runOf('a', { summary })], options).pictures) {
       const uses = [...svg.matchAll(/<use href="#([^"]+)"/g)].map(([, id]) => id);
       for (const id of uses) expect(svg, name).toContain(`<image id="${id}"`);
@@ -126,7 +126,7 @@ describe('what a model makes of images', () => {
     }
   });
 
-  it('stands side by side: curves of all runs, then kind by kind what there is of each', () => {
+  it('of several runs are grouped by kind of figure', () => {
     const runs = [runOf('a', { summary }), runOf('without'), runOf('c', { summary: { ...summary, gallery: null } })];
     const { page, pictures } = composeReport(runs, options);
     const own = ['pca-1', 'pca-3', 'umap-1', 'umap-3', 'best-1', 'worst-1', 'distributions-1', 'distributions-3'];
@@ -138,7 +138,7 @@ describe('what a model makes of images', () => {
     expect(pictures.find(({ name }) => name === 'umap-3')?.svg).toContain('<use href="#map-sheet-3"');
   });
 
-  it('takes nothing but a picture from what stands for one', () => {
+  it('accept only base64 as a sprite sheet', () => {
     const gallery = {
       ...summary.gallery,
       sheet: { jpeg: '"/><script>', tile: 1, columns: 1 },
@@ -147,7 +147,7 @@ describe('what a model makes of images', () => {
   });
 });
 
-describe('text of others', () => {
+describe('untrusted text', () => {
   const run = runOf(HOSTILE, {
     recipe: { name: HOSTILE, description: HOSTILE, text: HOSTILE, values: { [HOSTILE]: HOSTILE } },
     outcome: { kind: 'failed', text: HOSTILE },
@@ -163,14 +163,14 @@ describe('text of others', () => {
     },
   });
 
-  it('is text wherever it stands', () => {
+  it('is escaped everywhere', () => {
     const two = [run, { ...run, name: 'b', recipe: { ...run.recipe, values: {} } }];
     for (const runs of [[run], two]) {
       expect(composeReport(runs, { ...options, made: HOSTILE }).page).not.toContain('<img');
     }
   });
 
-  it('leaves pictures whole, which others can draw', async () => {
+  it('leaves the SVG files valid', async () => {
     for (const { svg } of composeReport([run, { ...run, name: `${HOSTILE}b` }], options).pictures) {
       expect(svg).not.toContain('<img');
       const png = await pngOf(svg);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { markup, trusted } from '../src/markup.ts';
 
 describe('markup', () => {
-  it('writes what is put in as text, in elements and attributes', () => {
+  it('escapes inserted text in elements and attributes', () => {
     const name = `<script>alert("1")</script>&'`;
     expect(markup`<p title="${name}">${name}</p>`.markup).toBe(
       '<p title="&lt;script&gt;alert(&quot;1&quot;)&lt;/script&gt;&amp;&#39;">&lt;script&gt;alert(&quot;1&quot;)&lt;/script&gt;&amp;&#39;</p>',
@@ -15,7 +15,7 @@ describe('markup', () => {
     );
   });
 
-  it('replaces what XML has no place for, and keeps tabs, line ends and what lies beyond the first plane', () => {
+  it('replaces characters that XML forbids, and keeps tabs, line breaks and astral characters', () => {
     expect(markup`${'a\0b\u001bc\ud800d\ufffee'}`.markup).toBe('a\ufffdb\ufffdc\ufffdd\ufffde');
     expect(markup`${'\t\n\r😀é'}`.markup).toBe('\t\n\r😀é');
   });

@@ -28,7 +28,7 @@ describe('recipeDifference', () => {
     expect(recipeDifference([{ a: 1 }])).toEqual([]);
   });
 
-  it('tells null from what is not there', () => {
+  it('distinguishes null from a missing key', () => {
     expect(recipeDifference([{ a: null }, {}])).toEqual([{ key: 'a', values: ['null', null] }]);
   });
 });

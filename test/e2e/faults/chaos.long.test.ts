@@ -15,8 +15,8 @@ interface Verdict {
   readonly stepsAbandoned: number;
 }
 
-describe('a run to which faults are done', () => {
-  it('comes to the bits of one without, and leaves nothing behind', async () => {
+describe('circlet chaos', () => {
+  it('ends with the bits of an undisturbed run, and leaves nothing behind', async () => {
     using place = temporaryPlace();
     // Who is left waits for the other, so that the run is not over before it is back. Faults that are due at once come as
     // they do on a busy machine whatever their steps are.
@@ -47,7 +47,7 @@ describe('a run to which faults are done', () => {
     expect(readdirSync(join(place.path, TEMPORARY))).toEqual([]);
   });
 
-  it('is told apart from one that kept no promise, and from what was never asked for', async () => {
+  it('distinguishes a failed trial from a usage error', async () => {
     using place = temporaryPlace();
     writeFileSync(join(place.path, 'mistake.txt'), 'at step 40 murder 1\n');
     const refused = await chaos(place.path, ['--schedule=mistake.txt']);

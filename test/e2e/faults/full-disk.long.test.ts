@@ -27,7 +27,7 @@ const SMALL_DISK = `
 `;
 
 describe.skipIf(!canMount)('a disk that is full, then read-only', () => {
-  it('ends no training: there is a warning, and checkpoints go on when it is well again', async () => {
+  it('causes a warning, and checkpoints resume when it recovers', async () => {
     using place = temporaryPlace();
     const say = (word: string): void => writeFileSync(join(place.path, word), '');
     const launch = [
@@ -62,7 +62,7 @@ describe.skipIf(!canMount)('a disk that is full, then read-only', () => {
 });
 
 describe('a limit on the size of files', () => {
-  it('ends no training either: the weights are kept until they can be written', async () => {
+  it('keeps the weights in memory until they can be written', async () => {
     using place = temporaryPlace();
     // The first checkpoint is tried and fails, and the last one; the model file is what the run cannot do without.
     const recipe = place.recipe({ steps: 12, checkpointEvery: 4 });

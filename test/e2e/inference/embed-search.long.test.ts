@@ -63,7 +63,7 @@ async function killHalfway(output: string): Promise<void> {
 }
 
 describe('circlet embed', () => {
-  it('is killed, goes on, and has the bits of one that was not; broken images are named', async () => {
+  it('resumes after a kill with the same bits, and names corrupt images', async () => {
     await killHalfway('killed.npy');
     const before = saved('killed.npy');
     expect(before).toBeGreaterThan(0);

@@ -50,7 +50,7 @@ beforeAll(async () => {
 afterAll(() => place[Symbol.dispose]());
 
 describe('circlet evaluate --pairs', () => {
-  it('gives every pair listed what verification gives all pairs, and accuracy over folds besides', async () => {
+  it('matches verification when all pairs are listed, and adds the accuracy over folds', async () => {
     // Of the unseen classes, which are the odd ones: 6 of 4 images, 276 pairs, of which 36 of one class.
     const names = readdirSync(place.data).filter((_, index) => index % 2 === 1);
     const images = names.flatMap((name) => [0, 1, 2, 3].map((number) => [name, number] as const));

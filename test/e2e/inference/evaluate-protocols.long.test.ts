@@ -106,7 +106,7 @@ describe('MegaFace', () => {
     });
   });
 
-  it('has mates before its distractors, in one process as in several', async () => {
+  it('ranks mates before distractors, with one process or several', async () => {
     const scores = await evaluate(...megaface);
     expect(scores).toMatchObject({ rank1: 1, numProbes: 4, numDistractors: 3, numSearches: 4, numImpostor: 12 });
     expect(scores).toMatchObject({ skipped: 1 });
@@ -183,7 +183,7 @@ describe.concurrent('products', () => {
   // Three of each kind, all alike to the byte.
   const images = [1, 2, 3, 4].flatMap((product) => ['a', 'b', 'c'].map((view) => ({ product, view })));
 
-  it('of Stanford are each searched among all others', async () => {
+  it('of Stanford Online Products are searched among all other images', async () => {
     const header = 'image_id class_id super_class_id path\n';
     const rows = images.map(({ product, view }, index) => [
       index + 1,
@@ -205,7 +205,7 @@ describe.concurrent('products', () => {
     expect(scoresIn(printed)).toMatchObject({ images: 12, recallAt1: 1, recallAt: { 1: 1, 10: 1, 100: 1, 1000: 1 } });
   });
 
-  it('of shops are searched in the gallery by photographs of customers', async () => {
+  it('of In-Shop are searched in a separate gallery', async () => {
     const path = ({ product, view }: (typeof images)[number]): string =>
       `img/MEN/Shirts/id_0000000${product}/${view}.png`;
     const rows = images.map((image) => [path(image), `id_${image.product}`, image.view === 'a' ? 'query' : 'gallery']);

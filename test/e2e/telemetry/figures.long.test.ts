@@ -8,7 +8,7 @@ import { trainedRun } from '../../../apps/coordinator/test/support/trained-run.t
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, untilAllGone } from '../support/program.ts';
 
-it('circlet figures trains the run that is not there yet, by launch, and draws all of them', async () => {
+it('circlet figures trains the missing run and draws all runs', async () => {
   using place = temporaryPlace();
   const file = place.recipe({ steps: 3 });
   const recipe = effectiveRecipe(readRecipe(file), { threads: '1', set: ['batch.shardSize=8'] });

@@ -76,7 +76,7 @@ interface Alerts {
 }
 
 describe.skipIf(!isThere)('Prometheus (skipped where prometheus and promtool are not on the PATH)', () => {
-  it('takes rules, configuration and metrics for what they should be', () => {
+  it('accepts the rules, the configuration and the metrics', () => {
     const promtool = (args: readonly string[]): string =>
       execFileSync('promtool', args, { cwd: deploy, encoding: 'utf8', stdio: 'pipe', timeout: DEADLINE_MS });
     expect(promtool(['check', 'rules', 'rules/circlet.yml'])).toMatch(/SUCCESS: \d+ rules found/);

@@ -15,7 +15,7 @@ function launch(place: Place): RunningProgram {
 }
 
 describe.concurrent('the report at the end of a run', () => {
-  it('has what the model makes of images that it never saw, without another command', async () => {
+  it('includes the embedding results on held-out images', async () => {
     using place = temporaryPlace();
     await using program = launch(place);
     expect(await program.ended).toMatchObject({ code: 0, stderr: '' });
@@ -28,7 +28,7 @@ describe.concurrent('the report at the end of a run', () => {
     await untilAllGone(program);
   });
 
-  it('is there without that at the first Ctrl-C, with everything else', async () => {
+  it('is written without the embedding results after a Ctrl-C', async () => {
     using place = temporaryPlace();
     await using program = launch(place);
     await until('the process that embeds images for the report', program.processes, (all) => {
@@ -49,7 +49,7 @@ describe.concurrent('the report at the end of a run', () => {
   });
 });
 
-it('what there was before training is the same network with the weights that it began with', async () => {
+it('the untrained baseline is the same network with its initial weights', async () => {
   using place = temporaryPlace();
   const summaryOf = async (run: string): Promise<{ readonly scores: unknown; readonly untrained: unknown }> => {
     const args = ['summarise', `--model=${run}`, '--out=summary.json', '--threads=1'];

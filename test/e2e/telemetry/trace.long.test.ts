@@ -69,7 +69,7 @@ describe('circlet launch --trace', () => {
     }
   });
 
-  it('goes where it is told, after a run that failed too', async () => {
+  it('writes to the given path, also after a failed run', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
     const diverging = '--set=optimizer.learningRate=1e30';

@@ -4,7 +4,7 @@ import { errorWith } from './support/messages.ts';
 
 const node = (program: string) => startLineProcess('the child', process.execPath, ['--eval', program]);
 
-describe('a process told by lines', () => {
+describe('startLineProcess', () => {
   it('answers each with an object and ends with its input', async () => {
     await using child = node(
       `require('node:readline').createInterface(process.stdin).on('line', (line) => console.log(JSON.stringify({ line })))`,
@@ -15,7 +15,7 @@ describe('a process told by lines', () => {
     expect(await child.next()).toEqual({ line: 'two' });
   });
 
-  it('gives its own words where it ends instead', async () => {
+  it("rejects with the process's error output if it exits", async () => {
     await using child = node(`console.error('out of luck'); process.exit(3)`);
     await expect(child.next()).rejects.toThrow(errorWith('Error', 'the child', 3, 'out of luck'));
   });

@@ -16,7 +16,7 @@ afterAll(() => rmSync(found, { recursive: true, force: true }));
 
 const names = Object.keys(PARSERS);
 
-describe.concurrent('parsers of foreign bytes', { timeout: 300_000 }, () => {
+describe.concurrent('parsers of untrusted input', { timeout: 300_000 }, () => {
   it.for(names)('%s: hostile input is taken or refused as documented, within the limits', async (name, { expect }) => {
     const parser = await (PARSERS[name] as (typeof PARSERS)[string])();
     const inputs = Math.max(FEWEST, Math.ceil(parser.inputs * SLICE));
@@ -45,7 +45,7 @@ describe('inputs', () => {
     expect(parsers.map(({ name }) => name)).toEqual(names);
   });
 
-  it('are the same for the same seed and number, and others for others', async () => {
+  it('depend only on the seed and the index', async () => {
     const made = async (seed: number, index: number): Promise<string> => {
       const path = join(found, `${seed}-${index}`);
       await feed({ kind: 'make', parser: 'control', seed, index, path });

@@ -28,7 +28,7 @@ describe('the options of test:campaign', () => {
     },
   );
 
-  it('are nothing where help was asked for', () => {
+  it('are null for --help', () => {
     expect(parse('--help')).toBeNull();
   });
 });

@@ -15,7 +15,7 @@ const SEEN_BY: Readonly<Record<Plant, RegExp>> = {
 };
 
 describe('the invariants', () => {
-  it.each(Object.keys(SEEN_BY) as Plant[])('see %s, which was planted, within a hundred schedules', async (plant) => {
+  it.each(Object.keys(SEEN_BY) as Plant[])('detect the planted bug %s within a hundred schedules', async (plant) => {
     let found: { schedule: Schedule; invariant: string } | null = null;
     for (let seed = plant === 'forget-survivors' ? 40 : 1; seed <= 100 && found === null; seed++) {
       const schedule = smaller(drawSchedule(seed));

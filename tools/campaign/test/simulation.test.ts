@@ -38,7 +38,7 @@ describe('a simulated cluster', () => {
 });
 
 describe('virtual time', () => {
-  it('takes events in their order, those of one time as they were set, and none that was cancelled', () => {
+  it('runs events in order of time and then of scheduling, and skips cancelled ones', () => {
     const clock = virtualClock();
     const seen: string[] = [];
     const note = (text: string) => () => void seen.push(`${clock.nowMs} ${text}`);

@@ -20,7 +20,7 @@ function ending(code: number): LaunchedRun {
 it.each([
   [0, { kind: 'not reached' }],
   [1, { kind: 'stuck', what: naming('SIGKILL', 7) }],
-])('a fault that a run of exit code %i has not got over when it ends has its result', async (code, result) => {
+])('classifies a fault that is still open when the run exits with code %i', async (code, result) => {
   const run = ending(code);
   const outcomes = await injectFaults({
     run,

@@ -27,7 +27,7 @@ async function startProcess(mark: string): Promise<ChildProcess & { readonly pid
   return child as ChildProcess & { readonly pid: number };
 }
 
-describe.skipIf(process.platform !== 'linux')('faults to processes', () => {
+describe.skipIf(process.platform !== 'linux')('injecting faults into processes', () => {
   const scene = (pid: number | null): FaultTarget => ({
     inside: folder,
     ownDisk: null,
@@ -40,7 +40,7 @@ describe.skipIf(process.platform !== 'linux')('faults to processes', () => {
     vi.waitFor(() => expect(stateOf(pid) === 'T').toBe(isStopped), { timeout: 120_000 });
   const stateOf = (pid: number): string => /\) (\w) /.exec(readFileSync(`/proc/${pid}/stat`, 'latin1'))?.[1] ?? '';
 
-  it('stop one for a time, continue it, and kill it', async () => {
+  it('suspends, continues and kills a process', async () => {
     const child = await startProcess('none');
     const stopped = await performFault(planned({ kind: 'stop', victim: 0, forMs: 500 }), scene(child.pid));
     // Without a turn of the event loop, in which its time could be over before it has taken the signal.
@@ -58,7 +58,7 @@ describe.skipIf(process.platform !== 'linux')('faults to processes', () => {
     expect(await ended).toEqual([null, 'SIGKILL']);
   });
 
-  it('slow one down to about its share, and let it go', async () => {
+  it('slows a process to about the given fraction, and releases it', async () => {
     const child = await startProcess('none');
     const done = await performFault(planned({ kind: 'slow', victim: 0, share: 0.3, forMs: 300 }), scene(child.pid));
     if (done.kind === 'done') await done.over;
@@ -68,7 +68,7 @@ describe.skipIf(process.platform !== 'linux')('faults to processes', () => {
     await once(child, 'exit');
   });
 
-  it('say what cannot be done, and to whom', async () => {
+  it('reports a fault that cannot be injected, with its target', async () => {
     expect(await performFault(planned({ kind: 'kill', victim: 3 }), scene(null))).toEqual({
       kind: 'failed',
       reason: naming('worker 3'),
@@ -84,8 +84,8 @@ describe.skipIf(process.platform !== 'linux')('faults to processes', () => {
   });
 });
 
-describe.skipIf(process.platform !== 'linux')('what a run leaves behind', () => {
-  it('is seen: processes, sockets and temporary files', async () => {
+describe.skipIf(process.platform !== 'linux')('leftoversOf', () => {
+  it('finds leftover processes, sockets and temporary files', async () => {
     const mark = randomUUID();
     const temporary = join(folder, mark);
     mkdirSync(temporary);

@@ -30,7 +30,7 @@ const committed = (workers: number, generation: number): RunEvent => ({
 });
 
 describe('the recovery from a kill', () => {
-  it('is seen when the generation is abandoned, others train, and all do', () => {
+  it('records when the step is abandoned, when the survivors train and when all workers do', () => {
     const { watch, tell } = follow({ kind: 'kill', victim: 2 });
     // What was under way when the signal came.
     tell(step(7), abandoned, committed(2, 2), step(8));
@@ -41,7 +41,7 @@ describe('the recovery from a kill', () => {
     expect(watch.isDone).toBe(true);
   });
 
-  it('is not taken from the old generation’s steps, nor from a new one’s before its first', () => {
+  it('counts only steps of the new generation', () => {
     const { watch, tell } = follow({ kind: 'kill', victim: 2 });
     tell(step(7), step(8), abandoned, committed(3, 2));
     expect(watch.recovery.resumedMs).toBeNull();
@@ -50,15 +50,15 @@ describe('the recovery from a kill', () => {
   it.each<[string, RunEvent[]]>([
     ['that it abandoned one', [{ event: 'coordinator took over', phase: 'forming', generation: 1 }, committed(3, 2)]],
     ['the next', [abandoned, { event: 'coordinator took over', phase: 'running', generation: 2, workers: 3 }]],
-  ])('is seen where a coordinator was killed before it had told, of generations, %s', (_untold, events) => {
+  ])('is detected although a killed coordinator never logged %s', (_untold, events) => {
     const { watch, tell } = follow({ kind: 'kill', victim: 2 });
     expect(tell(...events, step(8))).toMatchObject({ abandoned: 1, generation: 2, workers: 3 });
     expect(watch.isDone).toBe(true);
   });
 });
 
-describe('the recovery from what lasts for a time', () => {
-  it('begins when it is over, where no generation was abandoned', () => {
+describe('the recovery from a fault with a duration', () => {
+  it("starts at the fault's end if no generation was abandoned", () => {
     const { watch, tell } = follow({ kind: 'slow', victim: 0, share: 0.2, forMs: 1_000 });
     tell(step(7), step(8));
     expect(watch.isDone).toBe(false);
@@ -68,7 +68,7 @@ describe('the recovery from what lasts for a time', () => {
     expect(watch.isDone).toBe(true);
   });
 
-  it('of the coordinator begins with the first step that the next one tells', () => {
+  it("starts at the successor's first step if the coordinator was killed", () => {
     const { watch, tell } = follow({ kind: 'coordinator' });
     // Last words of the one before.
     tell(step(7));
@@ -79,7 +79,7 @@ describe('the recovery from what lasts for a time', () => {
     expect(watch.isDone).toBe(true);
   });
 
-  it('is whole only when it is over and the one that was stopped is back', () => {
+  it('is complete only when the suspended worker is back', () => {
     const { watch, tell } = follow({ kind: 'stop', victim: 1, forMs: 3_000 });
     tell(abandoned, committed(2, 2), step(7));
     watch.over();
@@ -89,7 +89,7 @@ describe('the recovery from what lasts for a time', () => {
     expect(watch.recovery).toEqual({ noticedMs: 10, resumedMs: 30, wholeMs: 60 });
   });
 
-  it('of a worker that is stopped for good is that the others go on', () => {
+  it('needs only the other workers if one is suspended indefinitely', () => {
     const { watch, tell } = follow({ kind: 'stop', victim: 1, forMs: null });
     tell(step(7));
     expect(watch.isDone).toBe(false);
@@ -98,8 +98,8 @@ describe('the recovery from what lasts for a time', () => {
   });
 });
 
-describe('what is known of a run', () => {
-  it('follows what it says', () => {
+describe('afterEvent', () => {
+  it("tracks a run's state from its log", () => {
     const events: RunEvent[] = [
       {
         event: 'note',

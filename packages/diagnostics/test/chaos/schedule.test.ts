@@ -18,7 +18,7 @@ describe('a schedule', () => {
     'drop a link of any',
     'kill the coordinator',
     'fill the disk for 3 s',
-  ])('has a fault as it is written: %s', (text) => {
+  ])('parses the fault %s', (text) => {
     const [entry] = parse(`at step 40 ${text}`);
     expect(entry).toMatchObject({ line: 1, when: 'at', step: 40 });
     expect(entry?.when === 'at' && describeFault(entry.fault)).toBe(text);
@@ -30,12 +30,12 @@ describe('a schedule', () => {
     ]);
   });
 
-  it('says how often, and from when', () => {
+  it('parses a period and its first step', () => {
     expect(plan('every 300 steps kill 2').map(({ step }) => step)).toEqual([300, 600, 900]);
     expect(plan('every 400 steps from 50 kill 2').map(({ step }) => step)).toEqual([50, 450, 850]);
   });
 
-  it('is done in the order of its steps, whatever the order of its lines', () => {
+  it('is planned in the order of its steps, not of its lines', () => {
     const planned = plan('at step 90 kill 1\nat step 20 kill 2\nevery 50 steps kill 3');
     expect(planned.slice(0, 3).map(({ step }) => step)).toEqual([20, 50, 90]);
     expect(planned.map(({ waitsForAll }) => waitsForAll).slice(0, 3)).toEqual([false, true, false]);
@@ -55,19 +55,19 @@ describe('a schedule', () => {
     expect(new Set(victims)).toEqual(new Set([0, 1, 2, 3]));
   });
 
-  it('leaves the last one time to be over, as each of the others has', () => {
+  it('leaves the last random fault as many steps to recover as the others', () => {
     for (let seed = 1; seed <= 50; seed++) {
       expect(Math.max(...plan('9 random faults from step 500', seed).map(({ step }) => step))).toBeLessThan(950);
     }
   });
 
-  it('draws none from the step on that is named', () => {
+  it('draws no fault from the given last step on', () => {
     const steps = plan('60 random faults from step 20 to 80').map(({ step }) => step);
     expect(steps).toHaveLength(60);
     expect([Math.min(...steps), Math.max(...steps)]).toEqual([20, 79]);
   });
 
-  it('draws only what it is asked for', () => {
+  it('draws only the requested kinds', () => {
     const kinds = plan('50 random faults: kill, drop').map(({ fault }) => fault.kind);
     expect(new Set(kinds)).toEqual(new Set(['kill', 'drop']));
   });

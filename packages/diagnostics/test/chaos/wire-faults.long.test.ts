@@ -39,7 +39,7 @@ describe('a corrupted frame', () => {
 
 describe.skipIf(process.platform !== 'linux')('a dropped link', () => {
   // One test, for ZeroMQ closes connections some time after their socket: a second one would find those of the first.
-  it('cannot be had until somebody connects; then it ends at both ends, and no other does', async () => {
+  it('fails without a connection, and otherwise closes exactly one at both ends', async () => {
     const pull = new Pull({ linger: 0, receiveTimeout: 120_000 });
     const pushes = [new Push({ linger: 0, reconnectInterval: -1 }), new Push({ linger: 0, reconnectInterval: -1 })];
     try {

@@ -16,7 +16,7 @@ const card = {
   findings: [],
 };
 
-it('finds that no socket is to be had on an address', async () => {
+it('reports an address on which no socket can be opened', async () => {
   // Kept for documentation (RFC 5737): no host has it.
   expect(await loopbackFinding('192.0.2.1')).toMatchObject({
     severity: 'error',
@@ -24,7 +24,7 @@ it('finds that no socket is to be had on an address', async () => {
   });
 });
 
-it('tells a guest all that many hosts have found wrong, and no terminal obeys what one of them says', async () => {
+it('sends a guest the findings of many hosts, without terminal control characters', async () => {
   const said: string[] = [];
   let listens: (address: string) => void = () => undefined;
   const address = new Promise<string>((resolve) => (listens = resolve));

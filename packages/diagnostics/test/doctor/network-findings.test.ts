@@ -43,8 +43,8 @@ function lines(cards: readonly HostCard[], change: (edge: Edge) => Attempt | nul
 
 const wrong = (found: readonly string[]): string[] => found.filter((line) => !line.startsWith('ok'));
 
-describe('judging a network', () => {
-  it('of equal hosts', () => {
+describe('networkFindings', () => {
+  it('passes identical hosts', () => {
     expect(lines([card(1), card(2)])).toEqual([
       naming(/^ok hosts:/, 'h1', 'h2'),
       naming(/^ok address:/, 'h1', '10.0.0.1', 'eth0'),
@@ -69,7 +69,7 @@ describe('judging a network', () => {
     ['slow', { ...measured, bytesPerSecond: 0.3e9 }, naming(/^warning bandwidth:/, /h1.*h2/, '300 MB/s', '1.1 GB/s')],
     ['far', { ...measured, roundTripMs: 40 }, naming(/^warning latency:/, /h1.*h2/, '40 ms')],
     ['ahead', { ...measured, aheadMs: 3_600_000 }, naming(/^warning clock:/, /h2.*h1/, '3600.0 s', 'ahead')],
-  ])('one way %s', (_, attempt, expected) => {
+  ])('reports a connection that in one direction %s', (_, attempt, expected) => {
     const found = wrong(
       lines([card(1), card(2), card(3)], ({ from, to }) => (from === 0 && to === 1 ? attempt : measured)),
     );
@@ -106,13 +106,13 @@ describe('judging a network', () => {
     expect(wrong(lines([card(1), card(2, change)]))).toEqual([expected]);
   });
 
-  it('of hosts that did not come, and of a network that is too slow for all', () => {
+  it('reports missing hosts, and a network that is slow everywhere', () => {
     expect(networkFindings([card(1)], [], 3)[0]?.text).toEqual(naming(1, 3, 'h1', '--peer'));
     const slow = { ...measured, bytesPerSecond: 10e6 };
     expect(wrong(lines([card(1), card(2)], () => slow))).toEqual([naming(/^warning bandwidth:/, '10 MB/s')]);
   });
 
-  it('patience with a host where TensorFlow does not compute: its own finding says so', () => {
+  it('does not compare the versions of a host whose TensorFlow is broken', () => {
     expect(wrong(lines([card(1), card(2, { tensorflow: null })]))).toEqual([]);
   });
 });
@@ -131,18 +131,18 @@ describe('many hosts', () => {
     ['one edge is fast', ({ from, to }) => (from + to === 1 ? measured : { ...measured, bytesPerSecond: 1e6 })],
     ['all are far from each other', () => ({ ...measured, roundTripMs: 90 })],
     ['no clock is right', ({ from, to }) => ({ ...measured, aheadMs: 1_000 * (to - from) })],
-  ])('have a verdict that grows with them, not with their edges: %s', (_, change) => {
+  ])('get findings that grow with the hosts, not with their pairs: %s', (_, change) => {
     expect(sizeOf(change)).toBeLessThan(1_000 * cards.length);
   });
 
-  it('are named as far as a sentence has room', () => {
+  it('are listed only up to a limit', () => {
     const found = wrong(lines(cards, ({ to }) => (to === 7 ? { outcome: 'unreachable', why: 'refused' } : measured)));
     expect(found).toEqual([naming(/^error reachability:/, 'h0', 247, 'h7')]);
   });
 });
 
 describe('rounds', () => {
-  it.each([1, 2, 3, 4, 5, 8, 13, 64])('of %i hosts have every pair once, and no host twice in a round', (numHosts) => {
+  it.each([1, 2, 3, 4, 5, 8, 13, 64])('for %i hosts have every pair once, and no host twice in a round', (numHosts) => {
     const rounds = roundsOf(numHosts);
     const pairs = rounds.flat().map(([a, b]) => `${Math.min(a, b)} ${Math.max(a, b)}`);
     expect(new Set(pairs).size).toBe((numHosts * (numHosts - 1)) / 2);
@@ -153,7 +153,7 @@ describe('rounds', () => {
 });
 
 describe('messages', () => {
-  it('come back as they were', () => {
+  it('survive encoding and decoding', () => {
     const said = { kind: 'hello', card: card(1), echoPort: 4242, dialled: 'a' } as const;
     expect(decodeMessage(Buffer.from(encodeMessage(said)))).toEqual(said);
   });
@@ -165,5 +165,5 @@ describe('messages', () => {
     '{"doctor":2,"message":{"kind":"try","address":"a"}}',
     '{"doctor":1,"message":{"kind":"try"}}',
     '\u0000',
-  ])('that are none are none: %j', (text) => expect(decodeMessage(Buffer.from(text))).toBeNull());
+  ])('decode to null if they are malformed: %j', (text) => expect(decodeMessage(Buffer.from(text))).toBeNull());
 });

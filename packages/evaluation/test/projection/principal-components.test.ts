@@ -44,12 +44,12 @@ describe('principalComponents', () => {
     );
   });
 
-  it('has no variance to share where all points are one, or there are none', () => {
+  it('explains no variance for identical points or no points', () => {
     expect(principalComponents(Float32Array.of(1, 2, 1, 2), 2).shares).toEqual([0, 0]);
     expect(principalComponents(new Float32Array(0), 2).points_N2).toHaveLength(0);
   });
 
-  it('refuses values that are no whole number of points', () => {
+  it('refuses a length that is not a multiple of the dimension', () => {
     expect(() => principalComponents(new Float32Array(5), 2)).toThrow(failure('CIRCLET_EVALUATION_INPUT', 5, 2));
   });
 });

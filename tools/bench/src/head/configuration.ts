@@ -30,7 +30,7 @@ export const WHOLE_TABLE: HeadTable = { ...SHORT_TABLE, classes: [10_000, 100_00
  */
 export const MILLION: readonly HeadConfiguration[] = [{ head: 'sampled', workers: 4, classes: 1_000_000 }];
 
-/** Above these the dense peer would need more memory than it is worth. */
+/** PyTorch's dense head is skipped above this many classes, because it needs too much memory. */
 export const MAX_PEER_CLASSES = 250_000;
 
 /**

@@ -5,7 +5,7 @@ import { classWeightsFile } from '../../src/head/class-weights-file.ts';
 import { labelOf, SEED } from '../../src/head/head-step.ts';
 import { pixel } from '../../src/loss-step.ts';
 
-describe('what both sides of bench:head begin with', () => {
+describe('both sides of bench:head start from the same', () => {
   it('labels that are spread over all classes', () => {
     const labels = Array.from({ length: 4 }, (_, sample) => labelOf(sample, { batch: 4, classes: 10 }));
     expect(labels).toEqual([0, 2, 5, 7]);

@@ -35,7 +35,7 @@ describe('the options of bench:head', () => {
     expect(() => parseOptions(['--batch-size=6'])).toThrow(usageError('--batch-size', 6, 4));
   });
 
-  it('are nothing where help was asked for', () => {
+  it('are null for --help', () => {
     expect(parseOptions(['--help', '--workers=0'])).toBeNull();
   });
 });

@@ -11,7 +11,7 @@ function rankStep(seconds: number, megabytes = 3, loss = 1): HeadRankStep {
 }
 
 describe('a row of bench:head', () => {
-  it('counts the slowest and the largest rank, and leaves warm-up out of the times alone', () => {
+  it('takes the slowest and the largest rank, and excludes the warm-up from the times only', () => {
     const row = headRow(
       configuration,
       [
@@ -37,7 +37,7 @@ describe('a row of bench:head', () => {
 describe('the check of losses', () => {
   const whole = [4, 3, 2];
 
-  it('takes a sharded head’s that are the whole one’s but for rounding', () => {
+  it("accepts a sharded head's losses that equal the dense head's up to rounding", () => {
     expect(() => mustBeLossesOf(configuration, [4.001, 3, 1.999], whole)).not.toThrow();
     expect(() => mustBeLossesOf(configuration, [4, 3.01, 2], whole)).toThrow(
       errorWith('Error', 'sharded 100×2', 'step 1', 3.01, 3),
@@ -46,7 +46,7 @@ describe('the check of losses', () => {
     expect(() => mustBeLossesOf(configuration, [9], null)).not.toThrow();
   });
 
-  it('takes a sampled head’s that begin below the whole one’s', () => {
+  it("accepts a sampled head's losses that start below the dense head's", () => {
     const sampled = { ...configuration, head: 'sampled' } as const;
     expect(() => mustBeLossesOf(sampled, [3.5, 5, 1], whole)).not.toThrow();
     expect(() => mustBeLossesOf(sampled, [4.1, 1, 1], whole)).toThrow(errorWith('Error', 'step 0', 4.1));

@@ -23,7 +23,7 @@ describe('the options of bench:input', () => {
 describe('the check of both sides', () => {
   const epoch = (images: number, mean: number | null) => ({ seconds: 1, images, mean });
 
-  it('passes the same work, looked at or not', () => {
+  it("passes equal work, with or without the pixels' mean", () => {
     mustBeSameWork(epoch(64, 120.2), epoch(64, 120.9), 64);
     mustBeSameWork(epoch(64, null), epoch(64, null), 64);
     mustBeSameWork(epoch(64, 120), null, 64);

@@ -17,7 +17,7 @@ describe('the options of bench:links', () => {
       expect(parse).toThrow(`--${flag} must be`);
   });
 
-  it('are nothing where help was asked for', () => {
+  it('are null for --help', () => {
     expect(parseOptions(['--help'])).toBeNull();
   });
 });

@@ -13,7 +13,7 @@ it('compares the slowest ranks, without the gather that was timed by itself', ()
   });
 });
 
-it('has no figures of ways that come to different losses', () => {
+it('refuses variants whose losses differ', () => {
   expect(() => pairsRow('8×2', [ranks(5.01, 2)], [ranks(5, 2)])).toThrow(errorWith('Error', 5, 5.01));
 });
 

@@ -5,7 +5,7 @@ import { errorWith } from '../support/messages.ts';
 const step = { network: 'r18', batch: 8, precision: 'fp32' } as const;
 const ours = { loss: 220.6789, gradientNorm: 1599.35 };
 
-it('a first step that differs by rounding is the same', () => {
+it('accepts a first step that differs only by rounding', () => {
   expect(() => mustAgree(step, ours, { loss: 220.7, gradientNorm: 1605 })).not.toThrow();
   const evaluation = { loss: 15736.8, gradientNorm: null };
   expect(() => mustAgree(step, evaluation, evaluation)).not.toThrow();
@@ -15,6 +15,6 @@ it.each([
   ['another loss', { ...ours, loss: 221 }, ['r18 b8 fp32', 'loss', 220.6789, 221]],
   ['the same loss of another gradient', { ...ours, gradientNorm: 1500 }, [1599.35, 1500]],
   ['no loss', { ...ours, loss: NaN }, ['loss', NaN]],
-])('%s means nothing', (_, peer, says) => {
+])('refuses %s', (_, peer, says) => {
   expect(() => mustAgree(step, ours, peer)).toThrow(errorWith('Error', ...says));
 });

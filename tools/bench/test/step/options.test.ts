@@ -13,12 +13,12 @@ import { tableOf } from '../../src/step/table.ts';
 import { usageError } from '../support/messages.ts';
 
 describe('the options of bench:step', () => {
-  it('without a configuration ask for the table', () => {
+  it('select the table if no configuration is given', () => {
     expect(parseOptions([])).toMatchObject({ single: null, full: false, threads: 2, pairs: 5, peerPython: null });
     expect(parseOptions(['--full'])?.full).toBe(true);
   });
 
-  it('with any part of a configuration ask for that one: the step the project is measured by, where parts are missing', () => {
+  it('select one configuration if any part is given, with defaults for the rest', () => {
     expect(parseOptions(['--depth=100'])?.single).toEqual({ network: 'r100', precision: 'fp32', batch: 8 });
     expect(parseOptions(['--precision=bf16'])?.single).toEqual({ network: 'r100', precision: 'bf16', batch: 8 });
     expect(parseOptions(['--net=reid50', '--batch-size=16'])?.single).toMatchObject({ network: 'reid50', batch: 16 });
@@ -61,7 +61,7 @@ describe('the options of bench:step', () => {
     expect(() => parseOptions(args)).toThrow(message);
   });
 
-  it('are nothing where help was asked for, whatever else was', () => {
+  it('are null for --help, whatever the other flags', () => {
     expect(parseOptions(['--depth=7', '--help'])).toBeNull();
     expect(parseOptions(['-h'])).toBeNull();
   });

@@ -59,7 +59,7 @@ describe('the options of bench:train', () => {
     expect(() => parseOptions(['--profile=p.json'])).toThrow(usageError('--profile'));
   });
 
-  it('are nothing where help was asked for', () => {
+  it('are null for --help', () => {
     expect(parseOptions(['--help', '--workers=0'])).toBeNull();
   });
 });

@@ -9,11 +9,11 @@ function process(program: string, processorMs: number, threadMs: number, workMs 
   }));
 }
 
-describe('what a run has used while it was watched', () => {
+describe('usageIn', () => {
   const processes = [process('coordinator', 10, 8), process('worker', 900, 60), process('worker', 800, 40)];
   const stepsMs = Array.from({ length: 40 }, (_, step) => 500 * step + 1);
 
-  it('is the coordinator’s by the second and the workers’ by the step', () => {
+  it('counts the coordinator per second and the workers per step', () => {
     const windows = [
       { beginMs: 0, endMs: 4_000 },
       { beginMs: 10_000, endMs: 14_000 },
@@ -25,7 +25,7 @@ describe('what a run has used while it was watched', () => {
     expect(all).toBeCloseTo(1.71 / 2);
   });
 
-  it('leaves out what a turn of the event loop did before', () => {
+  it('ignores event loop iterations from before a window', () => {
     const { works, delays } = usageIn(processes, stepsMs, [{ beginMs: 5_000, endMs: 8_000 }]);
     expect([works, delays]).toEqual([
       [6, 7, 8],
