@@ -13,7 +13,7 @@ const mayImport = {
   report: [],
   security: [],
   protocol: [],
-  recipe: [],
+  recipe: ['backbone', 'loss'],
   evaluation: [],
   prediction: [],
   checkpoint: [],
@@ -53,8 +53,9 @@ const mayImport = {
     'inference',
     'checkpoint',
   ],
-  // The coordinator starts on machines without TensorFlow: it takes ./network of training, and ./hardware of tensorflow.
+  // The coordinator starts on machines without TensorFlow: it takes ./network of training, ./hardware of tensorflow and ./tasks of worker.
   coordinator: [
+    'worker',
     'protocol',
     'recipe',
     'prediction',

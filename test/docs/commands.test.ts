@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parserOf } from '../../apps/coordinator/src/cli/command.ts';
+import { parseOptions, parserOf } from '../../apps/coordinator/src/cli/command.ts';
 import { COMMAND_NAMES, loadCommand } from '../../apps/coordinator/src/commands.ts';
 import {
   overriddenRecipe,
@@ -25,8 +25,9 @@ describe('the commands in the documentation', () => {
   });
 
   it.each(commands)('$page: circlet $line', async ({ args: [name = '', ...args] }) => {
-    const parser = parserOf(name, await loadCommand(name));
-    const flags = parser.parse(args, { from: 'user' }).opts<RecipeFlags & { recipe?: string }>();
+    const command = await loadCommand(name);
+    const parser = parserOf(name, command);
+    const flags = parseOptions<RecipeFlags & { recipe?: string }>(parser, command, args);
     expect(parser.name()).toBe(name);
 
     // The overrides must also fit a built-in recipe. commands.long.test.ts covers recipe files and plugins.

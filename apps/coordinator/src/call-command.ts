@@ -1,11 +1,28 @@
 import { UsageError } from '@circlet/common';
 import type { Caller } from './caller.ts';
-import { parserOf } from './cli/command.ts';
+import { parseOptions, parserOf } from './cli/command.ts';
 import { loadCommand } from './commands.ts';
-import { argumentsOf } from './processes/worker-program.ts';
 
 /**
- * Runs a command for a program, through the same parser and function as on the command line.
+ * Checks a program's options against a command's flags, and returns them with their defaults.
+ *
+ * @param args - Further flags, as they would be typed.
+ * @throws UsageError, WorkerUsageError
+ */
+export async function resolveOptions<Options>(
+  name: string,
+  given: object,
+  args: readonly string[] = [],
+): Promise<Options> {
+  const command = await loadCommand(name);
+  const parser = parserOf(name, command);
+  const options = parseOptions<Options>(parser, command, args, given);
+  if (parser.args.length === 0) return options;
+  throw new UsageError(`${name}: expected only flags in 'flags', got '${parser.args[0]}'. Pass it as an option.`);
+}
+
+/**
+ * Runs any command for a program.
  *
  * @param flags - The flags in camel case. An array repeats its flag.
  * @param args - Further arguments, as they would be typed.
@@ -13,11 +30,6 @@ import { argumentsOf } from './processes/worker-program.ts';
 export async function callCommand(name: string, flags: object, args: readonly string[], caller: Caller): Promise<void> {
   caller.signal.throwIfAborted();
   const command = await loadCommand(name);
-  const parser = parserOf(name, command).configureOutput({ writeErr: () => undefined });
-  try {
-    parser.parse([...argumentsOf(flags), ...args], { from: 'user' });
-  } catch (cause) {
-    throw new UsageError(`${name}: ${(cause as Error).message.replace(/^error: /, '')}`, { cause });
-  }
-  await command.run(parser.opts() as never, parser.args, caller);
+  const parser = parserOf(name, command);
+  await command.run(parseOptions<never>(parser, command, args, flags), parser.args, caller);
 }

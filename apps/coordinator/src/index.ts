@@ -1,2 +1,4 @@
-export { callCommand } from './call-command.ts';
+export { callCommand, resolveOptions } from './call-command.ts';
+export { compare, evaluate, runTask } from './operations/use-model.ts';
 export type { Report } from './output/report.ts';
+export type { TaskContext } from './processes/worker-program.ts';

@@ -1,7 +1,6 @@
 #!/usr/bin/env node
-import { CIRCLET_VERSION, EXIT } from '@circlet/common';
-import { CommanderError } from 'commander';
-import { parserOf } from './cli/command.ts';
+import { CIRCLET_VERSION, errorText, EXIT } from '@circlet/common';
+import { parseOptions, parserOf } from './cli/command.ts';
 import { loadCommand } from './commands.ts';
 import { exitCodeOf } from './errors.ts';
 
@@ -21,20 +20,13 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
     return EXIT.OK;
   }
   const command = await loadCommand(name);
-  const parser = parserOf(name, command).parse(args, { from: 'user' });
-  return command.run(parser.opts() as never, parser.args);
+  const parser = parserOf(name, command);
+  return command.run(parseOptions<never>(parser, command, args), parser.args);
 }
 
 try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
-  if (error instanceof CommanderError) {
-    // Commander has printed what is wrong.
-    process.exitCode = EXIT.USAGE;
-  } else {
-    const { code, message, stack } = error as Error & { code?: unknown };
-    const isKnown = typeof code === 'string' && code.startsWith('CIRCLET_');
-    process.stderr.write(`${isKnown ? message : (stack ?? message)}\n`);
-    process.exitCode = exitCodeOf(error);
-  }
+  process.stderr.write(`${errorText(error)}\n`);
+  process.exitCode = exitCodeOf(error);
 }

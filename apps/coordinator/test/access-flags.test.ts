@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { naming, usageError } from '../../../vitest.matchers.ts';
 import { accessOptions, accessWarning } from '../src/operations/access-flags.ts';
 
-const flags = { metricsHost: '127.0.0.1', tokenMinutes: '60' };
+const flags = { metricsHost: '127.0.0.1', tokenMinutes: 60 };
 const modeOf = (bind: string | null, security?: string): string =>
   accessOptions({ ...flags, ...(security === undefined ? {} : { security }) }, bind).mode;
 
@@ -28,11 +28,7 @@ describe('who may take part', () => {
     expect(accessWarning({ ...plain, mode: 'encrypted' }, 'tcp://10.0.0.1:7000')).toBe(null);
   });
 
-  it.each([
-    [{ security: 'tls' }, usageError('--security', 'tls', 'encrypted')],
-    [{ tokenMinutes: '0' }, usageError('--token-minutes', 0)],
-    [{ tokenMinutes: 'forever' }, usageError('--token-minutes', 'forever')],
-  ])('is refused as %o', (wrong, says) => {
+  it.each([[{ security: 'tls' }, usageError('--security', 'tls', 'encrypted')]])('is refused as %o', (wrong, says) => {
     expect(() => accessOptions({ ...flags, ...wrong }, null)).toThrow(says);
   });
 });

@@ -53,7 +53,7 @@ describe('what a launch has', () => {
   const unlimited = { cores: null, memoryBytes: null };
 
   it.each([
-    ['5', resume, ['0'], 5, naming('--workers')],
+    [5, resume, ['0'], 5, naming('--workers')],
     [undefined, resume, ['0'], 3, naming('runs/a')],
     [undefined, { ...resume, workers: null }, ['0', '2'], 2, naming('GPU')],
     [undefined, null, [], 2, naming('cores')],

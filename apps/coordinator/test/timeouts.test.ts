@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseTimeouts } from '../src/operations/timeout-flags.ts';
+import { parseTimeouts, timeoutSeconds } from '../src/operations/timeout-flags.ts';
 import type { Hang } from '../src/health/hang/find-hang.ts';
 import { hangWatch } from '../src/health/hang/hang-watch.ts';
 import { peerTimeoutMs, silenceTimeouts } from '../src/membership/timeouts.ts';
@@ -14,11 +14,11 @@ describe('parseTimeouts', () => {
       hangTimeoutMs: 5_000,
     });
     expect(parseTimeouts({}, environment)).toEqual({ heartbeatTimeoutMs: 20_000, hangTimeoutMs: 40_000 });
-    expect(parseTimeouts({ hangTimeout: '2.5' }, environment, stored)).toEqual({ ...stored, hangTimeoutMs: 2_500 });
+    expect(parseTimeouts({ hangTimeout: 2.5 }, environment, stored)).toEqual({ ...stored, hangTimeoutMs: 2_500 });
   });
 
   it.each(['0', '-3', '0.5', '30s', ' ', 'Infinity', '86401'])('refuses %j and names its source', (text) => {
-    expect(() => parseTimeouts({ heartbeatTimeout: text }, {})).toThrow('--heartbeat-timeout');
+    expect(() => timeoutSeconds('--heartbeat-timeout', text)).toThrow('--heartbeat-timeout');
     expect(() => parseTimeouts({}, { CIRCLET_HANG_TIMEOUT: text })).toThrow('CIRCLET_HANG_TIMEOUT');
   });
 });

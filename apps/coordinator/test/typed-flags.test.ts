@@ -2,15 +2,16 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Recipe } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
-import { parserOf } from '../src/cli/command.ts';
+import { failure, usageError } from '../../../vitest.matchers.ts';
+import { resolveOptions } from '../src/call-command.ts';
+import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/commands.ts';
 import { overriddenRecipe, type RecipeFlags, writtenRecipe } from '../src/settings/effective-recipe.ts';
 
 const launch = await loadCommand('launch');
 
 function recipeOf(...args: string[]): Recipe {
-  const flags = parserOf('launch', launch).parse(args, { from: 'user' }).opts<RecipeFlags>();
+  const flags = parseOptions<RecipeFlags>(parserOf('launch', launch), launch, args);
   return overriddenRecipe(writtenRecipe('emoji-quickstart', flags), flags, 'fp32');
 }
 
@@ -94,4 +95,38 @@ describe('advice works when it is followed', () => {
       expect(messageOf(...args, advice)).toMatch(/^accepted/);
     },
   );
+});
+
+describe('the options of a program', () => {
+  it('get the same types and defaults as flags', async () => {
+    const typed = { model: 'm', threads: 2, ks: [1, 5], flip: true, plugin: ['a.mjs', 'b.mjs'] };
+    const flags = ['--model=m', '--threads=2', '--ks=1,5', '--flip', '--plugin=a.mjs', '--plugin=b.mjs'];
+    const expected = { ...typed, workers: 1, device: 'auto' };
+    expect(await resolveOptions('evaluate', typed)).toEqual(expected);
+    expect(await resolveOptions('evaluate', {}, flags)).toEqual(expected);
+  });
+
+  it('yield to further flags, and may have the names of other trainers', async () => {
+    const options = await resolveOptions('launch', { learningRate: 0.1, workers: 2, set: ['a=1'] }, [
+      '--workers=3',
+      '--set=b=2',
+    ]);
+    expect(options).toMatchObject({ lr: 0.1, workers: 3, set: ['a=1', 'b=2'], minDwell: 10 });
+  });
+
+  it.each([
+    ['launch', { epoch: 3 }, usageError('epoch', '--epochs')],
+    ['launch', { workers: 0 }, usageError('--workers', 0)],
+    ['launch', { workers: null }, usageError('--workers', 'null')],
+    ['launch', { data: true }, usageError('data')],
+    ['launch', { quiet: 'yes' }, usageError('quiet', 'yes')],
+    ['launch', { tokenMinutes: 0 }, usageError('--token-minutes', 0)],
+    ['launch', { tokenMinutes: 'forever' }, usageError('--token-minutes', 'forever')],
+    ['evaluate', {}, usageError('--model')],
+    ['evaluate', { model: 'm', threads: 1.5 }, failure('CIRCLET_WORKER_USAGE', '--threads')],
+    ['evaluate', { model: 'm', ks: [] }, failure('CIRCLET_WORKER_USAGE', '--ks')],
+    ['embed', { model: 'm', images: 'i', output: 's3://b/o.npy' }, usageError('--output')],
+  ])('%s refuses %j', async (command, given, expected) => {
+    await expect(resolveOptions(command, given)).rejects.toEqual(expected);
+  });
 });

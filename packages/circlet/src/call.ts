@@ -1,3 +1,5 @@
+import type * as Core from '@circlet/coordinator';
+
 /** The options that every function of the library has. */
 export interface CallOptions {
   /** The device to compute on. The default, `auto`, is a GPU when one is visible. */
@@ -12,39 +14,57 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-type Listener = (event: string, fields: object) => void;
+/** How many images have been embedded. */
+export interface ImageProgress {
+  readonly numDone: number;
+  readonly numImages: number;
+  /** The number of corrupt images that were skipped. */
+  readonly numBroken: number;
+}
+
+/** Plugin files import this package in every process, so the coordinator's libraries are loaded only when a function needs them. */
+export const loadCore = (): Promise<typeof Core> => import('@circlet/coordinator');
+
+/** Checks a call's options against the flags of its command, and returns them with their defaults. */
+export async function optionsOf<Options>(
+  command: string,
+  { signal, plugins, flags, ...options }: CallOptions,
+): Promise<Options> {
+  signal?.throwIfAborted();
+  return (await loadCore()).resolveOptions(command, { ...options, plugin: plugins }, flags);
+}
 
 /**
- * Runs a command of `circlet` in this process, and returns the fields of its last event with the given name.
- *
- * An error in the listener must not unwind through the coordinator, so it stops the command and is thrown afterwards.
+ * Runs an operation with the user's signal and listener. An error in the listener must not unwind through the operation, so it stops
+ * the operation and is thrown afterwards.
  */
-export async function call<Result>(
-  command: string,
-  { signal, plugins, flags = [], ...options }: CallOptions & Readonly<Record<string, unknown>>,
-  resultEvent: string,
-  listener: Listener,
+export async function withListener<Args extends unknown[], Result>(
+  signal: AbortSignal | undefined,
+  listener: ((...args: Args) => void) | undefined,
+  operation: (signal: AbortSignal, listener: (...args: Args) => void) => Promise<Result>,
 ): Promise<Result> {
-  // Plugin files import this package in every process, and need none of the coordinator's libraries.
-  const { callCommand } = await import('@circlet/coordinator');
   const failure = new AbortController();
-  let result: object | undefined;
-  const emit: Listener = (event, fields) => {
-    if (event === resultEvent) result = fields;
+  const stop = AbortSignal.any(signal === undefined ? [failure.signal] : [signal, failure.signal]);
+  const result = await operation(stop, (...args) => {
     try {
-      if (!failure.signal.aborted) listener(event, fields);
+      if (!failure.signal.aborted) listener?.(...args);
     } catch (error) {
       failure.abort(error);
     }
-  };
-  const stop = AbortSignal.any(signal === undefined ? [failure.signal] : [signal, failure.signal]);
-  await callCommand(command, { ...options, plugin: plugins }, flags, {
-    signal: stop,
-    emit,
-    handlesSignals: signal === undefined,
   });
   failure.signal.throwIfAborted();
-  if (result === undefined)
-    throw signal?.reason ?? new DOMException(`${command} was stopped before it had a result.`, 'AbortError');
-  return result as Result;
+  return result;
+}
+
+/** Runs an operation on a model, and adds the lines that it printed to its result. */
+export function withNotes<Result>(
+  signal: AbortSignal | undefined,
+  listener: ((progress: ImageProgress) => void) | undefined,
+  operation: (context: Core.TaskContext) => Promise<Result>,
+): Promise<Result & { readonly notes: string[] }> {
+  const notes: string[] = [];
+  return withListener(signal, listener, async (signal, onProgress) => ({
+    ...(await operation({ signal, onProgress, onLine: (text) => notes.push(text) })),
+    notes,
+  }));
 }

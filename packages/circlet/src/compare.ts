@@ -1,5 +1,4 @@
-import { resolve } from 'node:path';
-import { call, type CallOptions } from './call.ts';
+import { type CallOptions, loadCore, optionsOf, withNotes } from './call.ts';
 
 /** The options of {@link compare}. */
 export interface CompareOptions extends CallOptions {
@@ -36,8 +35,8 @@ export interface CompareResult {
  * @example
  * const { same, similarity } = await compare({ model: 'runs/latest', images: ['a.jpg', 'b.jpg'] });
  */
-export function compare({ images, flags = [], ...options }: CompareOptions): Promise<CompareResult> {
-  // An absolute path cannot be mistaken for a flag.
-  const paths = images.map((image) => resolve(image));
-  return call('compare', { ...options, flags: [...paths, ...flags] }, 'result', () => undefined);
+export async function compare({ images, ...options }: CompareOptions): Promise<CompareResult> {
+  const core = await loadCore();
+  const resolved = await optionsOf<Parameters<typeof core.compare>[0]>('compare', options);
+  return withNotes(options.signal, undefined, (context) => core.compare({ ...resolved, images }, context));
 }

@@ -1,5 +1,5 @@
-import { call } from './call.ts';
-import type { ImageProgress, ModelOptions } from './model-options.ts';
+import { loadCore, optionsOf, withNotes } from './call.ts';
+import type { ModelOptions } from './model-options.ts';
 
 export interface EmbedOptions extends ModelOptions {
   /** The images to embed: a data set, a folder or one image. */
@@ -30,8 +30,9 @@ export interface EmbedResult {
  * @example
  * const { rows, dimension } = await embed({ model: 'runs/latest', images: 'photos', output: 'photos.npy' });
  */
-export function embed({ onProgress, ...options }: EmbedOptions): Promise<EmbedResult> {
-  return call('embed', options, 'result', (event, fields) => {
-    if (event === 'progress') onProgress?.(fields as ImageProgress);
-  });
+export async function embed({ onProgress, ...options }: EmbedOptions): Promise<EmbedResult> {
+  const core = await loadCore();
+  return withNotes(options.signal, onProgress, async (context) =>
+    core.runTask('embed', await optionsOf('embed', options), context),
+  );
 }

@@ -1,6 +1,6 @@
 import type { Threshold } from '@circlet/common/threshold';
-import { call } from './call.ts';
-import type { ImageProgress, ModelOptions } from './model-options.ts';
+import { loadCore, optionsOf, withNotes } from './call.ts';
+import type { ModelOptions } from './model-options.ts';
 
 export interface EvaluateOptions extends ModelOptions {
   /** The images to evaluate on. The default is the held-out classes of the training data. */
@@ -40,8 +40,9 @@ export interface EvaluateResult {
  * @example
  * const { recallAt1, mapAtR } = await evaluate({ model: 'runs/latest', data: 'test-photos' });
  */
-export function evaluate({ onProgress, ks, ...options }: EvaluateOptions): Promise<EvaluateResult> {
-  return call('evaluate', { ...options, ks: ks?.join(',') }, 'result', (event, fields) => {
-    if (event === 'progress') onProgress?.(fields as ImageProgress);
-  });
+export async function evaluate({ onProgress, ...options }: EvaluateOptions): Promise<EvaluateResult> {
+  const core = await loadCore();
+  return withNotes(options.signal, onProgress, async (context) =>
+    core.evaluate(await optionsOf('evaluate', options), context),
+  );
 }

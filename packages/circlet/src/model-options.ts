@@ -1,13 +1,5 @@
-import type { CallOptions } from './call.ts';
+import type { CallOptions, ImageProgress } from './call.ts';
 import type { LabelOptions } from './label-options.ts';
-
-/** How many images have been embedded. */
-export interface ImageProgress {
-  readonly numDone: number;
-  readonly numImages: number;
-  /** The number of corrupt images that were skipped. */
-  readonly numBroken: number;
-}
 
 /** The options that `evaluate` and `embed` share. */
 export interface ModelOptions extends CallOptions, LabelOptions {

@@ -1,8 +1,7 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { Report } from '@circlet/coordinator';
-import { call, type CallOptions } from './call.ts';
+import type { LaunchFlags } from '@circlet/coordinator/train';
+import { type CallOptions, optionsOf, withListener } from './call.ts';
 import type { LabelOptions } from './label-options.ts';
 
 /** A recipe as an object, with the keys of a recipe file. It is checked against the same schema. */
@@ -11,7 +10,7 @@ export type RecipeInput = Readonly<Record<string, unknown>>;
 export interface TrainOptions extends CallOptions, LabelOptions {
   /**
    * The name of a built-in recipe, a YAML file or an object. The default is `emoji-quickstart`, or the resumed run's. With `'auto'`,
-   * the recipe is chosen for `data` as `circlet train` does, which takes neither `resume`, `validateEvery` nor `plugins`.
+   * the recipe is chosen for `data` as `circlet train` does, which takes neither `resume` nor `validateEvery`.
    */
   readonly recipe?: string | RecipeInput;
   /** The training images, such as a folder with a subfolder for each class. */
@@ -82,33 +81,42 @@ export interface TrainResult extends Report {
  * const run = await train({ data: 'photos', epochs: 5, onProgress: ({ step, loss }) => console.log(step, loss) });
  * console.log(run.scores, run.model);
  */
-export async function train({ recipe, ...options }: TrainOptions = {}): Promise<TrainResult> {
-  if (typeof recipe !== 'object') return launch(recipe, options);
-  const folder = await mkdtemp(join(tmpdir(), 'circlet-recipe-'));
-  try {
-    const file = join(folder, 'recipe.yaml');
-    // A file's plugins are relative to the file, and an object's to the working directory.
-    const { plugins: listed } = recipe;
-    const plugins = Array.isArray(listed) ? listed.map((path: string) => resolve(path)) : listed;
-    await writeFile(file, JSON.stringify({ name: 'custom', ...recipe, plugins }));
-    return await launch(file, options);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
-}
-
-function launch(
-  recipe: string | undefined,
-  { set = {}, onProgress, onEvent, ...options }: Omit<TrainOptions, 'recipe'>,
-): Promise<TrainResult> {
+export async function train({
+  recipe,
+  set = {},
+  onProgress,
+  onEvent,
+  ...rest
+}: TrainOptions = {}): Promise<TrainResult> {
+  const core = await import('@circlet/coordinator/train');
   const overrides = Object.entries(set).flatMap(([key, value]) =>
     value === undefined ? [] : `${key}=${JSON.stringify(value)}`,
   );
-  const isAuto = recipe === 'auto';
-  const flags = { ...options, recipe: isAuto ? undefined : recipe, set: overrides };
-  return call(isAuto ? 'train' : 'launch', flags, 'report', (event, fields) => {
+  const options = { ...rest, set: overrides };
+  const listener = (event: string, fields: object): void => {
     if (event === 'step') onProgress?.(fields as TrainProgress);
     if (onEvent !== undefined) onEvent({ ...fields, event });
     else if (event === 'warning') process.emitWarning((fields as { text: string }).text, 'CircletWarning');
+  };
+  let report: TrainResult | undefined;
+  await withListener(options.signal, listener, async (signal, listen) => {
+    const emit = (event: string, fields: object): void => {
+      if (event === 'report') report = fields as TrainResult;
+      listen(event, fields);
+    };
+    const caller = { signal, emit, handlesSignals: options.signal === undefined };
+    if (recipe === 'auto') return core.train(await optionsOf('train', options), caller);
+    const named = { ...options, recipe: typeof recipe === 'object' ? undefined : recipe };
+    const resolved = await optionsOf<LaunchFlags>('launch', named);
+    return core.launch(typeof recipe === 'object' ? withRecipe(resolved, recipe) : resolved, 'launch', caller);
   });
+  if (report !== undefined) return report;
+  throw options.signal?.reason ?? new DOMException('The run was stopped before it had a result.', 'AbortError');
+}
+
+/** The plugins that a recipe object lists are relative to the working directory. The schema reports a malformed list. */
+function withRecipe(options: LaunchFlags, recipe: RecipeInput): LaunchFlags {
+  const listed = Array.isArray(recipe['plugins']) ? (recipe['plugins'] as string[]) : [];
+  const plugin = [...new Set([...listed, ...(options.plugin ?? [])].map((path) => resolve(path)))];
+  return { ...options, plugin, recipeText: JSON.stringify({ name: 'custom', ...recipe }) };
 }

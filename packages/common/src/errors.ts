@@ -57,3 +57,9 @@ export function isStorageOutage(error: unknown): boolean {
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** Returns what a program prints for an error that ends it: the code and message of Circlet's own errors, and the stack of others. */
+export function errorText(error: unknown): string {
+  const { code, message, stack } = error as { code?: unknown; message: string; stack?: string };
+  return typeof code === 'string' && code.startsWith('CIRCLET_') ? `error ${code}: ${message}` : (stack ?? message);
+}

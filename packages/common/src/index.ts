@@ -11,6 +11,7 @@ export {
 export { decodeText, decodeUtf8OrWindows } from './decode-text.ts';
 export {
   CircletError,
+  errorText,
   EXIT,
   isStorageOutage,
   messageOf,
@@ -19,6 +20,7 @@ export {
   WorkerUsageError,
 } from './errors.ts';
 export { duration, escapeHtml, formatBytes, formatCount } from './format.ts';
+export { type Flag, flagSyntax, integerParser, optionKey, section, typedOptions } from './flags.ts';
 export { expandHome, expandHomeInArgument } from './home-path.ts';
 export { isAlive, POOL_THREADS, programPath, STOP_SIGNALS, WORKER_PIPES } from './programs.ts';
 export { readable } from './readable.ts';

@@ -1,10 +1,9 @@
-import { WorkerUsageError } from '@circlet/common';
+import { integerParser, WorkerUsageError } from '@circlet/common';
 
-/** @throws WorkerUsageError unless the text is a whole number of at least `min` */
-export function whole(flag: string, text: string, min: number): number {
-  const value = Number(text);
-  if (text.trim() === '' || !Number.isInteger(value) || value < min) {
-    throw new WorkerUsageError(`${flag}: expected an integer of at least ${min}, got '${text}'`);
-  }
-  return value;
+/** Returns an option as an integer, which may be given as text. @throws WorkerUsageError unless it lies in the range */
+export const whole: ReturnType<typeof integerParser> = integerParser(WorkerUsageError);
+
+/** Works like {@link whole} on an option that may be absent. */
+export function optionalInteger(flag: string, value: number | string | undefined, min: number): number | undefined {
+  return value === undefined ? undefined : whole(flag, value, min);
 }

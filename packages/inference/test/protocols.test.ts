@@ -11,7 +11,6 @@ import { writeCurve } from '../src/evaluate/curve-file.ts';
 import { itemsOfPart, measuredItems, queriesAndGallery } from '../src/evaluate/measured-items.ts';
 import { kList, reRankingOf } from '../src/evaluate/protocol-flags.ts';
 import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';
-import { scoreLines } from '../src/evaluate/score-lines.ts';
 import { NO_OPTIONS } from './support/protocol-options.ts';
 import { testRuntime } from './support/runtime.ts';
 
@@ -142,15 +141,5 @@ describe('what is written', () => {
     expect(readFileSync(path, 'utf8')).toBe('threshold,falseAccept,trueAccept,falseReject\n2,0,1,0\n1,1,1,0\n');
     rmSync(folder, { recursive: true });
     expect(() => writeCurve(path, undefined)).toThrow(workerUsageError('--curve', path));
-  });
-
-  it('shares by K, once each, and identification by size', () => {
-    const lines = scoreLines({
-      recallAt1: 0.5,
-      recallAt: { 1: 0.5, 10: 0.75 },
-      rates: { 100: { 1: 0.9 } },
-      conventions: {},
-    }).map((line) => line.trim().replace(/\s+/g, ' '));
-    expect(lines).toEqual(['recallAt1 0.5000', 'recall@10 0.7500', 'rank in 100@1 0.9000']);
   });
 });

@@ -71,10 +71,8 @@ describe('circlet evaluate --pairs', () => {
     expect(scores.foldAccuracies).toHaveLength(6);
     const mean = scores.foldAccuracies.reduce((sum, accuracy) => sum + accuracy / 6, 0);
     expect(scores.accuracy).toBeCloseTo(mean, 12);
-    // Whole numbers stand as they are.
     const { accuracy, accuracyDeviation } = scores;
-    const deviation = accuracyDeviation === 0 ? '0' : accuracyDeviation.toFixed(4);
-    expect(printed).toMatch(new RegExp(`${accuracy.toFixed(4)} ± ${deviation}\n`));
+    expect(printed).toMatch(new RegExp(`${accuracy.toFixed(4)} ± ${accuracyDeviation.toFixed(4)}\n`));
   });
 
   it('takes images as LFW names them, and embeds no others', async () => {

@@ -1,4 +1,5 @@
-import type { Command, Flag } from '../../../apps/coordinator/src/cli/command.ts';
+import type { Flag } from '@circlet/common';
+import type { Command } from '../../../apps/coordinator/src/cli/command.ts';
 import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/commands.ts';
 import { code, groupBy, page, prose, table } from './markdown.ts';
 

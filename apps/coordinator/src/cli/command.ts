@@ -1,23 +1,8 @@
-import { UsageError } from '@circlet/common';
+import { type Flag, flagSyntax, messageOf, optionKey, typedOptions, UsageError } from '@circlet/common';
+import { nearest } from '@circlet/recipe/nearest';
 import { Command as Parser, Option } from 'commander';
 import type { Caller } from '../caller.ts';
-import { normalizeArguments } from './flag-spellings.ts';
-
-/** One flag of a command. The parser, the help and the library's options are all made from it. */
-export interface Flag {
-  readonly name: string;
-  /** The placeholder after the equals sign. A flag without one is a switch. */
-  readonly value?: string;
-  /** The flag may also be given without its value. */
-  readonly isValueOptional?: true;
-  readonly help: string;
-  /** The heading under which the help lists the flag. */
-  readonly section?: string;
-  /** The value of an absent flag. A default that depends on other things is described in `help` instead. */
-  readonly default?: string;
-  readonly isRepeatable?: true;
-  readonly isRequired?: true;
-}
+import { flagName, normalizeArguments } from './flag-spellings.ts';
 
 /**
  * A command of `circlet`. Each file in `commands/` exports one as `command`, and the file's name is the name of the command and of its
@@ -34,13 +19,8 @@ export interface Command<Flags = never> {
   readonly flags: readonly Flag[];
   /** Command lines without the program's name. A line that begins with `#` is a comment. */
   readonly examples: readonly string[];
-  /** Runs the command with its flags in camel case, and returns the exit code. */
+  /** Runs the command with its parsed flags, and returns the exit code. */
   run(flags: Flags, args: readonly string[], caller?: Caller): Promise<number>;
-}
-
-/** Puts flags under a heading of the help. */
-export function section(title: string, flags: readonly Flag[]): Flag[] {
-  return flags.map((flag) => ({ ...flag, section: title }));
 }
 
 /** Returns the parser of a command's arguments. It throws where commander would exit. */
@@ -49,28 +29,68 @@ export function parserOf(name: string, command: Command): Parser {
   const parser = new Parser('circlet')
     .command(name)
     .exitOverride()
+    .configureOutput({ writeErr: () => undefined })
     .usage([...positional.map((one) => one.toUpperCase()), '[flags]'].join(' '));
   const parseOptions = parser.parseOptions.bind(parser);
   const names = command.flags.map((flag) => flag.name);
   parser.parseOptions = (args) => parseOptions(normalizeArguments(args, names));
   positional.forEach((one) => parser.argument(one));
   for (const flag of command.flags) {
-    const value = flag.isValueOptional === true ? ` [${flag.value}]` : ` <${flag.value}>`;
-    const option = new Option(`--${flag.name}${flag.value === undefined ? '' : value}`, flag.help);
+    const option = new Option(flagSyntax(flag), flag.help);
     option.makeOptionMandatory(flag.isRequired ?? false).helpGroup(`${flag.section ?? 'Flags'}:`);
     if (flag.isRepeatable === true) {
       option.argParser((value: string, before: readonly string[] = []) => [...before, value]);
     }
-    if (flag.name === 'out' || flag.name === 'output') option.argParser((path: string) => localOutput(flag.name, path));
     parser.addOption(option.default(flag.default));
   }
   return parser;
 }
 
-/** Without this check an s3:// URL would become a local folder named `s3:`. @throws UsageError */
-function localOutput(flag: string, path: string): string {
-  if (!path.startsWith('s3://')) return path;
-  throw new UsageError(
-    `--${flag}: expected a local path, got ${path}; write it locally, then upload it with aws s3 cp or sync`,
-  );
+/**
+ * Returns the typed options of a command, and leaves its positional arguments in `parser.args`.
+ *
+ * @param given - The options of a program, in camel case. The flags in `args` override them.
+ * @throws UsageError, WorkerUsageError
+ */
+export function parseOptions<Options>(
+  parser: Parser,
+  { flags }: Command,
+  args: readonly string[],
+  given: object = {},
+): Options {
+  for (const [key, value] of Object.entries(given) as [string, unknown][]) {
+    if (value === undefined || value === false) continue;
+    const name = flagName(
+      key,
+      flags.map((flag) => flag.name),
+    );
+    const flag = flags.find((candidate) => candidate.name === name);
+    if (flag === undefined) {
+      const meant = flags.find((candidate) => optionKey(candidate) === nearest(key, flags.map(optionKey)));
+      const hint = meant === undefined ? '' : ` Did you mean '${optionKey(meant)}' (--${meant.name})?`;
+      throw new UsageError(`${parser.name()}: unknown option '${key}'.${hint}`);
+    }
+    const isSwitch = flag.value === undefined;
+    if (isSwitch !== (value === true) && flag.isValueOptional !== true) {
+      const expected = isSwitch ? 'true or false' : `a value (${flag.value})`;
+      throw new UsageError(`${parser.name()}: option '${key}' expects ${expected}, got ${JSON.stringify(value)}`);
+    }
+    // A null must not pass for an absent option.
+    parser.setOptionValue(optionKey(flag), flag.isRepeatable === true ? [value].flat() : (value ?? 'null'));
+  }
+  try {
+    parser.parse(args, { from: 'user' });
+  } catch (cause) {
+    throw new UsageError(`${parser.name()}: ${messageOf(cause).replace(/^error: /, '')}`, { cause });
+  }
+  const values = parser.opts<Record<string, unknown>>();
+  for (const key of ['out', 'output']) {
+    const path = String(values[key]);
+    // An s3:// URL would become a local folder named `s3:`.
+    if (!path.startsWith('s3://')) continue;
+    throw new UsageError(
+      `--${key}: expected a local path, got ${path}; write it locally, then upload it with aws s3 cp or sync`,
+    );
+  }
+  return typedOptions(flags, values);
 }

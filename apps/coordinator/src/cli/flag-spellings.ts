@@ -28,9 +28,13 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
  * @param flags - The names of the command's flags.
  */
 export function normalizeArguments(args: readonly string[], flags: readonly string[]): string[] {
-  const ownName = (typed: string): string => {
-    const name = typed.replace(/(?<=[a-z])(?=[A-Z])|_/g, '-').toLowerCase();
-    return flags.find((flag) => flag === name) ?? flags.find((flag) => OTHER_NAMES[flag]?.includes(name)) ?? typed;
-  };
-  return args.map((argument) => expandHomeInArgument(argument.replace(/(?<=^--)[\w-]+(?==|$)/, ownName)));
+  return args.map((argument) =>
+    expandHomeInArgument(argument.replace(/(?<=^--)[\w-]+(?==|$)/, (typed) => flagName(typed, flags))),
+  );
+}
+
+/** Returns the flag that a name in any spelling means, or the name itself if there is none. */
+export function flagName(typed: string, flags: readonly string[]): string {
+  const name = typed.replace(/(?<=[a-z])(?=[A-Z])|_/g, '-').toLowerCase();
+  return flags.find((flag) => flag === name) ?? flags.find((flag) => OTHER_NAMES[flag]?.includes(name)) ?? typed;
 }

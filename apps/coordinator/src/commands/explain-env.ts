@@ -11,10 +11,10 @@ import type { TaskFlags } from '../launchers/task.ts';
 import { resumePoint } from '../settings/resume-point.ts';
 import { command as launchCommand } from './launch.ts';
 
-/** Flags of `explain-env`, as text: those of `launch` that change what is explained. */
+/** Flags of `explain-env`: those of `launch` that change what is explained. */
 export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'threads' | 'set'>, TaskFlags {
   readonly recipe?: string;
-  readonly workers?: string;
+  readonly workers?: number;
   readonly device?: string;
   readonly resume?: string;
   readonly runs: string;

@@ -9,7 +9,7 @@ import { formatRecipe, isBuiltIn, mustBeDefined } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
 import { preprocessingMetadata } from '../cli/model-metadata.ts';
 import { MODEL, PLUGIN } from '../cli/shared-flags.ts';
-import { storedModel } from '../cli/stored-model.ts';
+import { storedModel } from '../settings/stored-model.ts';
 import { namesOf } from '../cli/weight-names.ts';
 import { localModel } from '../storage/download-run.ts';
 

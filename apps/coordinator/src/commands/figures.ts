@@ -8,9 +8,10 @@ import type { Command } from '../cli/command.ts';
 import { DEFAULT_RECIPE } from '../operations/coordinate.ts';
 import { autoPrecision, numWorkersOf } from '../settings/defaults.ts';
 import { effectiveRecipe, readRecipe, type RecipeFlags, shardsFor } from '../settings/effective-recipe.ts';
-import { deviceChoice } from '../settings/parse-values.ts';
+import { deviceChoice, MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, SET, THREADS } from '../cli/shared-flags.ts';
-import { runInWorker } from '../processes/worker-program.ts';
+import { taskCommand } from '../cli/task-command.ts';
+import { runTask } from '../operations/use-model.ts';
 import { figureFacts } from '../figures/figure-data.ts';
 import { GRADIENTS_FILE, readGradients } from '../figures/gradients-file.ts';
 import { type FigurePlan, type Level, planFigures } from '../figures/plan.ts';
@@ -94,11 +95,9 @@ export async function figures(flags: FigureFlags): Promise<number> {
   const { out, plan } = asked;
   makeFolder(out);
   const gradients = join(out, GRADIENTS_FILE);
-  const threads = flags.threads === undefined ? {} : { threads: flags.threads };
-  const code = await runInWorker(
-    'gradient-maps',
-    { out: gradients, device: flags.device, ...threads },
-    'differentiates losses',
+  const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1);
+  const code = await taskCommand((context) =>
+    runTask('gradient-maps', { out: gradients, device: flags.device, threads }, context),
   );
   if (code !== EXIT.OK) return code;
   using progress = figureProgress(process.stdout, plan.runs);
@@ -124,7 +123,8 @@ async function ask(flags: FigureFlags): Promise<Asked> {
   const margins = numbers('--margins', flags.margins, (value) => Math.abs(value) < 1, 'between -1 and 1');
   const device = deviceChoice(flags.device);
   const { gpus } = await chooseGpus(device, process.env);
-  const { value: numWorkers } = numWorkersOf(flags.workers, null, gpus);
+  const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MOST_WORKERS);
+  const { value: numWorkers } = numWorkersOf(workers, null, gpus);
   const { value: auto } = autoPrecision(null, gpus.slice(0, numWorkers));
   const asked = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
   // Runs that are compared have batch statistics of as many images, with how many workers each was trained.

@@ -1,19 +1,31 @@
-import { commandLine, styleFor, UsageError } from '@circlet/common';
+import { section } from '@circlet/common';
 import { presetNames } from '@circlet/recipe';
-import type { Caller } from '../caller.ts';
-import { type Command, section } from '../cli/command.ts';
-import { coordinate, type LaunchFlags } from '../operations/coordinate.ts';
-import { DEVICE, LABEL_FLAGS, OUTPUT_FLAGS, PLUGIN, SET, THREADS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
-import { type ScheduledJob } from '../job/job-options.ts';
-import { runTask } from '../launchers/run-task.ts';
-import { launchOverSsh } from '../launchers/ssh.ts';
-import { idleNodesWarning, resolveTask } from '../launchers/task.ts';
-import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
-import type { Reporter } from '../output/reporter.ts';
-import { textReporter } from '../output/text-reporter.ts';
+import type { Command } from '../cli/command.ts';
+import {
+  DEVICE,
+  integer,
+  LABEL_FLAGS,
+  OUTPUT_FLAGS,
+  PLUGIN,
+  SET,
+  THREADS,
+  TIMEOUT_FLAGS,
+} from '../cli/shared-flags.ts';
+import { LAUNCH_DEFAULTS, type LaunchFlags } from '../operations/coordinate.ts';
+import { launch } from '../operations/launch.ts';
+import { MOST_WORKERS } from '../settings/parse-values.ts';
 
 /** The heading of the flags that `serve` lacks. */
 export const MULTI_NODE = 'Multi-node (docs/multi-node.md)';
+
+/** Workers that waited longer than a week would hold their memory and devices as if for ever. */
+const MAX_WAIT_SECONDS = 7 * 24 * 3600;
+/** A join token must expire, at the latest after a year. */
+const MAX_TOKEN_MINUTES = 366 * 24 * 60;
+
+/** The recipe's schema parses and checks a value that overrides one of its keys. */
+const recipeValue = (_flag: string, value: unknown): number | string =>
+  typeof value === 'number' ? value : String(value);
 
 export const command: Command<LaunchFlags> = {
   group: 'Train',
@@ -38,12 +50,17 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         value: 'PATH',
         help: 'Pretrained weights: a PyTorch, safetensors or ONNX file, a run’s folder, or hf://OWNER/NAME',
       },
-      { name: 'lr', value: 'RATE', help: 'Peak learning rate' },
-      { name: 'batch-size', value: 'N', help: 'Global batch size over all workers; a P×K sampler keeps its K' },
+      { name: 'lr', value: 'RATE', help: 'Peak learning rate', parse: recipeValue },
+      {
+        name: 'batch-size',
+        value: 'N',
+        help: 'Global batch size over all workers; a P×K sampler keeps its K',
+        parse: integer(1),
+      },
       { name: 'optimizer', value: 'NAME', help: 'Optimizer: sgd, adam or adamw' },
-      { name: 'weight-decay', value: 'RATE', help: 'Weight decay of the optimizer' },
+      { name: 'weight-decay', value: 'RATE', help: 'Weight decay of the optimizer', parse: recipeValue },
       { name: 'image-size', value: 'N|HxW', help: 'Size in pixels to which images are resized' },
-      { name: 'embedding-dim', value: 'N', help: 'Number of dimensions of an embedding' },
+      { name: 'embedding-dim', value: 'N', help: 'Number of dimensions of an embedding', parse: recipeValue },
       {
         name: 'precision',
         value: 'TYPE',
@@ -53,14 +70,26 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         name: 'epochs',
         value: 'N',
         help: 'Number of epochs, which also sets the length of the learning-rate schedule',
+        parse: recipeValue,
       },
-      { name: 'steps', value: 'N', help: 'Stop after this many steps, without shortening the schedule' },
+      {
+        name: 'steps',
+        value: 'N',
+        help: 'Stop after this many steps, without shortening the schedule',
+        parse: recipeValue,
+      },
       {
         name: 'validate-every',
         value: 'N',
         help: 'Evaluate on the held-out classes every N steps, as well as at the end',
+        parse: recipeValue,
       },
-      { name: 'seed', value: 'N', help: 'Seed of the initial weights, the shuffling and the augmentation' },
+      {
+        name: 'seed',
+        value: 'N',
+        help: 'Seed of the initial weights, the shuffling and the augmentation',
+        parse: recipeValue,
+      },
       SET,
       PLUGIN,
       { name: 'check', help: 'Check the flags and print the resulting recipe, without training' },
@@ -71,13 +100,15 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         name: 'workers',
         value: 'N',
         help: 'Number of worker processes on all nodes; default: one for each GPU, 2 on a CPU, or the resumed run’s',
+        parse: integer(1, MOST_WORKERS),
       },
-      THREADS,
+      { ...THREADS, parse: recipeValue },
       DEVICE,
       {
         name: 'decoders',
         value: 'N',
         help: 'Image-decoding processes for each worker; default: 1 on the CPU, up to 8 on a GPU',
+        parse: recipeValue,
       },
     ]),
     ...section(MULTI_NODE, [
@@ -90,49 +121,62 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         name: 'nodes',
         value: 'N',
         help: 'Number of tasks that run this command; default: the launcher’s, or WORLD_SIZE',
+        parse: integer(1, MOST_WORKERS),
       },
-      { name: 'node-rank', value: 'N', help: 'Index of this task, from 0; default: the launcher’s' },
+      { name: 'node-rank', value: 'N', help: 'Index of this task, from 0; default: the launcher’s', parse: integer(0) },
       {
         name: 'rendezvous',
         value: 'HOST[:PORT]',
         help: 'Address of task 0, where the tasks meet; default: MASTER_ADDR, or the launcher’s first node',
       },
-      { name: 'rendezvous-timeout', value: 'SECONDS', help: 'Time to wait for all tasks to start', default: '600' },
+      {
+        name: 'rendezvous-timeout',
+        value: 'SECONDS',
+        help: 'Time to wait for all tasks to start',
+        default: String(LAUNCH_DEFAULTS.rendezvousTimeout),
+        parse: integer(1, 86_400),
+      },
     ]),
     ...section('Elastic training', [
       {
         name: 'min-workers',
         value: 'N',
         help: 'Fewest workers that training continues with; default: 1',
+        parse: integer(1),
       },
       {
         name: 'max-workers',
         value: 'N',
         help: 'Most workers that train, while others wait as spares; default: one for each micro-batch',
+        parse: integer(1),
       },
       {
         name: 'min-dwell',
         value: 'SECONDS',
         help: 'Minimum training time before the run resizes to admit new workers',
-        default: '10',
+        default: String(LAUNCH_DEFAULTS.minDwell),
+        parse: integer(0),
       },
       {
         name: 'worker-wait',
         value: 'SECONDS',
         help: 'Time to wait for replacements before a sharded head is re-sharded, or a run with too few workers ends',
-        default: '60',
+        default: String(LAUNCH_DEFAULTS.workerWait),
+        parse: integer(0),
       },
       {
         name: 'coordinator-wait',
         value: 'SECONDS',
         help: 'Time that workers keep training without a coordinator, waiting for take-over',
-        default: '60',
+        default: String(LAUNCH_DEFAULTS.coordinatorWait),
+        parse: integer(0, MAX_WAIT_SECONDS),
       },
       {
         name: 'max-failures',
         value: 'N',
         help: 'Failures in ten minutes that quarantine a host or slot for five; 0 always restarts it after 2 s',
-        default: '3',
+        default: String(LAUNCH_DEFAULTS.maxFailures),
+        parse: integer(0),
       },
       ...TIMEOUT_FLAGS,
     ]),
@@ -146,7 +190,8 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         name: 'token-minutes',
         value: 'N',
         help: 'Lifetime of a join token; newer tokens replace it while the run lasts',
-        default: '60',
+        default: String(LAUNCH_DEFAULTS.tokenMinutes),
+        parse: integer(1, MAX_TOKEN_MINUTES),
       },
     ]),
     ...section('Runs', [
@@ -170,7 +215,13 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         help: 'Write a timeline of all workers for ui.perfetto.dev; default: trace.json in the run’s folder',
         isValueOptional: true,
       },
-      { name: 'trace-steps', value: 'N', help: 'Number of final steps that the timeline covers', default: '200' },
+      {
+        name: 'trace-steps',
+        value: 'N',
+        help: 'Number of final steps that the timeline covers',
+        default: String(LAUNCH_DEFAULTS.traceSteps),
+        parse: integer(1),
+      },
       { name: 'tensorflow-log', help: 'Show TensorFlow’s own log' },
     ]),
   ],
@@ -183,31 +234,3 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
   ],
   run: (flags, _args, caller) => launch(flags, 'launch', caller),
 };
-
-/** Trains on this host, or as one task of a multi-node job. With `serve` it waits for workers instead. Returns the exit code. */
-export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
-  using reporter = caller === undefined ? reporterOf(flags) : eventReporter(caller.emit, Date.now);
-  const run = (scheduled?: ScheduledJob): Promise<number> => coordinate(flags, command, reporter, caller, scheduled);
-  if (command === 'serve' || flags.check === true) return await run();
-  if (flags.hosts !== undefined && caller !== undefined) {
-    throw new UsageError(
-      `The library cannot start a run over ssh, because no events or report would come back. Run ${commandLine('launch')} --hosts=${flags.hosts} instead, or start this script on every node with a launcher.`,
-    );
-  }
-  if (flags.hosts !== undefined) return await launchOverSsh({ ...flags, hosts: flags.hosts });
-  const task = resolveTask(process.env, flags);
-  const warning = idleNodesWarning(process.env, task);
-  if (warning !== null) reporter.warn(warning);
-  return await (task === null ? run() : runTask(task, flags, reporter, run, caller));
-}
-
-export function reporterOf({ logFormat, quiet = false }: Pick<LaunchFlags, 'logFormat' | 'quiet'>): Reporter {
-  if (logFormat !== 'text' && logFormat !== 'json') {
-    throw new UsageError(`--log-format: expected text or json, got '${logFormat}'`);
-  }
-  if (logFormat === 'json') return jsonReporter(Date.now);
-  // mpirun gives its tasks a terminal but stops reading it while it ends a job, so a live progress line would block the last checkpoint.
-  const isUnderMpirun = process.env['OMPI_COMM_WORLD_RANK'] !== undefined;
-  const stream = isUnderMpirun ? { isTTY: false, write: (text: string) => process.stdout.write(text) } : process.stdout;
-  return textReporter({ stream, style: styleFor(stream, process.env), quiet, nowMs: Date.now });
-}

@@ -4,7 +4,8 @@ import { MAX_COMPARED_RUNS } from '@circlet/report';
 import type { Command } from '../cli/command.ts';
 import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, PLUGIN, SKIP_EMBEDDINGS, THREADS } from '../cli/shared-flags.ts';
-import { runInWorker } from '../processes/worker-program.ts';
+import { taskCommand } from '../cli/task-command.ts';
+import { runTask } from '../operations/use-model.ts';
 import { readRun } from '../report/read-run.ts';
 import { lacksSummary, SUMMARY_FILE } from '../report/summary-file.ts';
 import { writeReport } from '../report/write-report.ts';
@@ -95,14 +96,8 @@ async function summarise(
 ): Promise<number> {
   for (const folder of folders) {
     if (!lacksSummary(folder)) continue;
-    const flags = {
-      model: folder,
-      device,
-      plugin,
-      out: join(folder, SUMMARY_FILE),
-      ...(threads === undefined ? {} : { threads: String(threads) }),
-    };
-    const code = await runInWorker('summarise', flags, 'summarises');
+    const options = { model: folder, device, plugin, out: join(folder, SUMMARY_FILE), threads };
+    const code = await taskCommand((context) => runTask('summarise', options, context));
     if (code === EXIT.INTERRUPTED) return code;
     if (code !== EXIT.OK) process.stderr.write(`The report of ${folder} has no embedding plots.\n`);
   }

@@ -1,6 +1,7 @@
 import type { Command } from '../cli/command.ts';
 import type { LaunchFlags } from '../operations/coordinate.ts';
-import { command as launchCommand, launch, MULTI_NODE } from './launch.ts';
+import { launch } from '../operations/launch.ts';
+import { command as launchCommand, MULTI_NODE } from './launch.ts';
 
 export const command: Command<LaunchFlags> = {
   group: 'Train',

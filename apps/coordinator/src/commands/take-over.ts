@@ -4,20 +4,20 @@ import { mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { pageAccess, type PageFlags, pageWarning } from '@circlet/security';
 import type { Command } from '../cli/command.ts';
-import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
+import { deviceChoice } from '../settings/parse-values.ts';
 import { DEVICE, OUTPUT_FLAGS, PLUGIN, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../operations/timeout-flags.ts';
 import { type Predecessor, readPredecessor } from '../failover/predecessor.ts';
 import type { JobOptions } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
 import { DEFAULT_MAX_FAILURES } from '../membership/quarantine.ts';
-import { reporterOf } from './launch.ts';
+import { reporterOf } from '../operations/launch.ts';
 
-/** Flags of `take-over`, as text. What was asked for when the run began is in its state. */
+/** The options of `take-over`. The run's own settings come from its stored state. */
 export interface TakeOverFlags extends PageFlags, TimeoutFlags {
   readonly plugin?: readonly string[];
   readonly device?: string;
-  readonly metricsPort: string;
+  readonly metricsPort: number;
   readonly logFormat: string;
   readonly quiet?: boolean;
   readonly skipEmbeddings?: boolean;
@@ -115,7 +115,7 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
     bind: job.address,
     local: job.local,
     access: job.access,
-    metrics: pageAccess(flags, wholeNumber('--metrics-port', flags.metricsPort, 0, 65_535)),
+    metrics: pageAccess(flags, flags.metricsPort),
     // What workers did so far is on another coordinator's clock.
     trace: null,
     skipEmbeddings: flags.skipEmbeddings === true,

@@ -1,10 +1,11 @@
 import { join } from 'node:path';
 import { duration } from '@circlet/common';
-import type { JobOptions } from './job-options.ts';
+import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { Report } from '../output/report.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { lacksSummary } from '../report/summary-file.ts';
-import { summariseRun } from '../report/summary-process.ts';
+import { lacksSummary, SUMMARY_FILE } from '../report/summary-file.ts';
+import { runInWorker } from '../processes/worker-program.ts';
+import type { JobOptions } from './job-options.ts';
 
 /** A run that trains fewer images is a trial, and the report's plots would take longer than its training. */
 const MIN_IMAGES_FOR_PLOTS = 1_000;
@@ -63,13 +64,14 @@ async function summarise(
   const limitSeconds = Math.min(Math.max(MIN_TIMEOUT_SECONDS, Math.ceil(trainSeconds)), MAX_TIMEOUT_SECONDS);
   const limit = AbortSignal.timeout(1000 * limitSeconds);
   try {
-    await summariseRun(folder, {
-      threads: local.threads * (local.numOwn ?? numWorkers),
-      plugins,
-      gpu: local.gpus[0] ?? '',
-      signal: AbortSignal.any([stop, limit]),
-      onLine: (text) => reporter.note(text),
-    });
+    const threads = local.threads * (local.numOwn ?? numWorkers);
+    await runInWorker(
+      'summarise',
+      { model: folder, out: join(folder, SUMMARY_FILE), threads, plugin: plugins },
+      { signal: AbortSignal.any([stop, limit]), onLine: (text) => reporter.note(text) },
+      // A detached process does not get the terminal's Ctrl-C, which is for the coordinator alone.
+      { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, detached: true },
+    );
   } catch (error) {
     const without = 'the report has no embedding plots (circlet report adds them)';
     if (stop.aborted) return reporter.note(`${String(stop.reason)}: ${without}`);

@@ -6,7 +6,7 @@ import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
 import type { Caller } from '../caller.ts';
 import { allocatedCores } from '../settings/defaults.ts';
-import { deviceChoice, MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
+import { deviceChoice } from '../settings/parse-values.ts';
 import { namedPlugins } from '../settings/recipe-plugins.ts';
 import { exitCodeOf } from '../errors.ts';
 import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
@@ -26,12 +26,12 @@ export interface RunTaskFlags {
   readonly recipe?: string;
   readonly plugin?: readonly string[];
   readonly device?: string;
-  readonly workers?: string;
+  readonly workers?: number;
   readonly security?: string;
   readonly runs: string;
   readonly runDir?: string;
   readonly resume?: string;
-  readonly rendezvousTimeout: string;
+  readonly rendezvousTimeout: number;
 }
 
 /** Runs the coordinator in this process, and returns its exit code. */
@@ -58,7 +58,7 @@ export async function runTask(
     // Without --run-dir, a restart would not resume a single task's run, and stopping it is an ordinary end.
     return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
   }
-  const timeoutMs = 1000 * wholeNumber('--rendezvous-timeout', flags.rendezvousTimeout, 1, 86_400);
+  const timeoutMs = 1000 * flags.rendezvousTimeout;
   using secret = fromEnvironment ?? defaultSecret(task, flags);
   const plugins = namedPlugins(flags);
   const offer = await offerOf(task, flags, stop.signal);
@@ -115,11 +115,10 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       await followers.close({ kind: 'redirect', ...leader });
       return { ...leader, isOnOtherNode };
     }
-    const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MOST_WORKERS);
     const { code, report } =
       offers === null
         ? { code: EXIT.PREEMPTED, report: null }
-        : await runCoordinator(coordinate, stop, followers.group(workers));
+        : await runCoordinator(coordinate, stop, followers.group(flags.workers));
     await followers.close({ kind: 'end', code, error: null, report });
     return code;
   } catch (error) {

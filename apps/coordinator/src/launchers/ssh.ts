@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { CIRCLET_VERSION, EXIT, programPath, UsageError } from '@circlet/common';
-import { argumentsOf } from '../processes/worker-program.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
 import { onStopRequests } from '../processes/stop-requests.ts';
 import { newSecret, SECRET_VARIABLE } from './secret.ts';
@@ -43,10 +42,7 @@ export async function launchOverSsh({
   const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   const variables = JSON.stringify({ ...forwardedVariables(process.env, flags), [SECRET_VARIABLE]: newSecret() });
   const clients = hosts.map((target, rank) => {
-    const args = [
-      'launch',
-      ...argumentsOf({ ...flags, nodes: String(hosts.length), nodeRank: String(rank), rendezvous }),
-    ];
+    const args = ['launch', ...argumentsOf({ ...flags, nodes: hosts.length, nodeRank: rank, rendezvous })];
     // In a process group of its own, ssh survives Ctrl-C and relays the output until the checkpoint is written.
     const client = spawn('ssh', sshArguments(target, args), { stdio: ['pipe', 'inherit', 'inherit'], detached: true });
     client.stdin.on('error', () => undefined).write(`${variables}\n`);
@@ -106,6 +102,14 @@ export async function obeySshClient(stop: TaskStop): Promise<Disposable | null> 
     });
   });
   return { [Symbol.dispose]: () => void process.stdin.destroy() };
+}
+
+/** Spells options as the flags of the remote command: `{ minWorkers: 3, quiet: true }` becomes `--min-workers=3 --quiet`. */
+function argumentsOf(options: object): string[] {
+  return Object.entries(options as Record<string, string | number | true | string[]>).flatMap(([key, values]) => {
+    const flag = `--${key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+    return [values].flat().map((value) => (value === true ? flag : `${flag}=${value}`));
+  });
 }
 
 function sshArguments(target: string, args: readonly string[]): string[] {

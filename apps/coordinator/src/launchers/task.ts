@@ -7,8 +7,8 @@ import { launcherHints } from './launchers.ts';
 /** The flags that set or override this process's rank in a multi-node job. */
 export interface TaskFlags {
   readonly standalone?: boolean;
-  readonly nodes?: string;
-  readonly nodeRank?: string;
+  readonly nodes?: number;
+  readonly nodeRank?: number;
   readonly rendezvous?: string;
 }
 

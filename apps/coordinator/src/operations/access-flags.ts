@@ -1,17 +1,13 @@
 import { UsageError } from '@circlet/common';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
-import { wholeNumber } from '../settings/parse-values.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 
-/** Flags of `launch` and `serve` that say who may talk to the job, as text. */
+/** The options of `launch` and `serve` that control access to the job. */
 export interface AccessFlags extends PageFlags {
   readonly security?: string;
   readonly tokenFile?: string;
-  readonly tokenMinutes: string;
+  readonly tokenMinutes: number;
 }
-
-/** A year; a token for ever is none that expires. */
-const MOST_TOKEN_MINUTES = 366 * 24 * 60;
 
 /**
  * @param bind null: the launcher starts the workers
@@ -21,7 +17,7 @@ export function accessOptions(flags: AccessFlags, bind: string | null): AccessOp
   return {
     mode: securityMode(flags, bind),
     tokenFile: flags.tokenFile,
-    tokenMs: 60_000 * wholeNumber('--token-minutes', flags.tokenMinutes, 1, MOST_TOKEN_MINUTES),
+    tokenMs: 60_000 * flags.tokenMinutes,
   };
 }
 

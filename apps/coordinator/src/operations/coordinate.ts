@@ -33,38 +33,46 @@ import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
 import { withLocalRuns } from '../storage/download-run.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 
-/** Flags of `launch` and `serve`, as text. */
+/** The options of `launch` and `serve`, which commands/launch.ts describes. */
 export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags, TaskFlags {
   readonly hosts?: string;
-  readonly rendezvousTimeout: string;
+  readonly rendezvousTimeout: number;
   readonly recipe?: string;
-  /** No flag sets this: it is the YAML of a recipe that a command has made, and takes the place of `recipe`. */
+  /** No flag sets this: it is the YAML of a recipe that `train` or a program has made, and takes the place of `recipe`. */
   readonly recipeText?: string;
-  readonly workers?: string;
+  readonly workers?: number;
   readonly device?: string;
-  readonly minWorkers?: string;
-  readonly maxWorkers?: string;
-  readonly minDwell: string;
-  readonly workerWait: string;
-  readonly coordinatorWait: string;
-  readonly maxFailures: string;
+  readonly minWorkers?: number;
+  readonly maxWorkers?: number;
+  readonly minDwell: number;
+  readonly workerWait: number;
+  readonly coordinatorWait: number;
+  readonly maxFailures: number;
   readonly resume?: string;
   readonly runs: string;
   readonly runDir?: string;
   readonly bind?: string;
-  readonly metricsPort: string;
+  readonly metricsPort: number;
   readonly logFormat: string;
   readonly quiet?: boolean;
-  /** True: where it is by default. */
+  /** The file of the timeline, or true for the default one. */
   readonly trace?: string | true;
-  readonly traceSteps: string;
+  readonly traceSteps: number;
   readonly skipEmbeddings?: boolean;
   readonly tensorflowLog?: boolean;
 }
 
 export const DEFAULT_RECIPE = 'emoji-quickstart';
-/** A week; workers that hold memory and devices for ever would be left behind. */
-const MOST_WAIT_SECONDS = 7 * 24 * 3600;
+/** The defaults that `launch` and `serve` have flags for, and that `train` always uses. Times are in seconds unless named. */
+export const LAUNCH_DEFAULTS = {
+  rendezvousTimeout: 600,
+  minDwell: 10,
+  workerWait: 60,
+  coordinatorWait: 60,
+  maxFailures: 3,
+  tokenMinutes: 60,
+  traceSteps: 200,
+} as const;
 /** Measured on AVX2: docs/design-notes.md#mixed-precision. */
 const EMULATED =
   'This hardware has no native bf16, so operands are rounded to bf16 and computed in fp32. ' +
@@ -148,7 +156,7 @@ export async function coordinate(
     reopens: earlier !== null,
     local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, group) : null,
     access: accessOptions(flags, isOneHost ? null : bind),
-    metrics: pageAccess(flags, wholeNumber('--metrics-port', flags.metricsPort, 0, 65_535)),
+    metrics: pageAccess(flags, flags.metricsPort),
     trace: traceOptions(flags),
     skipEmbeddings: flags.skipEmbeddings === true,
     circletVersion: CIRCLET_VERSION,
@@ -207,7 +215,7 @@ function localWorkers(
  * accumulation it also needs a second forward pass and the logits of the whole global batch at once.
  */
 function suitsShardedHead({ minWorkers, maxWorkers }: LaunchFlags, numWorkers: number, numShards: number): boolean {
-  const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && Number(limit) !== numWorkers);
+  const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && limit !== numWorkers);
   return numWorkers > 1 && numShards === numWorkers && !isElastic;
 }
 
@@ -218,23 +226,22 @@ function membershipOptions(
   numWorkers: number,
   numShards: number,
 ): JobOptions['membership'] {
-  const minWorkers = wholeNumber('--min-workers', flags.minWorkers ?? '1', 1, numWorkers);
+  const minWorkers = wholeNumber('--min-workers', flags.minWorkers ?? 1, 1, numWorkers);
   const maxWorkers =
     flags.maxWorkers === undefined ? numShards : wholeNumber('--max-workers', flags.maxWorkers, numWorkers, numShards);
   return {
     minWorkers,
     maxWorkers,
-    dwellMs: 1000 * wholeNumber('--min-dwell', flags.minDwell, 0),
-    waitMs: 1000 * wholeNumber('--worker-wait', flags.workerWait, 0),
-    coordinatorWaitMs: 1000 * wholeNumber('--coordinator-wait', flags.coordinatorWait, 0, MOST_WAIT_SECONDS),
-    mostFailures: wholeNumber('--max-failures', flags.maxFailures, 0),
+    dwellMs: 1000 * flags.minDwell,
+    waitMs: 1000 * flags.workerWait,
+    coordinatorWaitMs: 1000 * flags.coordinatorWait,
+    mostFailures: flags.maxFailures,
     isFixed: recipe.head.sharded,
   };
 }
 
 /** @throws UsageError when the file could never be written: that is better known before than after training */
-function traceOptions({ trace, traceSteps }: LaunchFlags): TraceOptions | null {
-  const numSteps = wholeNumber('--trace-steps', traceSteps, 1);
+function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOptions | null {
   if (trace === undefined) return null;
   if (trace === true) return { path: undefined, numSteps };
   const path = resolve(trace);

@@ -1,10 +1,10 @@
 import { UsageError } from '@circlet/common';
 import { DEFAULT_TIMEOUTS, type Timeouts } from '../membership/timeouts.ts';
 
-/** `--heartbeat-timeout` and `--hang-timeout`, as text. */
+/** `--heartbeat-timeout` and `--hang-timeout`, in seconds. */
 export interface TimeoutFlags {
-  readonly heartbeatTimeout?: string;
-  readonly hangTimeout?: string;
+  readonly heartbeatTimeout?: number;
+  readonly hangTimeout?: number;
 }
 
 /** Workers report once a second, so a shorter timeout cannot be observed. */
@@ -22,27 +22,23 @@ export function parseTimeouts(
   environment: NodeJS.ProcessEnv,
   stored: Partial<Timeouts> = {},
 ): Timeouts {
-  const choose = (key: keyof Timeouts, flag: string, text: string | undefined, variable: string): number =>
-    parseSeconds(flag, text) ??
-    stored[key] ??
+  const choose = (key: keyof Timeouts, seconds: number | undefined, variable: string): number => {
+    if (seconds !== undefined) return Math.round(1000 * seconds);
     // An empty variable counts as unset, as it does in a shell.
-    parseSeconds(variable, environment[variable] || undefined) ??
-    DEFAULT_TIMEOUTS[key];
-  const { heartbeatTimeout: heartbeat, hangTimeout: hang } = flags;
+    const text = environment[variable];
+    return stored[key] ?? (text ? Math.round(1000 * timeoutSeconds(variable, text)) : DEFAULT_TIMEOUTS[key]);
+  };
   return {
-    heartbeatTimeoutMs: choose('heartbeatTimeoutMs', '--heartbeat-timeout', heartbeat, 'CIRCLET_HEARTBEAT_TIMEOUT'),
-    hangTimeoutMs: choose('hangTimeoutMs', '--hang-timeout', hang, 'CIRCLET_HANG_TIMEOUT'),
+    heartbeatTimeoutMs: choose('heartbeatTimeoutMs', flags.heartbeatTimeout, 'CIRCLET_HEARTBEAT_TIMEOUT'),
+    hangTimeoutMs: choose('hangTimeoutMs', flags.hangTimeout, 'CIRCLET_HANG_TIMEOUT'),
   };
 }
 
-/** @returns Milliseconds, or undefined without a text. @throws UsageError */
-function parseSeconds(source: string, text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  const seconds = Number(text);
-  if (!(seconds >= MIN_SECONDS && seconds <= MAX_SECONDS)) {
-    throw new UsageError(
-      `${source}: expected a number of seconds from ${MIN_SECONDS} to ${MAX_SECONDS}, such as 30 or 2.5, got '${text}'`,
-    );
-  }
-  return Math.round(1000 * seconds);
+/** Parses the timeout that a flag or a variable gives. @throws UsageError */
+export function timeoutSeconds(source: string, value: unknown): number {
+  const seconds = Number(value);
+  if (seconds >= MIN_SECONDS && seconds <= MAX_SECONDS) return seconds;
+  throw new UsageError(
+    `${source}: expected a number of seconds from ${MIN_SECONDS} to ${MAX_SECONDS}, such as 30 or 2.5, got '${String(value)}'`,
+  );
 }

@@ -1,9 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { POOL_THREADS, programPath, WORKER_PIPES } from '@circlet/common';
+import { WORKER_PIPES } from '@circlet/common';
 import { LESS_MEMORY } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { ProcessTree } from './process-tree.ts';
+import { startWorker } from './worker-program.ts';
 
 /** A worker process on this host. Process ids are reused, so its start time (`began`) identifies it too. */
 export interface StartedProcess {
@@ -99,27 +100,26 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
   const { numWorkers, coordinatorAddress, threads, gpus, environment, joinToken, patienceMs, tree, adopted } = options;
   const { firstSlot = 0, isSupervised = false } = options;
   const start = (slot: number): Worker => {
-    const patience = ['--patience', String(Math.max(1, Math.ceil(patienceMs / 1000)))];
     const gpu = gpus[(slot - firstSlot) % Math.max(1, gpus.length)];
-    const place = ['--slot', String(slot), '--threads', String(threads), '--device', gpu === undefined ? 'cpu' : 'gpu'];
-    const timeout = options.peerTimeoutMs === undefined ? [] : ['--peer-timeout-ms', String(options.peerTimeoutMs)];
-    const args = [
-      'join',
-      '--coordinator',
-      coordinatorAddress,
-      ...place,
-      ...patience,
-      ...timeout,
-      ...(options.plugins ?? []).map((file) => `--plugin=${file}`),
-      ...(isSupervised ? ['--supervised'] : []),
-    ];
-    const child = spawn(process.execPath, [programPath('worker'), ...args], {
+    const task = {
+      coordinator: coordinatorAddress,
+      slot,
+      threads,
+      device: gpu === undefined ? 'cpu' : 'gpu',
+      plugin: options.plugins,
+      patience: Math.max(1, Math.ceil(patienceMs / 1000)),
+      peerTimeoutMs: options.peerTimeoutMs,
+      supervised: isSupervised,
+      metricsHost: '127.0.0.1',
+      metricsPort: 0,
+    };
+    const child = startWorker('join', task, {
+      label: ['--slot', String(slot)],
       detached: true,
       stdio: ['ignore', ...WORKER_PIPES],
       env: {
         ...(gpu === undefined && { MALLOC_ARENA_MAX: String(Math.ceil(threads / THREADS_PER_ARENA)) }),
         ...environment,
-        UV_THREADPOOL_SIZE: String(POOL_THREADS),
         // The token is not an argument, because every user of this host can read those.
         CIRCLET_TOKEN: joinToken() ?? undefined,
         ...gpuEnvironment(gpu),

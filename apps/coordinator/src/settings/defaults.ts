@@ -2,7 +2,6 @@ import { BF16_BUCKET_MEGABYTES, type Recipe } from '@circlet/recipe';
 import { type CgroupLimits, cgroupLimits, type Gpu, hasNativeBf16, usableCores } from '@circlet/tensorflow/hardware';
 import type { ResumePoint } from './resume-point.ts';
 import { readRecipe } from './effective-recipe.ts';
-import { MOST_WORKERS, wholeNumber } from './parse-values.ts';
 
 export interface Reasoned<T> {
   readonly value: T;
@@ -15,13 +14,12 @@ const MIN_WORKER_BYTES = 1e9;
 
 /** How many workers a launch starts. @throws UsageError */
 export function numWorkersOf(
-  flag: string | undefined,
+  flag: number | undefined,
   resume: ResumePoint | null,
   gpus: readonly Gpu[],
   limits: CgroupLimits = cgroupLimits(),
 ): Reasoned<number> {
-  if (flag !== undefined)
-    return { value: wholeNumber('--workers', flag, 1, MOST_WORKERS), because: '--workers sets it' };
+  if (flag !== undefined) return { value: flag, because: '--workers sets it' };
   if (resume?.workers != null) return { value: resume.workers, because: `the resumed run ${resume.run} had that many` };
   if (gpus.length > 0) return { value: gpus.length, because: 'each GPU gets one worker' };
   const capacity = Math.min(limits.cores ?? Infinity, (limits.memoryBytes ?? Infinity) / MIN_WORKER_BYTES);
@@ -31,7 +29,11 @@ export function numWorkersOf(
 }
 
 /** The cores are shared out; a worker computes with as many threads as it has cores. */
-export function threadsOf(recipe: number | null, flag: string | undefined, numWorkers: number): Reasoned<number> {
+export function threadsOf(
+  recipe: number | null,
+  flag: number | string | undefined,
+  numWorkers: number,
+): Reasoned<number> {
   if (recipe !== null) {
     return { value: recipe, because: flag === undefined ? 'the recipe sets it' : '--threads sets it' };
   }

@@ -18,25 +18,24 @@ import {
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { hubUrlOf, isHubUrl, isS3Url } from '@circlet/storage';
-import { wholeNumber } from './parse-values.ts';
 
-/** The flags that change a recipe, as text. */
+/** The options that change a recipe. Its schema parses and checks their values. */
 export interface RecipeFlags extends LabelFlags {
   readonly data?: string | undefined;
   readonly pretrained?: string;
-  readonly lr?: string;
-  readonly batchSize?: string;
+  readonly lr?: number | string;
+  readonly batchSize?: number;
   readonly optimizer?: string;
-  readonly weightDecay?: string;
+  readonly weightDecay?: number | string;
   readonly imageSize?: string;
-  readonly embeddingDim?: string;
+  readonly embeddingDim?: number | string;
   readonly precision?: string;
-  readonly epochs?: string;
-  readonly steps?: string;
-  readonly seed?: string;
-  readonly validateEvery?: string;
-  readonly threads?: string;
-  readonly decoders?: string;
+  readonly epochs?: number | string;
+  readonly steps?: number | string;
+  readonly seed?: number | string;
+  readonly validateEvery?: number | string;
+  readonly threads?: number | string;
+  readonly decoders?: number | string;
   readonly set?: readonly string[];
   readonly plugin?: readonly string[];
   /** The recipe is only looked at: it need not name data yet. */
@@ -114,9 +113,8 @@ function withFlags(recipe: WrittenRecipe, flags: RecipeFlags): WrittenRecipe {
 }
 
 /** A P×K sampler keeps its K and draws as many classes as fill the batch. @throws UsageError */
-function batchOverrides({ data: { sampler } }: WrittenRecipe, batchSize: string | undefined): Record<string, number> {
-  if (batchSize === undefined) return {};
-  const global = wholeNumber('--batch-size', batchSize, 1);
+function batchOverrides({ data: { sampler } }: WrittenRecipe, global: number | undefined): Record<string, number> {
+  if (global === undefined) return {};
   if (typeof sampler === 'string') return { 'batch.global': global };
   const { K } = sampler;
   if (global % K !== 0) {

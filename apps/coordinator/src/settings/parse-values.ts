@@ -1,18 +1,11 @@
-import { UsageError } from '@circlet/common';
+import { integerParser, UsageError } from '@circlet/common';
 import { type DeviceChoice, isDeviceChoice } from '@circlet/tensorflow/hardware';
 
-/** Of one run: more are a mistake. */
+/** A run with more workers than this is taken for a mistake. */
 export const MOST_WORKERS = 1_024;
 
-/** @throws UsageError unless the text is a whole number of at least `min` */
-export function wholeNumber(flag: string, text: string, min: number, max: number = Number.MAX_SAFE_INTEGER): number {
-  const value = Number(text);
-  if (text.trim() === '' || !Number.isInteger(value) || value < min || value > max) {
-    const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
-    throw new UsageError(`${flag}: expected an integer ${range}, got '${text}'`);
-  }
-  return value;
-}
+/** Returns a number or its text as an integer. @throws UsageError unless it lies in the range */
+export const wholeNumber: ReturnType<typeof integerParser> = integerParser(UsageError);
 
 /** Parses `--device`. @throws UsageError */
 export function deviceChoice(text = 'auto'): DeviceChoice {
@@ -20,7 +13,7 @@ export function deviceChoice(text = 'auto'): DeviceChoice {
   throw new UsageError(`--device: expected auto, cpu or gpu, got '${text}'`);
 }
 
-/** An address to listen on: ZeroMQ itself takes port 99999 for 34463. @throws UsageError */
+/** Checks an address to listen on, because ZeroMQ would take port 99999 for 34463. @throws UsageError */
 export function listenAddress(flag: string, text: string): string {
   const [, port] = /^tcp:\/\/.+:(\*|\d+)$/.exec(text) ?? [];
   const isPort = port === '*' || (Number(port) >= 1 && Number(port) <= 65_535);

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { usageError } from '../../../../vitest.matchers.ts';
 import type { LaunchFlags } from '../../src/operations/coordinate.ts';
 import { effectiveRecipe, writtenRecipe } from '../../src/settings/effective-recipe.ts';
-import { launch } from '../../src/commands/launch.ts';
+import { launch } from '../../src/operations/launch.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import { createRunDirectory } from '../../src/run-folder/run-directory.ts';
 import { electLeader } from '../../src/launchers/placement.ts';

@@ -36,9 +36,9 @@ describe('the task of a process', () => {
     ['mpirun inside Slurm', { ...step, ...mpi }, {}, [3, 4, 'n1']],
     ['mpirun alone', { ...mpi, OMPI_MCA_orte_hnp_uri: '1.0;tcp://10.0.0.1,172.17.0.1:4000' }, {}, [3, 4, '10.0.0.1']],
     ['torchrun inside Slurm', { ...step, ...torchrun }, {}, [5, 8, 'head']],
-    ['a pod', pod, { nodes: '2', rendezvous: 'train-0.train' }, [1, 2, 'train-0.train']],
+    ['a pod', pod, { nodes: 2, rendezvous: 'train-0.train' }, [1, 2, 'train-0.train']],
     ['a pod with variables', { ...pod, WORLD_SIZE: '3', MASTER_ADDR: 'head' }, {}, [1, 3, 'head']],
-    ['flags alone', step, { nodes: '3', nodeRank: '2', rendezvous: '[fd00::1]:7000' }, [2, 3, 'fd00::1']],
+    ['flags alone', step, { nodes: 3, nodeRank: 2, rendezvous: '[fd00::1]:7000' }, [2, 3, 'fd00::1']],
   ])('under %s', (_what, environment, flags, [rank, size, host]) => {
     expect(resolveTask(environment, flags)).toMatchObject({ rank, size, host });
   });
@@ -60,8 +60,8 @@ describe('the task of a process', () => {
     [mpi, {}, '--rendezvous'],
     [{ ...torchrun, RANK: '8' }, {}, 'rank 8'],
     [{ ...torchrun, RANK: 'first' }, {}, 'RANK=first'],
-    [{}, { nodes: '2' }, '--node-rank'],
-    [{}, { nodes: '2', nodeRank: '2' }, '--node-rank'],
+    [{}, { nodes: 2 }, '--node-rank'],
+    [{}, { nodes: 2, nodeRank: 2 }, '--node-rank'],
   ])('is refused, not guessed, for %j and %j', (environment, flags, named) => {
     expect(() => resolveTask(environment, flags)).toThrow(usageError(named));
   });

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
-import { WorkerUsageError } from '@circlet/common';
+import { STOP_SIGNALS } from '@circlet/common';
 import { bytesDecoder, DecoderStartError } from '@circlet/data';
 import { isLoopback, pageAccess } from '@circlet/security';
 import { locateTensorflow } from '@circlet/tensorflow';
@@ -8,43 +8,44 @@ import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensor
 import { shapeOf } from '@circlet/training/loader';
 import { collectDefaultMetrics } from 'prom-client';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
-import { whole } from '../integer-flag.ts';
+import type { EmbedDependencies } from '../embed/embed.ts';
 import { loadResidentIndex } from '../search/resident-index.ts';
 import { modelEndpoints } from './endpoints.ts';
 import { apiMetrics } from './instruments.ts';
 import { startApiServer } from './server.ts';
 
-/** The flags of `circlet api`, as text. */
-export interface ApiFlags {
+/** The options of `circlet api`. */
+export interface ApiOptions {
   readonly model: string;
   readonly index?: string;
   readonly outsideLinks?: boolean;
   readonly host: string;
-  readonly port: string;
+  readonly port: number;
   readonly tokenFile?: string;
   readonly cert?: string;
   readonly key?: string;
-  readonly maxBatch: string;
-  readonly maxQueue: string;
-  readonly maxBody: string;
-  readonly bodyTimeout: string;
-  readonly threads?: string;
+  readonly maxBatch: number;
+  readonly maxQueue: number;
+  /** The largest request body, in MiB. */
+  readonly maxBody: number;
+  /** The time in which a request body must arrive, in seconds. */
+  readonly bodyTimeout: number;
+  readonly threads?: number;
 }
 
-/** Serves a model until SIGTERM, SIGINT or SIGHUP. @throws WorkerUsageError, PortInUseError, DecoderStartError, and the errors of the model and the index */
-export async function serveApi(flags: ApiFlags): Promise<void> {
-  const print = (line: string): void => void process.stdout.write(`${line}\n`);
-  const warn = (line: string): void => void process.stderr.write(`${line}\n`);
-  const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
-  const maxBatch = integerIn('--max-batch', flags.maxBatch, 1, 1_024);
-  const limits = {
-    maxQueue: whole('--max-queue', flags.maxQueue, 2),
-    maxBodyBytes: 2 ** 20 * integerIn('--max-body', flags.maxBody, 1, 256),
-    bodyTimeoutMs: 1_000 * integerIn('--body-timeout', flags.bodyTimeout, 1, 3_600),
-  };
+/** Serves a model until SIGTERM, SIGINT or SIGHUP. @throws PortInUseError, DecoderStartError, and the errors of the model and the index */
+export async function serveApi(options: ApiOptions, { print, stream }: EmbedDependencies): Promise<void> {
+  const warn = (line: string): void => void stream.write(`${line}\n`);
+  const { threads, maxBatch, maxQueue } = options;
+  const limits = { maxQueue, maxBodyBytes: 2 ** 20 * options.maxBody, bodyTimeoutMs: 1_000 * options.bodyTimeout };
   const access = pageAccess(
-    { metricsHost: flags.host, metricsTokenFile: flags.tokenFile, metricsCert: flags.cert, metricsKey: flags.key },
-    integerIn('--port', flags.port, 0, 65_535),
+    {
+      metricsHost: options.host,
+      metricsTokenFile: options.tokenFile,
+      metricsCert: options.cert,
+      metricsKey: options.key,
+    },
+    options.port,
     { prefix: '--', readers: 'clients' },
   );
   if (!isLoopback(access.host) && access.tls === null) {
@@ -53,11 +54,11 @@ export async function serveApi(flags: ApiFlags): Promise<void> {
     );
   }
 
-  const model = findModel(flags.model);
+  const model = findModel(options.model);
   const { recipe } = model;
   const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
   const threshold = readModelThreshold(model.path);
-  if (threshold === null) print(missingThresholdHint(flags.model));
+  if (threshold === null) print(missingThresholdHint(options.model));
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await loadModel(model, tensors, { directory: locateTensorflow().directory, threads });
   const indexOptions = {
@@ -65,10 +66,10 @@ export async function serveApi(flags: ApiFlags): Promise<void> {
     tensors,
     trainer,
     print,
-    stream: process.stderr,
-    outsideLinks: flags.outsideLinks === true,
+    stream,
+    outsideLinks: options.outsideLinks === true,
   };
-  using index = flags.index === undefined ? null : await loadResidentIndex(flags.index, indexOptions);
+  using index = options.index === undefined ? null : await loadResidentIndex(options.index, indexOptions);
   const processes = decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
   await using decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
 
@@ -93,10 +94,10 @@ export async function serveApi(flags: ApiFlags): Promise<void> {
     else warn((error as Error).stack ?? String(error));
   };
   // The listeners stay, because a terminal's Ctrl-C arrives twice: directly, and through the parent process.
-  for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(name, () => stopping.abort());
+  for (const name of STOP_SIGNALS) process.on(name, () => stopping.abort());
   await using server = await startApiServer(endpoints, { ...limits, access, description, metrics, onFailure });
   const { origin } = server;
-  const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${flags.tokenFile})"`;
+  const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${options.tokenFile})"`;
   print(`Serving ${recipe.name} at ${origin}`);
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);
@@ -104,10 +105,4 @@ export async function serveApi(flags: ApiFlags): Promise<void> {
   await stopped;
   if (stopping.signal.reason instanceof DecoderStartError) throw stopping.signal.reason;
   print('Stopping after the accepted requests');
-}
-
-function integerIn(flag: string, text: string, min: number, max: number): number {
-  const value = whole(flag, text, min);
-  if (value <= max) return value;
-  throw new WorkerUsageError(`${flag}: expected an integer from ${min} to ${max}, got '${text}'`);
 }

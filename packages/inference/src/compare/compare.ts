@@ -6,22 +6,24 @@ import { bytesDecoder, MAX_IMAGE_BYTES } from '@circlet/data';
 import { unitEmbeddings } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { shapeOf } from '@circlet/training/loader';
-import { whole } from '../integer-flag.ts';
+import { optionalInteger } from '../integer-flag.ts';
 import { findModel, loadModel, readEmbeddingTensors } from '../open-model.ts';
 import { type Comparison, decide, decisionRule, type ThresholdChoice } from './decide.ts';
+
+export type { Comparison };
 
 export interface CompareFlags extends ThresholdChoice {
   readonly model: string;
   /** The two image files. */
   readonly first: string;
   readonly second: string;
-  readonly threads?: string;
+  readonly threads?: number | string;
   readonly json?: boolean;
 }
 
-/** Prints whether two images show the same thing. @throws WorkerUsageError, CorruptImageError, CheckpointError */
-export async function compareImages(flags: CompareFlags, print: (line: string) => void): Promise<void> {
-  const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
+/** Prints and returns whether two images show the same thing. @throws WorkerUsageError, CorruptImageError, CheckpointError */
+export async function compareImages(flags: CompareFlags, print: (line: string) => void): Promise<Comparison> {
+  const threads = optionalInteger('--threads', flags.threads, 1);
   const files = [flags.first, flags.second].map((path) => ({ path, bytes: readImageFile(path) }));
   const model = findModel(flags.model);
   const stored = readModelThreshold(model.path);
@@ -36,6 +38,7 @@ export async function compareImages(flags: CompareFlags, print: (line: string) =
   (flags.json === true ? [JSON.stringify(comparison)] : comparisonLines(comparison, stored)).forEach((line) =>
     print(line),
   );
+  return comparison;
 }
 
 function comparisonLines(comparison: Comparison, stored: Threshold | null): string[] {

@@ -1,12 +1,12 @@
 import { WorkerUsageError } from '@circlet/common';
 import { formatRate, MIN_FALSE_ACCEPTS, type OperatingPoint, type Threshold } from '@circlet/common/threshold';
 
-/** The user's choice of a threshold, as text. Without one, the model's balanced threshold applies. */
+/** The user's choice of a threshold. Numbers may be given as text. Without one, the model's balanced threshold applies. */
 export interface ThresholdChoice {
   /** A cosine similarity. */
-  readonly threshold?: string | undefined;
+  readonly threshold?: number | string | undefined;
   /** The target false accept rate of one of the model's stricter thresholds. */
-  readonly far?: string | undefined;
+  readonly far?: number | string | undefined;
 }
 
 /** The threshold that decides. Its error rates are null unless it is one of the model's calibrated thresholds. */
@@ -35,11 +35,11 @@ export function decisionRule(
   const unknownRates = { falseAcceptRate: null, falseRejectRate: null };
   if (threshold !== undefined) {
     if (far !== undefined) throw new WorkerUsageError('Both threshold and far choose the threshold. Give one of them.');
-    const value = threshold.trim() === '' ? NaN : Number(threshold);
+    const value = String(threshold).trim() === '' ? NaN : Number(threshold);
     const known = stored === null ? undefined : [stored, ...stored.stricter].find((point) => point.value === value);
     if (known !== undefined) return calibrated(known);
     if (Math.abs(value) <= 1) return { threshold: value, ...unknownRates, warnings: [] };
-    throw new WorkerUsageError(`Expected a threshold from -1 to 1, got '${threshold.slice(0, 40)}'.`);
+    throw new WorkerUsageError(`Expected a threshold from -1 to 1, got '${String(threshold).slice(0, 40)}'.`);
   }
   if (stored === null) {
     if (far !== undefined) throw new WorkerUsageError(hint);
@@ -54,7 +54,7 @@ export function decisionRule(
   if (isMeasurable && stored.falseAcceptRate <= target) return calibrated(stored);
   const targets = stored.stricter.map(({ targetFalseAcceptRate }) => targetFalseAcceptRate);
   throw new WorkerUsageError(
-    `The model has no threshold for a false accept rate of '${far.slice(0, 40)}'. ` +
+    `The model has no threshold for a false accept rate of '${String(far).slice(0, 40)}'. ` +
       (targets.length === 0 ? 'Omit the rate' : `Choose ${targets.join(' or ')}, or omit the rate`) +
       ` to use the default threshold, which has ${formatRate(stored.falseAcceptRate)} false accepts.`,
   );

@@ -4,7 +4,7 @@ import { readable } from '@circlet/common';
 import type { LabelFlags } from '@circlet/data';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf } from '@circlet/training/loader';
-import { whole } from '../integer-flag.ts';
+import { optionalInteger } from '../integer-flag.ts';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
 import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
 import { embedDataset, type EmbeddedBlock } from './embed-images.ts';
@@ -15,7 +15,9 @@ import { count, type EmbedProgress, type ProgressStream, rateText } from './prog
 import { toldBlocks } from './told-blocks.ts';
 import { openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
 
-/** What the command line says. */
+export type { EmbedProgress };
+
+/** The options of `circlet embed`. Numbers may be given as text. */
 export interface EmbedFlags extends LinkFlags, LabelFlags {
   readonly model: string;
   readonly images: string;
@@ -25,9 +27,25 @@ export interface EmbedFlags extends LinkFlags, LabelFlags {
   /** Rows as the network gives them. */
   readonly raw?: boolean;
   /** Default: as the recipe says. */
-  readonly maxBroken?: string;
-  readonly threads?: string;
+  readonly maxBroken?: number | string;
+  readonly threads?: number | string;
   readonly json?: boolean;
+}
+
+/** The object that `circlet embed --json` prints. */
+export interface EmbedResult {
+  readonly output: string;
+  readonly rows: number;
+  readonly dimension: number;
+  /** The number of corrupt images that were skipped. */
+  readonly broken: number;
+  /** The hashes of the model and of the data. */
+  readonly model: string;
+  readonly fingerprint: string;
+  /** The number of images that this call embedded, and the time that it took. */
+  readonly embedded: number;
+  readonly seconds: number;
+  readonly imagesPerSecond: number | null;
 }
 
 export interface EmbedDependencies {
@@ -43,12 +61,12 @@ const MOST_NAMED = 10;
  * Embeds all images of a data set, in its order, into one file. Killed at any time, the same command goes on.
  * @throws WorkerUsageError, EmbeddingsWriteError, and whatever data and model have to object
  */
-export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<void> {
+export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<EmbedResult> {
   const { print } = dependencies;
   const layout = layoutOf(flags.output);
   const kind = dataKind(flags.kind);
-  const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
-  const mostBroken = flags.maxBroken === undefined ? undefined : whole('--max-broken', flags.maxBroken, 0);
+  const threads = optionalInteger('--threads', flags.threads, 1);
+  const brokenLimit = optionalInteger('--max-broken', flags.maxBroken, 0);
   const model = findModel(flags.model);
   const { recipe } = model;
   const { directory } = locateTensorflow();
@@ -80,7 +98,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   if (output.finished === null) {
     if (before > 0) print(`resuming after ${count(before)} images`);
     await using trainer = await loadModel(model, tensors, { directory, threads });
-    const maxBroken = Math.max(0, (mostBroken ?? recipe.data.maxBroken) - output.broken);
+    const maxBroken = Math.max(0, (brokenLimit ?? recipe.data.maxBroken) - output.broken);
     const { mirrored, unitLength } = settings;
     const blocks = embedDataset(dataset, { recipe, trainer, first: before, mirrored, unitLength, maxBroken });
     work = await takeAll(blocks, output, dataset.items.length, dependencies);
@@ -93,13 +111,12 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   print(`${count(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
   (await brokenLines(about.broken, embeddingFiles(flags.output).broken)).forEach((line) => print(line));
   if (work.numZero > 0) print(`${count(work.numZero)} embeddings are zero: they have no direction`);
-  if (flags.json !== true) return;
   const { rows, dimension, broken } = about;
   const { sha256 } = about.model;
   const measured = { embedded: done, seconds: work.seconds, imagesPerSecond: rate };
-  print(
-    JSON.stringify({ output: resolve(flags.output), rows, dimension, broken, model: sha256, fingerprint, ...measured }),
-  );
+  const result = { output: resolve(flags.output), rows, dimension, broken, model: sha256, fingerprint, ...measured };
+  if (flags.json === true) print(JSON.stringify(result));
+  return result;
 }
 
 /** What one call has done. */

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { thresholdLines } from '@circlet/common/threshold';
 import { imageLoader } from '@circlet/data';
-import type { RocCurve } from '@circlet/evaluation';
+import type { ReRanking, RocCurve } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
@@ -11,47 +11,52 @@ import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-m
 import { mustBeCalibratable, saveThreshold } from './calibrate.ts';
 import { writeCurve } from './curve-file.ts';
 import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
-import { distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
+import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
 
-export interface EvaluateOptions extends DataSelection {
+/** The options of `circlet evaluate`, and the receivers of its output. */
+export interface EvaluateOptions extends DataSelection, DistractorOptions {
   /** A model file, or the folder of a run. */
   readonly model: string;
-  /** Absent: the data the model was trained on. */
-  readonly data: string | undefined;
-  /** Absent: retrieval, or verification where there are pairs. */
-  readonly protocol: string | undefined;
-  /** Whether an image's mirror image is embedded too, and both are added. */
-  readonly flip: boolean;
-  /** K of further Recall@K and CMC@K, as text: `1,10,100`. */
-  readonly ks: string | undefined;
-  /** k1, k2 and λ of re-ranking, as text: `20,6,0.3`. */
-  readonly reRank: string | undefined;
-  /** Whether CMC is over galleries with one image of each person. */
-  readonly singleShot: boolean;
-  /** Where the points of the ROC and DET curve are written. */
-  readonly curve: string | undefined;
-  /** Part of MegaFace's distractors that is counted, as text: `2/4`. */
-  readonly part: string | undefined;
-  /** Where the counts of that part are written. */
-  readonly counts: string | undefined;
-  /** Files with the counts of all parts, as text: `a,b`. */
-  readonly merge: string | undefined;
-  /** Whether a threshold is calibrated on these images and stored in the model. */
+  /** The default is the data that the model was trained on. */
+  readonly data?: string | undefined;
+  /** The default is verification if there are pairs, and retrieval otherwise. */
+  readonly protocol?: string | undefined;
+  /** Adds the embedding of each image's mirror image. */
+  readonly flip?: boolean;
+  /** Further values of K for Recall@K and CMC@K. As text, they read `1,10,100`. */
+  readonly ks?: readonly number[] | string | undefined;
+  /** The parameters of k-reciprocal re-ranking. As text, they read `20,6,0.3`. */
+  readonly reRank?: ReRanking | string | undefined;
+  /** Computes CMC over galleries with one image of each person. */
+  readonly singleShot?: boolean;
+  /** The file that receives the points of the ROC and DET curves. */
+  readonly curve?: string | undefined;
+  /** Calibrates a threshold on these images and stores it in the model. */
   readonly saveThreshold?: boolean;
-  readonly json: boolean;
-  readonly threads: number | undefined;
+  /** Prints the result as JSON on the last line. */
+  readonly json?: boolean;
+  readonly threads?: number | undefined;
   readonly print: (line: string) => void;
-  /** Where a terminal shows how far it is. */
+  /** Shows the progress if it is a terminal. */
   readonly terminal: ProgressStream;
-  /** Told the same, terminal or not. */
   readonly onProgress: (progress: EmbedProgress) => void;
 }
 
-/** Scores a trained model on images. @throws WorkerUsageError and whatever data, model and protocol have to object */
-export async function evaluateModel(options: EvaluateOptions): Promise<void> {
-  const { print } = options;
+/** The object that `circlet evaluate --json` prints. Its metrics depend on the protocol. */
+export interface Evaluation {
+  readonly protocol: string;
+  readonly images: number;
+  readonly classes: number;
+  /** The number of corrupt images that were skipped. */
+  readonly skipped: number;
+  readonly [metric: string]: unknown;
+}
+
+/** Evaluates a trained model on images. @throws WorkerUsageError, and the errors of the data, the model and the protocol */
+export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
+  const { print, flip = false, singleShot = false } = options;
   const [ks, reRanking] = [kList(options.ks), reRankingOf(options.reRank)];
   const model = findModel(options.model);
   const { recipe } = model;
@@ -61,7 +66,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
     pairs: options.pairs,
     ks,
     reRanking,
-    singleShot: options.singleShot,
+    singleShot,
     curve: options.curve,
     share: distractorShareOf(options),
     data: source,
@@ -71,7 +76,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
   const { dataset, heldOut, hasTrainedClasses = false, notes } = selectImages(whole, source, recipe, options);
   const { items, numFurther = 0, calibration, score } = protocol(dataset);
   const calibrates = options.saveThreshold === true;
-  if (calibrates) mustBeCalibratable(model.path, { flip: options.flip, isOfImages: calibration !== undefined });
+  if (calibrates) mustBeCalibratable(model.path, { flip, isOfImages: calibration !== undefined });
   if (options.curve !== undefined) writeCurve(options.curve, undefined); // Whether it can be, before hours of embedding.
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await loadModel(model, tensors, {
@@ -92,7 +97,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
   let numEmbedded = 0;
   const embed = async (wanted: Int32Array): Promise<Embedded> => {
     const embedded = await embedItems(
-      options.flip ? withMirrorImages(trainer, shapeOf(recipe)) : trainer,
+      flip ? withMirrorImages(trainer, shapeOf(recipe)) : trainer,
       (part) => loader.load({ items: part, augment: null }),
       wanted,
       dimension,
@@ -118,10 +123,10 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
     ...{ embeddings_ND, items_N, dimension, dataset, embed },
     // Hashing all weights takes a second, and few protocols ask.
     get model() {
-      return `${modelHash(recipe, tensors)}${options.flip ? ' with mirror images' : ''}`;
+      return `${modelHash(recipe, tensors)}${flip ? ' with mirror images' : ''}`;
     },
   });
-  const embedding = options.flip ? 'of the image plus that of its mirror image' : 'of the image alone';
+  const embedding = flip ? 'of the image plus that of its mirror image' : 'of the image alone';
   const named = { ...scores, conventions: { ...scores.conventions, embedding } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
   const subject = {
@@ -142,5 +147,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<void> {
   if (savedThreshold !== undefined) {
     [...thresholdLines(savedThreshold), `The threshold is stored in ${model.path}`].forEach((line) => print(line));
   }
-  if (options.json) print(JSON.stringify({ ...subject, ...named, savedThreshold }));
+  const evaluation = { ...subject, ...named, savedThreshold };
+  if (options.json === true) print(JSON.stringify(evaluation));
+  return evaluation;
 }

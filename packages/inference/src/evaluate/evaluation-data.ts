@@ -20,13 +20,13 @@ import { dataKind } from '../embed/open-images.ts';
 /** The flags that decide which images are evaluated, and with which labels. */
 export interface DataSelection {
   /** The format of the data. The default is the recipe's for the training data, and is detected for other data. */
-  readonly kind: string | undefined;
+  readonly kind?: string | undefined;
   /** Whether links in a folder of images may lead out of it, also where the recipe does not say so. */
-  readonly outsideLinks: boolean;
+  readonly outsideLinks?: boolean;
   /** A list of pairs to verify. */
-  readonly pairs: string | undefined;
+  readonly pairs?: string | undefined;
   /** `val` or `test`. Absent: the queries and the gallery, else `test`, else `val`. */
-  readonly split: string | undefined;
+  readonly split?: string | undefined;
   readonly labels: LabelFlags;
 }
 

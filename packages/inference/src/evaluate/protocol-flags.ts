@@ -1,28 +1,23 @@
 import { WorkerUsageError } from '@circlet/common';
 import type { ReRanking } from '@circlet/evaluation';
 
-/** `1,10,100`. @throws WorkerUsageError */
-export function kList(text: string | undefined): number[] | undefined {
-  if (text === undefined) return undefined;
-  const ks = text.split(',').map(Number);
-  if (ks.every((k) => Number.isInteger(k) && k >= 1)) return ks;
-  throw new WorkerUsageError(`--ks: expected integers of at least 1 such as 1,10,100,1000, got '${text}'`);
+/** Checks the values of K, which may be text such as `1,10,100`. @throws WorkerUsageError */
+export function kList(given: readonly number[] | string | undefined): number[] | undefined {
+  if (given === undefined) return undefined;
+  const ks = (typeof given === 'string' ? given.split(',') : [given].flat()).map(Number);
+  if (ks.length > 0 && ks.every((k) => Number.isInteger(k) && k >= 1)) return ks;
+  throw new WorkerUsageError(`--ks: expected integers of at least 1 such as 1,10,100,1000, got '${String(given)}'`);
 }
 
-/** `20,6,0.3`: k1, k2 and λ. @throws WorkerUsageError */
-export function reRankingOf(text: string | undefined): ReRanking | undefined {
-  if (text === undefined) return undefined;
-  const numbers = text.split(',').map(Number);
-  const [k1 = NaN, k2 = NaN, lambda = NaN] = numbers;
-  const isRight =
-    numbers.length === 3 &&
-    [k1, k2].every((k) => Number.isInteger(k) && k >= 1) &&
-    k2 <= k1 + 1 &&
-    lambda >= 0 &&
-    lambda <= 1;
-  if (isRight) return { k1, k2, lambda };
+/** Checks k1, k2 and λ of re-ranking, which may be text such as `20,6,0.3`. @throws WorkerUsageError */
+export function reRankingOf(given: ReRanking | string | undefined): ReRanking | undefined {
+  if (given === undefined) return undefined;
+  const values = typeof given === 'string' ? given.split(',') : [given.k1, given.k2, given.lambda];
+  const [k1 = NaN, k2 = NaN, lambda = NaN] = values.map(Number);
+  const areIntegers = [k1, k2].every((k) => Number.isInteger(k) && k >= 1);
+  if (values.length === 3 && areIntegers && k2 <= k1 + 1 && lambda >= 0 && lambda <= 1) return { k1, k2, lambda };
   throw new WorkerUsageError(
-    `--re-rank: expected k1, k2 of at most k1 + 1, and λ from 0 to 1, such as 20,6,0.3, got '${text}'`,
+    `--re-rank: expected k1, k2 of at most k1 + 1, and λ from 0 to 1, such as 20,6,0.3, got '${values.join()}'`,
   );
 }
 
@@ -39,15 +34,21 @@ export interface CountedShare {
 /** What a process does that does not do all: count a part, or score what others have counted. */
 export type DistractorShare = CountedShare | { readonly kind: 'merge'; readonly files: readonly string[] };
 
-/** `--part=2/4 --counts=FILE` or `--merge=FILE,FILE`. @throws WorkerUsageError */
-export function distractorShareOf(flags: {
-  readonly part: string | undefined;
-  readonly counts: string | undefined;
-  readonly merge: string | undefined;
-}): DistractorShare | undefined {
-  const { part, counts, merge } = flags;
+/** The options that spread MegaFace's distractors over several processes. */
+export interface DistractorOptions {
+  /** The part that this process counts, from 1, and the number of parts. As text, they read `2/4`. */
+  readonly part?: readonly [part: number, numParts: number] | string | undefined;
+  /** The file that receives the counts of that part. */
+  readonly counts?: string | undefined;
+  /** The files with the counts of all parts. As text, they read `a,b`. */
+  readonly merge?: readonly string[] | string | undefined;
+}
+
+/** Returns what this process does of the distractors, or undefined if it counts and scores all. @throws WorkerUsageError */
+export function distractorShareOf({ part, counts, merge }: DistractorOptions): DistractorShare | undefined {
   if (merge !== undefined) {
-    if (part === undefined && counts === undefined) return { kind: 'merge', files: merge.split(',') };
+    if (part === undefined && counts === undefined)
+      return { kind: 'merge', files: typeof merge === 'string' ? merge.split(',') : merge };
     throw new WorkerUsageError(
       '--merge evaluates the counts of all parts and cannot be combined with --part or --counts; leave those out',
     );
@@ -58,7 +59,8 @@ export function distractorShareOf(flags: {
       '--part and --counts go together: --part=2/4 --counts=FILE writes the counts of that part',
     );
   }
-  const [, index = NaN, numParts = NaN] = (/^(\d{1,6})\/(\d{1,6})$/.exec(part) ?? []).map(Number);
+  const [index = NaN, numParts = NaN] =
+    typeof part === 'string' ? (/^(\d{1,6})\/(\d{1,6})$/.exec(part) ?? []).slice(1).map(Number) : part;
   if (index >= 1 && index <= numParts) return { kind: 'part', part: index, numParts, counts };
-  throw new WorkerUsageError(`--part: expected a part and how many there are, from 1/4 to 4/4, got '${part}'`);
+  throw new WorkerUsageError(`--part: expected a part and how many there are, from 1/4 to 4/4, got '${String(part)}'`);
 }

@@ -1,56 +1,139 @@
-/** Width of the column of names. */
-const NAME_WIDTH = 22;
+import { formatCount } from '@circlet/common';
+import type { TarAtFar } from '@circlet/evaluation';
+import type { AnyScores } from './scoring.ts';
 
-/**
- * Scores as they are printed, a line for each: a deviation beside its mean, a list of numbers in one line, entries of others each in a
- * line of its own, and the conventions last.
- */
-export function scoreLines(scores: Readonly<Record<string, unknown>>): string[] {
-  const lines = Object.entries(scores).flatMap(([name, value]) => {
-    const row = (text: string): string => `  ${name.padEnd(NAME_WIDTH)} ${text}`;
-    if (typeof value === 'number') {
-      if (name.endsWith(DEVIATION) && name.slice(0, -DEVIATION.length) in scores) return [];
-      const deviation = scores[`${name}${DEVIATION}`];
-      return [row(typeof deviation === 'number' ? `${figure(value)} ± ${figure(deviation)}` : figure(value))];
-    }
-    if (Array.isArray(value)) {
-      const isOfNumbers = value.every((entry) => typeof entry === 'number');
-      return isOfNumbers ? [row(value.map(figure).join(' '))] : value.map((entry) => row(JSON.stringify(entry)));
-    }
-    if (name === 'rates') {
-      return Object.entries(value as Readonly<Record<string, Shares>>).flatMap(([size, ofSize]) =>
-        sharesByK(`rank in ${size}`, ofSize),
-      );
-    }
-    const title = Object.hasOwn(BY_K, name) ? BY_K[name] : undefined;
-    if (title === undefined) return [];
-    // What has a row of its own is not said twice.
-    return sharesByK(title, value as Shares).filter(
-      (_line, index) => !(`${name}${Object.keys(value as Shares)[index]}` in scores),
-    );
-  });
-  const conventions = scores['conventions'] as Readonly<Record<string, string>>;
+type Row = readonly [title: string, value: string, remark?: string];
+
+/** The titles of the conventions whose keys are not words. */
+const CONVENTION_TITLES: Readonly<Record<string, string>> = {
+  loneQueries: 'queries without a match',
+  skippedQueries: 'queries without a match',
+  map: 'mAP',
+  mapAtR: 'mAP@R',
+  cmc: 'CMC',
+  reRanking: 're-ranking',
+  tarAtFar: 'TAR@FAR',
+  tpirAtFpir: 'TPIR@FPIR',
+  validationRate: 'validation rate',
+};
+
+/** Formats an evaluation for people: a table of the metrics, what they were measured on, and the protocol's conventions. */
+export function scoreLines(scores: AnyScores): string[] {
+  const { metrics, counts } = tableOf(scores);
+  const numZero = 'numZeroEmbeddings' in scores ? scores.numZeroEmbeddings : 0;
+  const rows = [...metrics, ...Object.entries({ ...counts, 'Zero embeddings': numZero }).flatMap(countRow)];
+  const width = Math.max(...rows.map(([title]) => title.length));
+  const format = ([title, value, remark = '']: Row): string =>
+    `  ${title.padEnd(width)}  ${value.padStart(6)}  ${remark}`.trimEnd();
   return [
-    ...lines,
-    ...Object.entries(conventions).map(([name, text]) => `  ${CONVENTION_TITLES[name] ?? name}: ${text}`),
+    ...rows.map(format),
+    'Conventions',
+    ...Object.entries(scores.conventions).map(([name, text]) => `  ${CONVENTION_TITLES[name] ?? name}: ${text}`),
   ];
 }
 
-/** The conventions whose keys are not readable as they are. */
-const CONVENTION_TITLES: Readonly<Record<string, string>> = { loneQueries: 'queries without a match', mapAtR: 'mAP@R' };
-
-const DEVIATION = 'Deviation';
-
-type Shares = Readonly<Record<string, number>>;
-
-/** Shares by K, and what their rows are called. */
-const BY_K: Readonly<Record<string, string>> = { cmc: 'cmc', rank: 'rank', recallAt: 'recall' };
-
-function sharesByK(title: string, shares: Shares): string[] {
-  return Object.entries(shares).map(([k, share]) => `  ${`${title}@${k}`.padEnd(NAME_WIDTH)} ${share.toFixed(4)}`);
+function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, number> } {
+  switch (scores.protocol) {
+    case 'retrieval':
+      return {
+        metrics: [
+          ...byK('Recall@', scores.recallAt),
+          ...fractions({ mAP: scores.map, 'mAP@R': scores.mapAtR, 'R-precision': scores.rPrecision }),
+        ],
+        counts: {
+          Queries: scores.numQueries,
+          'Gallery images': scores.numGallery,
+          'Queries without a match': scores.numLoneQueries,
+        },
+      };
+    case 're-identification':
+      return {
+        metrics: [
+          ...byK('CMC@', scores.cmc),
+          ...fractions({ mAP: scores.map, 'mAP (trapezoid)': scores.mapTrapezoid, mINP: scores.minp }),
+        ],
+        counts: { Queries: scores.numValidQueries, 'Queries without a match': scores.numSkippedQueries },
+      };
+    case 'verification':
+      return {
+        metrics: rocRows(scores),
+        counts: { 'Same pairs': scores.numGenuine, 'Different pairs': scores.numImpostor },
+      };
+    case 'templates':
+      return {
+        metrics: rocRows(scores),
+        counts: {
+          Templates: scores.numTemplates,
+          'Same pairs': scores.numGenuine,
+          'Different pairs': scores.numImpostor,
+          'Zero templates': scores.numZeroTemplates,
+        },
+      };
+    case 'listed-pairs':
+      return {
+        metrics: [
+          ['Accuracy', `${fixed(scores.accuracy)} ± ${fixed(scores.accuracyDeviation)}`],
+          [
+            'Validation rate',
+            `${fixed(scores.validationRate)} ± ${fixed(scores.validationRateDeviation)}`,
+            `at a FAR of ${fixed(scores.falseAcceptRate)}`,
+          ],
+          ...rocRows(scores),
+        ],
+        counts: { Folds: scores.numFolds, 'Same pairs': scores.numSame, 'Different pairs': scores.numDifferent },
+      };
+    case 'identification':
+      return {
+        metrics: [
+          ...byK('Rank-', scores.rank),
+          ...scores.tpirAtFpir.map(({ fpir, tpir }): Row => [`TPIR@FPIR=${fpir}`, fixed(tpir)]),
+        ],
+        counts: { Probes: scores.numProbes, Subjects: scores.numSubjects },
+      };
+    case 'megaface':
+      return {
+        metrics: [
+          ...Object.entries(scores.rates)
+            .reverse()
+            .flatMap(([size, rates]) => byK('Rank-', rates, ` among ${formatCount(Number(size))} distractors`)),
+          ...scores.tarAtFar.map(tarRow),
+        ],
+        counts: { Probes: scores.numProbes, Distractors: scores.numDistractors, Searches: scores.numSearches },
+      };
+    case 'megaface-part':
+      return { metrics: [], counts: { Probes: scores.numProbes, Distractors: scores.numDistractors } };
+  }
 }
 
-/** Counts as they are, shares with four digits. */
-function figure(value: number): string {
-  return Number.isInteger(value) ? String(value) : value.toFixed(4);
+function rocRows(scores: { rocAuc: number; equalErrorRate: number; tarAtFar: readonly TarAtFar[] }): Row[] {
+  return [
+    ...fractions({ 'ROC AUC': scores.rocAuc, 'Equal error rate': scores.equalErrorRate }),
+    ...scores.tarAtFar.map(tarRow),
+  ];
+}
+
+function tarRow({ far, tar, threshold, resolvable }: TarAtFar): Row {
+  const at = threshold === null ? '' : `at a threshold of ${fixed(threshold)}`;
+  return [
+    `TAR@FAR=${far < 0.001 ? far.toExponential() : far}`,
+    fixed(tar),
+    resolvable ? at : 'too few different pairs to measure this FAR',
+  ];
+}
+
+function byK(prefix: string, rates: Readonly<Record<number, number>>, suffix = ''): Row[] {
+  return Object.entries(rates).map(([k, rate]) => [`${prefix}${k}${suffix}`, fixed(rate)]);
+}
+
+function fractions(values: Readonly<Record<string, number>>): Row[] {
+  return Object.entries(values).map(([title, value]) => [title, fixed(value)]);
+}
+
+/** A count of 0, such as that of queries without a match, is not worth a row. */
+function countRow([title, count]: [string, number]): Row[] {
+  return count === 0 ? [] : [[title, formatCount(count)]];
+}
+
+function fixed(value: number): string {
+  return value.toFixed(4);
 }

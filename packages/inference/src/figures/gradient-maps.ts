@@ -23,7 +23,7 @@ export interface GradientMap {
 export interface GradientMapOptions {
   /** The file to be written. */
   readonly out: string;
-  readonly threads: number | undefined;
+  readonly threads?: number | undefined;
   readonly print: (line: string) => void;
 }
 

@@ -10,7 +10,7 @@ import { maybeLayoutOf } from '../embed/layout.ts';
 import { dataKind, type LinkFlags, openImages } from '../embed/open-images.ts';
 import { count } from '../embed/progress-line.ts';
 import { mustBeWritable } from '../evaluate/output-file.ts';
-import { whole } from '../integer-flag.ts';
+import { optionalInteger, whole } from '../integer-flag.ts';
 import { MAX_SEARCH_RESULTS } from '../limits.ts';
 import {
   type EmbeddingTensors,
@@ -23,25 +23,37 @@ import {
 import { type EmbeddingIndex, openIndex, type StoredIndex } from './embedding-index.ts';
 import { embedIndex } from './image-index.ts';
 import { resultLines } from './result-lines.ts';
-import { collect, searchQueries } from './search-queries.ts';
+import { collect, searchQueries, type SearchResult } from './search-queries.ts';
 import { writeGallery } from './write-gallery.ts';
 
-/** What the command line says. */
+/** The options of `circlet search`. Numbers may be given as text. */
 export interface SearchFlags extends LinkFlags {
   /** A file that `embed` has made, or images, which are embedded first. */
   readonly index: string;
   readonly query: string;
   /** Default: where it was when it made the index; images need to be told. */
   readonly model?: string;
-  readonly k: string;
+  readonly k: number | string;
   readonly gallery?: string;
   /** Where the images of a file are; default: where they were. */
   readonly images?: string;
-  readonly threads?: string;
+  readonly threads?: number | string;
   readonly json?: boolean;
 }
 
-/** A search whose flags are right. */
+/** The object that `circlet search --json` prints. */
+export interface SearchResults {
+  readonly index: string;
+  readonly rows: number;
+  /** The hash of the model. */
+  readonly model: string;
+  readonly k: number;
+  /** The number of corrupt queries that were skipped. */
+  readonly broken: number;
+  readonly results: readonly SearchResult[];
+}
+
+/** A search whose options have been checked. */
 interface Search extends EmbedDependencies {
   readonly flags: SearchFlags;
   readonly k: number;
@@ -54,9 +66,9 @@ interface Search extends EmbedDependencies {
  * Finds the images that are nearest to each query: of an index, by the model that made it, or of any data set, which is embedded first.
  * @throws WorkerUsageError, EmbeddingsDamagedError, and whatever data and model have to object
  */
-export async function search(flags: SearchFlags, dependencies: EmbedDependencies): Promise<void> {
+export async function search(flags: SearchFlags, dependencies: EmbedDependencies): Promise<SearchResults> {
   const k = whole('--k', flags.k, 1);
-  const threads = flags.threads === undefined ? undefined : whole('--threads', flags.threads, 1);
+  const threads = optionalInteger('--threads', flags.threads, 1);
   const index = maybeLayoutOf(flags.index) === null ? null : openIndex(flags.index);
   const { directory } = locateTensorflow();
   // Queries are decoded as the index's images were.
@@ -73,20 +85,20 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
     );
   }
   const wanted: Search = { ...dependencies, flags, k, queries, runtime: { directory, threads } };
-  await (index === null ? searchImages(wanted) : searchIndex(index, wanted));
+  return await (index === null ? searchImages(wanted) : searchIndex(index, wanted));
 }
 
-async function searchIndex(index: StoredIndex, wanted: Search): Promise<void> {
+async function searchIndex(index: StoredIndex, wanted: Search): Promise<SearchResults> {
   const { flags } = wanted;
   const model = findModel(flags.model ?? index.about.model.path);
   const tensors = await readEmbeddingTensors(model.path);
   mustHaveMade(index, model, tensors);
   await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
   await using trainer = await startModel(model, tensors, wanted);
-  await answer(index, images, { recipe: model.recipe, trainer }, wanted);
+  return await answer(index, images, { recipe: model.recipe, trainer }, wanted);
 }
 
-async function searchImages(wanted: Search): Promise<void> {
+async function searchImages(wanted: Search): Promise<SearchResults> {
   const { flags, print, stream } = wanted;
   if (flags.model === undefined) {
     throw new WorkerUsageError(
@@ -104,7 +116,7 @@ async function searchImages(wanted: Search): Promise<void> {
   const index = await embedIndex(embedded, options, stream);
   const broken = images.items.length - index.about.rows;
   if (broken > 0) print(`${count(broken)} corrupt images of ${flags.index} were skipped`);
-  await answer(index, images, { recipe, trainer }, wanted);
+  return await answer(index, images, { recipe, trainer }, wanted);
 }
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<Trainer> {
@@ -119,7 +131,7 @@ async function answer(
   images: ImageDataset | null,
   { recipe, trainer }: Pick<EmbedDatasetOptions, 'recipe' | 'trainer'>,
   { flags, k, queries, print }: Search,
-): Promise<void> {
+): Promise<SearchResults> {
   const { rows, model, mirrored } = index.about;
   const { maxBroken } = recipe.data;
   const blocks = embedDataset(queries, { recipe, trainer, unitLength: true, mirrored, maxBroken });
@@ -131,8 +143,9 @@ async function answer(
     await writeGallery(flags.gallery, index, results, { queries, images });
     print(`the gallery page is in ${flags.gallery}`);
   }
-  if (flags.json !== true) return;
-  print(JSON.stringify({ index: resolve(index.path), rows, model: model.sha256, k, broken, results }));
+  const found = { index: resolve(index.path), rows, model: model.sha256, k, broken, results };
+  if (flags.json === true) print(JSON.stringify(found));
+  return found;
 }
 
 /** @throws WorkerUsageError where another model made the index: cosines between two models' embeddings say nothing */

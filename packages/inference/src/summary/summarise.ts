@@ -40,7 +40,7 @@ export interface SummariseOptions {
   readonly model: string;
   /** The file to be written. */
   readonly out: string;
-  readonly threads: number | undefined;
+  readonly threads?: number | undefined;
   readonly print: (line: string) => void;
 }
 

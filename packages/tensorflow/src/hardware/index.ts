@@ -1,6 +1,6 @@
 // Describes a host's GPUs, cores and memory. Nothing here loads TensorFlow or tfjs, so the installer and the
 // coordinator can import it.
-export { DeviceError, GpuUnusableError } from '../errors.ts';
+export { DeviceError, GpuUnusableError, TensorFlowError } from '../errors.ts';
 export { processorFlags } from './cpu-flags.ts';
 export { gpuHasBf16, hasNativeBf16, x86HasBf16 } from './bf16.ts';
 export { type CgroupLimits, cgroupLimits, usableCores, usableMemoryBytes } from './cgroup.ts';

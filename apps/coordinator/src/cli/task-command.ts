@@ -1,0 +1,47 @@
+import { getEventListeners } from 'node:events';
+import { errorText, EXIT, STOP_SIGNALS } from '@circlet/common';
+import { TensorFlowError } from '@circlet/tensorflow/hardware';
+import type { Caller } from '../caller.ts';
+import { type TaskContext, TaskError } from '../processes/worker-program.ts';
+
+/**
+ * Runs an operation that uses a worker process as a command: prints its lines, stops it on Ctrl-C, and returns the exit code.
+ *
+ * @param caller - A program that receives the events `progress` and `result` instead.
+ */
+export async function taskCommand(
+  operation: (context: TaskContext) => Promise<object | void>,
+  caller?: Caller,
+): Promise<number> {
+  if (caller !== undefined) {
+    const { signal, emit } = caller;
+    const notes: string[] = [];
+    const result = await operation({
+      signal,
+      onLine: (text) => notes.push(text),
+      onProgress: (progress) => emit('progress', progress),
+    });
+    emit('result', { ...result, notes });
+    return EXIT.OK;
+  }
+  const stop = new AbortController();
+  const onSignal = (): void => {
+    // A step that does not listen to the signal, such as the download of a model, has nothing to clean up.
+    if (!stop.signal.aborted && getEventListeners(stop.signal, 'abort').length === 0) process.exit(EXIT.INTERRUPTED);
+    stop.abort();
+  };
+  STOP_SIGNALS.forEach((name) => process.on(name, onSignal));
+  try {
+    await operation({ signal: stop.signal, onLine: (text) => process.stdout.write(`${text}\n`), sharesStderr: true });
+    return EXIT.OK;
+  } catch (error) {
+    // A terminal signals both processes, and the worker may be first.
+    if (stop.signal.aborted || STOP_SIGNALS.some((name) => name === (error as Error).cause)) return EXIT.INTERRUPTED;
+    if (!(error instanceof TaskError || error instanceof TensorFlowError)) throw error;
+    process.stderr.write(`${errorText(error)}\n`);
+    // A failed installation of TensorFlow is the user's to correct.
+    return error instanceof TaskError ? error.exitCode : EXIT.USAGE;
+  } finally {
+    STOP_SIGNALS.forEach((name) => process.off(name, onSignal));
+  }
+}

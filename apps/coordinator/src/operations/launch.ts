@@ -1,0 +1,43 @@
+import { commandLine, styleFor, UsageError } from '@circlet/common';
+import type { Caller } from '../caller.ts';
+import type { ScheduledJob } from '../job/job-options.ts';
+import { runTask } from '../launchers/run-task.ts';
+import { launchOverSsh } from '../launchers/ssh.ts';
+import { idleNodesWarning, resolveTask } from '../launchers/task.ts';
+import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { textReporter } from '../output/text-reporter.ts';
+import { coordinate, type LaunchFlags } from './coordinate.ts';
+
+/** Trains on this host, or as one task of a multi-node job. With `serve` it waits for workers instead. Returns the exit code. */
+export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
+  using reporter = reporterOf(flags, caller);
+  const run = (scheduled?: ScheduledJob): Promise<number> => coordinate(flags, command, reporter, caller, scheduled);
+  if (command === 'serve' || flags.check === true) return await run();
+  if (flags.hosts !== undefined && caller !== undefined) {
+    throw new UsageError(
+      `The library cannot start a run over ssh, because no events or report would come back. Run ${commandLine('launch')} --hosts=${flags.hosts} instead, or start this script on every node with a launcher.`,
+    );
+  }
+  if (flags.hosts !== undefined) return await launchOverSsh({ ...flags, hosts: flags.hosts });
+  const task = resolveTask(process.env, flags);
+  const warning = idleNodesWarning(process.env, task);
+  if (warning !== null) reporter.warn(warning);
+  return await (task === null ? run() : runTask(task, flags, reporter, run, caller));
+}
+
+/** Returns the reporter that prints a run's events, or passes them to the calling program. */
+export function reporterOf(
+  { logFormat, quiet = false }: Pick<LaunchFlags, 'logFormat' | 'quiet'>,
+  caller?: Caller,
+): Reporter {
+  if (caller !== undefined) return eventReporter(caller.emit, Date.now);
+  if (logFormat !== 'text' && logFormat !== 'json') {
+    throw new UsageError(`--log-format: expected text or json, got '${logFormat}'`);
+  }
+  if (logFormat === 'json') return jsonReporter(Date.now);
+  // mpirun gives its tasks a terminal but stops reading it while it ends a job, so a live progress line would block the last checkpoint.
+  const isUnderMpirun = process.env['OMPI_COMM_WORLD_RANK'] !== undefined;
+  const stream = isUnderMpirun ? { isTTY: false, write: (text: string) => process.stdout.write(text) } : process.stdout;
+  return textReporter({ stream, style: styleFor(stream, process.env), quiet, nowMs: Date.now });
+}

@@ -1,0 +1,164 @@
+import { existsSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { commandLine, expandHome, UsageError } from '@circlet/common';
+import { classSizes, type HoldOutRule, labelOptionsOf, openDataset, typicalImageSize } from '@circlet/data';
+import { usePlugins } from '@circlet/plugins';
+import { chooseGpus, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
+import { chooseSplit } from '../auto-recipe/choose-split.ts';
+import { type Mode, MODES } from '../auto-recipe/situation.ts';
+import type { Caller } from '../caller.ts';
+import { coordinate, DEFAULT_RECIPE, LAUNCH_DEFAULTS, type LaunchFlags } from './coordinate.ts';
+import { threadsOf } from '../settings/defaults.ts';
+import { imageSizeOf, overridesOf, writtenRecipe } from '../settings/effective-recipe.ts';
+import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
+import { storedModel } from '../settings/stored-model.ts';
+import { resolveTask } from '../launchers/task.ts';
+import { type PretrainedOptions, type PretrainedSections, pretrainedSections } from '../pretrained/pretrained-model.ts';
+import { reporterOf } from './launch.ts';
+import { namedPlugins } from '../settings/recipe-plugins.ts';
+
+export type { LaunchFlags };
+export { launch } from './launch.ts';
+
+export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFAULTS> {
+  readonly mode?: string;
+  readonly outsideLinks?: boolean;
+}
+
+export const DEFAULT_MODEL = 'hf://facebook/dinov2-small';
+
+/** Chooses a recipe for the data and this machine, and trains with it. Returns the exit code. */
+export async function train(flags: TrainOptions, caller?: Caller): Promise<number> {
+  const { data } = flags;
+  if (data === undefined) throw new UsageError(`Name the photos to train on, as in: ${commandLine('train')} photos`);
+  if (flags.check !== true && (resolveTask(process.env, flags)?.size ?? 1) > 1) {
+    throw new UsageError(
+      `train runs on one machine, but a launcher started several tasks. Write its recipe with ${commandLine('train')} ${data} --check > recipe.yaml, and start ${commandLine('launch')} --recipe=recipe.yaml under the launcher.`,
+    );
+  }
+  using reporter = reporterOf(flags, caller);
+  // With --check, the standard output holds nothing but the recipe.
+  const log: PretrainedOptions['log'] = (level, text) =>
+    flags.check === true ? void process.stderr.write(`${text}\n`) : reporter[level](text);
+  const source = expandHome(data);
+  const { recipe, numWorkers, reasons } = await choose(source, flags, log);
+  for (const [topic, text] of reasons) log('note', `${topic.padEnd(12)}${text}`);
+  const overridden = (['lr', 'steps', 'set'] as const).some((flag) => flags[flag] !== undefined);
+  if (overridden) log('note', 'Your flags override these choices; recipe.yaml holds the result.');
+
+  const launchFlags: LaunchFlags = {
+    ...LAUNCH_DEFAULTS,
+    ...flags,
+    recipeText: JSON.stringify(recipe),
+    data: source,
+    workers: numWorkers,
+    set: [...(flags.outsideLinks === true ? ['data.outsideLinks=true'] : []), ...(flags.set ?? [])],
+  };
+  const { pretrained: _inRecipe, ...rest } = launchFlags;
+  return await coordinate(rest, 'launch', reporter, caller, undefined);
+}
+
+/** Reads the data before the model, so that a fault of the data costs no download. */
+async function choose(source: string, flags: TrainOptions, log: PretrainedOptions['log']): Promise<RecipeChoice> {
+  // An invalid override counts as absent here, and the recipe's schema reports it afterwards.
+  const overrides = overridesOf(flags);
+  const mode = modeOf(flags, overrides);
+  const batchSize = flags.batchSize === undefined ? undefined : wholeNumber('--batch-size', flags.batchSize, 4);
+  const [epochs, steps] = [overrides['epochs'], overrides['maxSteps']].map(positive);
+  const { workers, plugin = [], set = [] } = flags;
+  const size = flags.imageSize === undefined ? undefined : imageSizeOf(flags.imageSize);
+  const { gpus } = await chooseGpus(deviceChoice(flags.device), process.env);
+  const outsideLinks = flags.outsideLinks === true || overrides['data.outsideLinks'] === 'true';
+  await usePlugins(namedPlugins(flags));
+  // The data is read before a recipe exists, so the overrides that choose a plugin's data set are resolved against a preset.
+  const { data } = writtenRecipe(DEFAULT_RECIPE, {
+    plugin,
+    set: set.filter((setting) => /^data\.(kind|options)\b/.test(setting)),
+  });
+  await using dataset = await openDataset(source, {
+    ...labelOptionsOf(flags),
+    outsideLinks,
+    kind: data.kind,
+    pluginOptions: data.options,
+  });
+  const split = chooseSplit(dataset, holdOutRuleOf(overrides));
+  const imageSize = await typicalImageSize(dataset);
+  if (imageSize === null) {
+    throw new UsageError(
+      `No sampled image of ${source} can be decoded. ${commandLine('inspect')} ${source} shows why.`,
+    );
+  }
+  const start = flags.pretrained ?? DEFAULT_MODEL;
+  const run = isRun(expandHome(start)) ? sectionsOfRun(expandHome(start)) : null;
+  const pretrained = run ?? (await pretrainedSections(start, { log, withWeights: false }));
+  const isProbed = run?.model.linearProbe === true;
+  if (isProbed && (mode ?? 'probe') !== 'probe') {
+    throw new UsageError(
+      `${start} holds a linear probe, which cannot be fine-tuned. Pass --pretrained with its backbone, or leave it out.`,
+    );
+  }
+  const threads = flags.threads === undefined ? null : wholeNumber('--threads', flags.threads, 1);
+  const choice = chooseRecipe({
+    split,
+    imageSize,
+    pretrained,
+    numGpus: gpus.length,
+    numCores: threadsOf(threads, flags.threads, 1).value,
+    isBf16:
+      hasNativeBf16(gpus) && [undefined, 'auto', 'bf16'].some((precision) => precision === overrides['precision']),
+    fixed: {
+      ...{ mode: isProbed ? 'probe' : mode, workers, batchSize, epochs, steps },
+      inputShape: size ? [...size, pretrained.model.inputShape[2]] : run?.model.inputShape,
+    },
+  });
+  const sizes = classSizes(dataset).sort();
+  const found = `${dataset.name} has ${dataset.items.length} images in ${sizes.length} classes of ${[...new Set([sizes[0], sizes.at(-1)])].join(' to ')} images each.`;
+  const why =
+    flags.pretrained === undefined
+      ? ' (DINOv2 ViT-S/14), whose features suit most photographs; --pretrained names another model'
+      : '';
+  return {
+    ...choice,
+    reasons: [['Data', found], ['Backbone', `Training starts from ${start}${why}.`], ...choice.reasons],
+  };
+}
+
+type Overrides = ReturnType<typeof overridesOf>;
+
+/** Setting `model.linearProbe` chooses the mode too, because the rate and the augmentation must follow it. @throws UsageError */
+function modeOf({ mode }: TrainOptions, overrides: Overrides): Mode | undefined {
+  const named = MODES.find((name) => name === mode);
+  if (named === undefined && mode !== undefined) {
+    throw new UsageError(`--mode: expected one of ${MODES.join(', ')}, got '${mode}'`);
+  }
+  const isProbe = overrides['model.linearProbe'];
+  return isProbe === 'true' ? 'probe' : isProbe === 'false' && named !== 'quick' ? 'fine-tune' : named;
+}
+
+function holdOutRuleOf(overrides: Overrides): Partial<HoldOutRule> {
+  const unseenEvery = Number(overrides['data.unseenEvery']);
+  const unseenBy = (['class', 'folder', 'image'] as const).find((name) => name === overrides['data.unseenBy']);
+  return {
+    ...(Number.isInteger(unseenEvery) && (unseenEvery === 0 || unseenEvery >= 2) && { unseenEvery }),
+    ...(unseenBy !== undefined && { unseenBy }),
+  };
+}
+
+function positive(override: unknown): number | undefined {
+  const value = Number(override);
+  return value > 0 && value < Infinity ? value : undefined;
+}
+
+/** Tells whether a path is the folder of a run, or the model file in it. */
+function isRun(path: string): boolean {
+  return existsSync(join(basename(path) === 'model.safetensors' ? dirname(path) : path, 'recipe.yaml'));
+}
+
+function sectionsOfRun(path: string): PretrainedSections {
+  const { model, data } = storedModel(path, '--pretrained').recipe;
+  return {
+    model: { ...model, initialWeights: resolve(path) },
+    data: { resize: data.resize, normalization: data.normalization },
+  };
+}

@@ -1,0 +1,147 @@
+// These operations use a trained model in a worker process. The commands and the library both call them.
+import { addAbortListener, setMaxListeners } from 'node:events';
+import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { commandLine, EXIT, messageOf, UsageError } from '@circlet/common';
+import { isS3Url } from '@circlet/storage';
+import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
+import { installForDevice } from '@circlet/tensorflow/install';
+import type { TaskName, TaskOptions, TaskProgress, TaskResult } from '@circlet/worker/tasks';
+import { RunFailedError } from '../errors.ts';
+import { prepareReporter } from '../output/prepare-progress.ts';
+import { runInWorker, type TaskContext, TaskError } from '../processes/worker-program.ts';
+import { threadsOf } from '../settings/defaults.ts';
+import { deviceChoice } from '../settings/parse-values.ts';
+import { localModel } from '../storage/download-run.ts';
+
+export type CompareOptions = Omit<TaskOptions<'compare'>, 'first' | 'second'> & { readonly images: readonly string[] };
+
+export type EvaluateOptions = TaskOptions<'evaluate'> & {
+  /** The number of processes that share MegaFace's distractors. */
+  readonly workers: number;
+};
+
+/** Runs a task such as `embed` or `search`, after downloading its model and TensorFlow if need be. @throws as `runInWorker` */
+export async function runTask<Name extends TaskName>(
+  name: Name,
+  options: TaskOptions<Name>,
+  context: TaskContext,
+): Promise<TaskResult<Name>> {
+  return runInWorker(name, await withDownloads(options, context), context);
+}
+
+/** Decides whether two images show the same thing. @throws UsageError, and as {@link runTask} */
+export async function compare(
+  { images, ...options }: CompareOptions,
+  context: TaskContext,
+): Promise<TaskResult<'compare'>> {
+  const [first, second] = images;
+  if (first === undefined || second === undefined || images.length > 2) {
+    throw new UsageError(
+      `Expected two images, got ${images.length}. Name them as in: ${commandLine('compare')} a.jpg b.jpg`,
+    );
+  }
+  return runTask('compare', { ...options, first, second }, context);
+}
+
+/** Evaluates a model on images. @throws UsageError, and as {@link runTask} */
+export async function evaluate(
+  { workers, ...options }: EvaluateOptions,
+  context: TaskContext,
+): Promise<TaskResult<'evaluate'>> {
+  if (options.saveThreshold === true && isS3Url(options.model)) {
+    throw new UsageError(
+      `--save-threshold changes the model file, so it needs a local one. Download model.safetensors and recipe.yaml from ${options.model}, calibrate, and upload the model again.`,
+    );
+  }
+  if (workers === 1) return runTask('evaluate', options, context);
+  assertSplittable(options);
+  const local = await withDownloads(options, context);
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
+  try {
+    const files = Array.from({ length: workers }, (_, index) => join(folder, `${index + 1}.counts`));
+    const threads = options.threads ?? threadsOf(null, undefined, workers).value;
+    await countDistractors({ ...local, curve: undefined, threads }, files, context);
+    return await runInWorker('evaluate', { ...local, merge: files }, context);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function withDownloads<Options extends { readonly model?: string; readonly device?: string | undefined }>(
+  options: Options,
+  { signal }: TaskContext,
+): Promise<Options> {
+  const local = options.model === undefined ? options : { ...options, model: await localModel(options.model) };
+  await installForDevice(options.device ?? 'auto', signal);
+  return local;
+}
+
+function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<'evaluate'>): void {
+  if (protocol !== 'megaface') {
+    throw new UsageError(
+      `--workers only applies to --protocol=megaface, got ${protocol ?? 'none'}. Omit --workers, or choose that protocol.`,
+    );
+  }
+  if ((part ?? counts ?? merge) !== undefined) {
+    throw new UsageError('--workers counts and merges all parts itself, so omit --part, --counts and --merge.');
+  }
+  try {
+    // The process that writes the curve starts only after hours of counting.
+    if (curve !== undefined) closeSync(openSync(curve, 'a'));
+  } catch (cause) {
+    throw new UsageError(`--curve: expected a file that can be written, ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Counts one part of MegaFace's distractors into each file, in parallel and on one GPU each. The first failure ends all parts. */
+async function countDistractors(
+  options: TaskOptions<'evaluate'>,
+  files: readonly string[],
+  context: TaskContext,
+): Promise<void> {
+  const { gpus } = await chooseGpus(deviceChoice(options.device), process.env);
+  const stop = new AbortController();
+  using _abort = addAbortListener(context.signal, () => stop.abort(context.signal.reason));
+  setMaxListeners(files.length, stop.signal);
+  using display =
+    context.sharesStderr === true && process.stderr.isTTY
+      ? prepareReporter(process.stderr, () => performance.now())
+      : null;
+  const parts = new Map<number, TaskProgress>();
+  const sum = (key: keyof TaskProgress): number => [...parts.values()].reduce((total, part) => total + part[key], 0);
+  const countPart = async (counts: string, index: number): Promise<void> => {
+    const onProgress = (progress: TaskProgress): void => {
+      if (parts.set(index, progress).size < files.length) return;
+      display?.tell({
+        numDone: sum('numDone'),
+        numItems: sum('numImages'),
+        numBroken: 0,
+        numDuplicates: 0,
+        numBefore: 0,
+      });
+    };
+    // A detached process does not get the terminal's Ctrl-C, which is for this one alone.
+    const spawnOptions = {
+      label: [`--part=${index + 1}/${files.length}`],
+      env: { ...process.env, ...gpuEnvironment(gpus[index % Math.max(1, gpus.length)]?.id) },
+      detached: true,
+    };
+    try {
+      await runInWorker(
+        'evaluate',
+        { ...options, part: [index + 1, files.length], counts },
+        { signal: stop.signal, onProgress },
+        spawnOptions,
+      );
+    } catch (cause) {
+      const message = `part ${index + 1} of ${files.length} of the distractors was not counted: ${messageOf(cause)}`;
+      stop.abort(
+        cause instanceof TaskError && cause.exitCode === EXIT.USAGE ? cause : new RunFailedError(message, { cause }),
+      );
+    }
+  };
+  await Promise.all(files.map(countPart));
+  stop.signal.throwIfAborted();
+}

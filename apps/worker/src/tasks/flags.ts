@@ -1,0 +1,331 @@
+// The flags of the worker's tasks are declared here once, for the commands of `circlet`, the library and the worker's own subcommands.
+import { type Flag, integerParser, section, WorkerUsageError } from '@circlet/common';
+import { kList, reRankingOf } from '@circlet/inference/protocol-flags';
+
+/** Returns the `parse` of a flag whose value is an integer in a range. */
+export function integer(min: number, max?: number): NonNullable<Flag['parse']> {
+  return (flag, value) => integerParser(WorkerUsageError)(flag, value, min, max);
+}
+
+function numeric(flag: string, value: unknown): number {
+  const text = String(value);
+  if (text.trim() !== '' && Number.isFinite(Number(text))) return Number(text);
+  throw new WorkerUsageError(`${flag}: expected a number, got '${text}'`);
+}
+
+export const MODEL: Flag = {
+  name: 'model',
+  value: 'FILE',
+  help: 'Model file, or the folder or s3:// URL of the run that trained it',
+  isRequired: true,
+};
+
+export const PLUGIN: Flag = {
+  name: 'plugin',
+  value: 'FILE',
+  help: 'Load a file that defines backbones, losses, data sets or transforms (docs/extending.md); may be repeated',
+  isRepeatable: true,
+};
+
+export const KIND: Flag = {
+  name: 'kind',
+  value: 'NAME',
+  help: 'Format of the data set (docs/data.md)',
+  default: 'auto',
+};
+
+export const LABEL_FLAGS: readonly Flag[] = section('Labels (docs/data.md)', [
+  {
+    name: 'layout',
+    value: 'NAME',
+    help: 'Take labels from class folders (classes), from class folders in train, val and so on (splits), or from file names (names); default: auto',
+  },
+  {
+    name: 'name-pattern',
+    value: 'REGEX',
+    help: 'Pattern that finds the identity and the camera in file names, as in ^(?<id>\\d+)_cam(?<camera>\\d+)',
+  },
+  {
+    name: 'camera-pattern',
+    value: 'REGEX',
+    help: 'Pattern that finds the camera in file names, as _c(\\d) does for Market-1501',
+  },
+  {
+    name: 'columns',
+    value: 'ROLE=NAME,…',
+    help: 'Columns of a table that are not recognized, as in path=file,label=sku',
+  },
+  { name: 'image-root', value: 'FOLDER', help: 'Folder that holds the images of a table; default: the table’s folder' },
+]);
+
+const FLIP: Flag = { name: 'flip', help: 'Add the embedding of the mirrored image, as face protocols do' };
+
+export const OUTSIDE_LINKS: Flag = {
+  name: 'outside-links',
+  help: 'Follow symbolic links that lead out of the image folder',
+};
+
+export const DEVICE: Flag = {
+  name: 'device',
+  value: 'auto|cpu|gpu',
+  help: 'Device to compute on; auto is a GPU when one is visible. An unusable GPU is an error',
+  default: 'auto',
+};
+
+export const THREADS: Flag = {
+  name: 'threads',
+  value: 'N',
+  help: 'CPU threads for each process; default: an equal share of the cores',
+};
+
+export const METRICS_ACCESS_FLAGS: readonly Flag[] = [
+  { name: 'metrics-host', value: 'ADDRESS', help: 'Address that the metrics server listens on', default: '127.0.0.1' },
+  {
+    name: 'metrics-token-file',
+    value: 'FILE',
+    help: 'File with the token that readers of the metrics need; required on any address but loopback',
+  },
+  { name: 'metrics-cert', value: 'FILE', help: 'TLS certificate of the metrics server, in PEM' },
+  { name: 'metrics-key', value: 'FILE', help: 'Private key of the metrics server’s certificate' },
+];
+
+const LATEST_MODEL: Flag = { name: 'model', value: 'FILE', help: MODEL.help, default: 'runs/latest' };
+
+export const TASK_THREADS: Flag = { ...THREADS, parse: integer(1) };
+
+export const JOIN_FLAGS: readonly Flag[] = [
+  {
+    name: 'coordinator',
+    value: 'tcp://HOST:PORT',
+    help: 'Address of the coordinator, as serve prints it',
+    isRequired: true,
+  },
+  { name: 'token-file', value: 'FILE', help: 'File with the join token; default: the variable CIRCLET_TOKEN' },
+  {
+    name: 'host',
+    value: 'ADDRESS',
+    help: 'Address at which other workers reach this host; default: that of its route to the coordinator',
+  },
+  { name: 'data', value: 'PATH', help: 'Location of the data on this host; default: the recipe’s' },
+  {
+    name: 'threads',
+    value: 'N',
+    help: 'CPU threads of each worker; default: the recipe’s, else all cores or one GPU’s share of them',
+    parse: integer(1),
+  },
+  { ...DEVICE, help: 'Device to compute on; auto claims a visible GPU that no other worker of this host has' },
+  {
+    name: 'decoders',
+    value: 'N',
+    help: 'Image-decoding processes; default: the recipe’s, else 1 on the CPU and up to 8 on a GPU',
+    parse: integer(1),
+  },
+  {
+    name: 'patience',
+    value: 'SECONDS',
+    help: 'Time to wait for the token file, and then for the coordinator',
+    default: '10',
+    parse: integer(1),
+  },
+  {
+    name: 'metrics-port',
+    value: 'PORT',
+    help: 'Port of the first worker’s /metrics, which the others count up from; 0 picks free ones',
+    default: '0',
+    parse: integer(0, 65_535),
+  },
+  PLUGIN,
+  ...METRICS_ACCESS_FLAGS,
+];
+
+export const EVALUATE_FLAGS: readonly Flag[] = [
+  MODEL,
+  PLUGIN,
+  { name: 'data', value: 'PATH', help: 'Images to evaluate on; default: the held-out classes of the training data' },
+  { name: 'kind', value: 'NAME', help: 'Format of the data set (docs/data.md); default: auto' },
+  OUTSIDE_LINKS,
+  {
+    name: 'protocol',
+    value: 'NAME',
+    help: 'Protocol: retrieval, verification, re-identification, templates (IJB 1:1), identification (IJB 1:N) or megaface; default: verification if there are pairs, else retrieval',
+  },
+  {
+    name: 'pairs',
+    value: 'FILE',
+    help: 'List of pairs to verify, such as LFW’s pairs.txt or lines of PATH PATH 0|1',
+  },
+  { name: 'split', value: 'val|test', help: 'Split to evaluate, of data that has both; default: test' },
+  FLIP,
+  {
+    name: 'ks',
+    value: 'LIST',
+    help: 'Further values of K for Recall@K or CMC@K, as in 1,10,100,1000',
+    parse: (_flag, value) => kList(value as string),
+  },
+  {
+    name: 're-rank',
+    value: 'K1,K2,LAMBDA',
+    help: 'Apply k-reciprocal re-ranking in re-identification, as in 20,6,0.3',
+    parse: (_flag, value) => reRankingOf(value as string),
+  },
+  {
+    name: 'single-shot',
+    help: 'Compute CMC over galleries with one image of each person, as CUHK03’s classic protocol does',
+  },
+  {
+    name: 'curve',
+    value: 'FILE',
+    help: 'Write the points of the ROC and DET curves (verification, templates and megaface)',
+  },
+  {
+    name: 'save-threshold',
+    help: 'Calibrate the threshold for “same or different” on these images or pairs, and store it in the model file',
+  },
+  {
+    name: 'part',
+    value: 'K/N',
+    help: 'Count only the K-th of N parts of MegaFace’s distractors, to spread them over hosts',
+  },
+  { name: 'counts', value: 'FILE', help: 'File that receives the counts of --part' },
+  { name: 'merge', value: 'FILE,FILE…', help: 'Compute the MegaFace metrics from the counts of all parts' },
+  { name: 'json', help: 'Print the metrics as one JSON object on the last line' },
+  TASK_THREADS,
+  DEVICE,
+  ...LABEL_FLAGS,
+];
+
+export const EMBED_FLAGS: readonly Flag[] = [
+  MODEL,
+  PLUGIN,
+  {
+    name: 'images',
+    value: 'PATH',
+    help: 'Images to embed: a data set (docs/data.md), a folder or one image',
+    isRequired: true,
+  },
+  {
+    name: 'output',
+    value: 'FILE',
+    help: 'File to write, ending in .npy, .safetensors or .jsonl (docs/file-formats.md)',
+    isRequired: true,
+  },
+  KIND,
+  OUTSIDE_LINKS,
+  FLIP,
+  { name: 'raw', help: 'Write the embeddings without L2 normalisation' },
+  {
+    name: 'max-broken',
+    value: 'N',
+    help: 'Most corrupt images to skip before failing; default: the recipe’s',
+    parse: integer(0),
+  },
+  {
+    name: 'json',
+    help: 'Print the numbers of rows and corrupt images, and the speed, as one JSON object on the last line',
+  },
+  TASK_THREADS,
+  DEVICE,
+  ...LABEL_FLAGS,
+];
+
+export const SEARCH_FLAGS: readonly Flag[] = [
+  {
+    name: 'index',
+    value: 'PATH',
+    help: 'Embeddings file that embed wrote, or a folder or data set to embed first',
+    isRequired: true,
+  },
+  { name: 'query', value: 'PATH', help: 'Query images: one image, a folder or a data set', isRequired: true },
+  {
+    name: 'model',
+    value: 'FILE',
+    help: 'Model or run that embeds the queries; default: the one that made the index. An index of images needs it',
+  },
+  { name: 'k', value: 'N', help: 'Number of neighbours for each query', default: '10', parse: integer(1) },
+  { name: 'gallery', value: 'FILE', help: 'Write the results with their pictures as one self-contained HTML page' },
+  {
+    name: 'images',
+    value: 'PATH',
+    help: 'Location of the index’s images, for the gallery; default: where they were embedded',
+  },
+  OUTSIDE_LINKS,
+  { name: 'json', help: 'Print each query with its neighbours as one JSON object on the last line' },
+  PLUGIN,
+  TASK_THREADS,
+  DEVICE,
+];
+
+export const COMPARE_FLAGS: readonly Flag[] = [
+  LATEST_MODEL,
+  {
+    name: 'threshold',
+    value: 'COSINE',
+    help: 'Similarity from which two images count as the same; default: the model’s',
+    parse: numeric,
+  },
+  {
+    name: 'far',
+    value: 'RATE',
+    help: 'Use the model’s stricter threshold for this false accept rate: 0.01, 0.001 or 0.0001',
+    parse: numeric,
+  },
+  { name: 'json', help: 'Print the answer, the similarity, the threshold and its error rates as one JSON object' },
+  PLUGIN,
+  TASK_THREADS,
+  DEVICE,
+];
+
+export const API_FLAGS: readonly Flag[] = [
+  LATEST_MODEL,
+  {
+    name: 'index',
+    value: 'PATH',
+    help: 'Images for /search: an embeddings file that embed wrote, or a folder or data set to embed first',
+  },
+  OUTSIDE_LINKS,
+  PLUGIN,
+  TASK_THREADS,
+  DEVICE,
+  ...section('Access', [
+    {
+      name: 'host',
+      value: 'ADDRESS',
+      help: 'Address to listen on. Any but a loopback address needs --token-file',
+      default: '127.0.0.1',
+    },
+    {
+      name: 'port',
+      value: 'N',
+      help: 'Port to listen on; 0 picks a free one',
+      default: '8000',
+      parse: integer(0, 65_535),
+    },
+    { name: 'token-file', value: 'FILE', help: 'File with the bearer token that every route but /health requires' },
+    { name: 'cert', value: 'FILE', help: 'TLS certificate in PEM format' },
+    { name: 'key', value: 'FILE', help: 'Private key of the TLS certificate' },
+  ]),
+  ...section('Limits', [
+    { name: 'max-batch', value: 'N', help: 'Most images in one forward pass', default: '16', parse: integer(1, 1_024) },
+    {
+      name: 'max-queue',
+      value: 'N',
+      help: 'Most images in work at once; further requests get status 503',
+      default: '256',
+      parse: integer(2),
+    },
+    {
+      name: 'max-body',
+      value: 'MIB',
+      help: 'Largest request body in MiB; a larger one gets status 413',
+      default: '32',
+      parse: integer(1, 256),
+    },
+    {
+      name: 'body-timeout',
+      value: 'SECONDS',
+      help: 'Time in which a request body must arrive; a slower one gets status 408',
+      default: '10',
+      parse: integer(1, 3_600),
+    },
+  ]),
+];

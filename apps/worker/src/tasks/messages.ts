@@ -1,0 +1,72 @@
+// A task is one job of a worker process, such as training or evaluating. The parent process sends a request over the IPC channel,
+// and gets progress events and then a result or an error back. Lines for people go to the standard output.
+import type { LabelFlags } from '@circlet/data';
+import type { ApiOptions } from '@circlet/inference/api';
+import type { CompareFlags, Comparison } from '@circlet/inference/compare';
+import type { EmbedFlags, EmbedProgress, EmbedResult } from '@circlet/inference/embed';
+import type { EvaluateOptions, Evaluation } from '@circlet/inference/evaluate';
+import type { GradientMapOptions } from '@circlet/inference/gradient-maps';
+import type { SearchFlags, SearchResults } from '@circlet/inference/search';
+import type { SummariseOptions } from '@circlet/inference/summary';
+import type { PageFlags } from '@circlet/security';
+
+/** The options of a worker that trains in a coordinator's run. */
+export interface JoinTaskOptions extends PageFlags {
+  readonly coordinator: string;
+  readonly tokenFile?: string;
+  readonly host?: string;
+  readonly data?: string;
+  readonly threads?: number | undefined;
+  readonly decoders?: number;
+  /** The time to wait for the token file and then for the coordinator, in seconds. */
+  readonly patience: number;
+  readonly metricsPort: number;
+  /** The index of this worker among those that its coordinator started. A worker that a user starts has none. */
+  readonly slot?: number;
+  readonly peerTimeoutMs?: number | undefined;
+  /** Makes the worker ignore signals and end with its parent, which is one node's process of a multi-node job. */
+  readonly supervised?: boolean;
+}
+
+interface Tasks {
+  /** The result is the exit code. */
+  join: { options: JoinTaskOptions; result: number };
+  evaluate: {
+    options: Omit<EvaluateOptions, 'labels' | 'print' | 'terminal' | 'onProgress'> & LabelFlags;
+    result: Evaluation;
+  };
+  embed: { options: EmbedFlags; result: EmbedResult };
+  search: { options: SearchFlags; result: SearchResults };
+  compare: { options: CompareFlags; result: Comparison };
+  api: { options: ApiOptions; result: void };
+  summarise: { options: Omit<SummariseOptions, 'print'>; result: void };
+  'gradient-maps': { options: Omit<GradientMapOptions, 'print'>; result: void };
+}
+
+export type TaskName = keyof Tasks;
+
+export type TaskOptions<Name extends TaskName> = Tasks[Name]['options'] & {
+  readonly device?: string | undefined;
+  /** The plugin files to load first. */
+  readonly plugin?: readonly string[] | undefined;
+};
+
+export type TaskResult<Name extends TaskName> = Tasks[Name]['result'];
+
+export type TaskProgress = EmbedProgress;
+
+export interface TaskRequest<Name extends TaskName = TaskName> {
+  readonly name: Name;
+  readonly options: TaskOptions<Name>;
+}
+
+export type TaskReply<Name extends TaskName = TaskName> =
+  | { readonly kind: 'progress'; readonly progress: TaskProgress }
+  | { readonly kind: 'result'; readonly result: TaskResult<Name> }
+  | {
+      readonly kind: 'error';
+      readonly error: Error & { readonly code: string | undefined; readonly exitCode: number };
+    };
+
+/** The last argument of a worker that waits for a {@link TaskRequest}. The others only name the process in `ps`. */
+export const AWAIT_REQUEST = '--ipc';

@@ -1,0 +1,86 @@
+import { CIRCLET_VERSION } from '@circlet/common';
+import { pageAccess, pageWarning } from '@circlet/security';
+import { readJoinToken, waitForFile } from '../control/join-keys.ts';
+import { killSelf } from '../kill-self.ts';
+import { leaveOnSignals } from '../leave-on-signals.ts';
+import type { TaskName, TaskOptions, TaskProgress, TaskRequest, TaskResult } from './messages.ts';
+
+type OnProgress = (progress: TaskProgress) => void;
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const warn = (line: string): void => void process.stderr.write(`${line}\n`);
+const stream = process.stderr;
+
+/** Each task loads its code when it runs, because all of it at once opens more files than some hosts allow. */
+const TASKS: { [Name in TaskName]: (options: TaskOptions<Name>, onProgress: OnProgress) => Promise<TaskResult<Name>> } =
+  {
+    join,
+    async evaluate(options, onProgress) {
+      const { evaluateModel } = await import('@circlet/inference/evaluate');
+      return evaluateModel({ ...options, labels: options, print, terminal: stream, onProgress });
+    },
+    embed: async (options, onProgress) =>
+      (await import('@circlet/inference/embed')).embedImages(options, { print, stream, onProgress }),
+    search: async (options) => (await import('@circlet/inference/search')).search(options, { print, stream }),
+    compare: async (options) => (await import('@circlet/inference/compare')).compareImages(options, print),
+    api: async (options) => (await import('@circlet/inference/api')).serveApi(options, { print, stream }),
+    summarise: async (options) => (await import('@circlet/inference/summary')).summarise({ ...options, print }),
+    'gradient-maps': async (options) =>
+      (await import('@circlet/inference/gradient-maps')).gradientMaps({ ...options, print }),
+  };
+
+/** Runs a task in this process, on the device and with the plugins that its options name. */
+export async function runTask<Name extends TaskName>(
+  { name, options }: TaskRequest<Name>,
+  onProgress: OnProgress,
+): Promise<TaskResult<Name>> {
+  // A training worker does both itself, because it claims a GPU of its own.
+  if (name !== 'join') {
+    await (await import('@circlet/tensorflow/hardware')).selectDevice(options.device ?? 'auto', { warn });
+    await (await import('@circlet/plugins')).usePlugins(options.plugin);
+  }
+  return TASKS[name](options, onProgress);
+}
+
+/** Ends a worker whose parent process is gone. */
+export function endWithParent(): void {
+  killSelf('SIGKILL');
+}
+
+async function join(options: TaskOptions<'join'>): Promise<number> {
+  const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
+  const starter = slot < 0 ? 'user' : options.supervised === true ? 'task' : 'coordinator';
+  // A coordinator's own worker outlives it, to wait for a successor.
+  if (starter === 'coordinator') process.off('disconnect', endWithParent);
+  await (await import('@circlet/plugins')).usePlugins(options.plugin);
+  const leave = leaveOnSignals(starter);
+  // Other workers log through their coordinator.
+  const [say, printWarning] = starter === 'user' ? [print, warn] : [() => undefined, () => undefined];
+  const metrics = pageAccess(options, options.metricsPort);
+  const warning = pageWarning(metrics);
+  if (warning !== null) printWarning(warning);
+  const patienceMs = 1000 * options.patience;
+  if (tokenFile !== undefined) await waitForFile(tokenFile, patienceMs, leave);
+  if (leave.aborted && starter === 'user') return 0;
+  const { selectDevice } = await import('@circlet/tensorflow/hardware');
+  await selectDevice(options.device ?? 'auto', { training: { threads }, warn: printWarning });
+  const { joinRun } = await import('../join.ts');
+  return joinRun({
+    ...{
+      coordinator,
+      host,
+      data,
+      threads,
+      decoders,
+      slot,
+      peerTimeoutMs,
+      metrics,
+      patienceMs,
+      leave,
+      say,
+      printWarning,
+    },
+    token: readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning }),
+    circletVersion: CIRCLET_VERSION,
+  });
+}
