@@ -104,9 +104,9 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
       {
         onShare(share) {
           const numDone = numEmbedded + Math.round(share * wanted.length);
-          const told = { numDone, numImages, numBefore: 0, numBroken: loader.skipped.length };
-          options.onProgress(told);
-          if (options.terminal.isTTY) progress.tell(told);
+          const done = { numDone, numImages, numBefore: 0, numBroken: loader.skipped.length };
+          options.onProgress(done);
+          if (options.terminal.isTTY) progress.tell(done);
         },
       },
     );
@@ -115,17 +115,14 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     return embedded;
   };
   const { embeddings_ND, items_N } = await embed(items);
-  const {
-    curve,
-    numBrokenElsewhere = 0,
-    ...scores
-  } = await score({
+  const scored = await score({
     ...{ embeddings_ND, items_N, dimension, dataset, embed },
     // Hashing all weights takes a second, and few protocols ask.
     get model() {
       return `${modelHash(recipe, tensors)}${flip ? ' with mirror images' : ''}`;
     },
   });
+  const { curve, numBrokenElsewhere = 0, ...scores } = scored;
   const embedding = flip ? 'of the image plus that of its mirror image' : 'of the image alone';
   const named = { ...scores, conventions: { ...scores.conventions, embedding } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
@@ -140,7 +137,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   notes.forEach((note) => print(note));
   whole.caveats.forEach((caveat) => print(caveat));
   if (subject.skipped > 0) print(`${subject.skipped} corrupt images were skipped`);
-  scoreLines(named).forEach((line) => print(line));
+  scoreLines({ ...scored, conventions: named.conventions }).forEach((line) => print(line));
   const pairs = calibration === 'labels' ? undefined : calibration;
   const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, hasTrainedClasses };
   const savedThreshold = calibrates ? await saveThreshold(model.path, evaluated) : undefined;
