@@ -4,7 +4,7 @@ export { WorkerUsageError } from '@circlet/common';
 export { GpuUnusableError } from '@circlet/tensorflow/hardware';
 export { TrainingDataError } from '@circlet/training/loader';
 
-/** Embeddings cannot be written. What was written stays, and is gone on with. */
+/** The embeddings cannot be written. The partial output stays, and the next call resumes it. */
 export class EmbeddingsWriteError extends CircletError {
   readonly code = 'CIRCLET_WORKER_EMBEDDINGS_WRITE';
 
@@ -16,7 +16,7 @@ export class EmbeddingsWriteError extends CircletError {
   }
 }
 
-/** A file of embeddings, or what stands beside it, is not as it was written. */
+/** An embeddings file, or one of its companion files, is damaged. */
 export class EmbeddingsDamagedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_EMBEDDINGS_DAMAGED';
 

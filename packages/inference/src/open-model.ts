@@ -22,10 +22,10 @@ export interface FoundModel {
   readonly recipe: Recipe;
 }
 
-/** What a model file has for embeddings, by name. */
+/** The tensors of a model that its embeddings depend on, by name. */
 export type EmbeddingTensors = SafetensorsFile['tensors'];
 
-/** @param given a model file, or the folder of the run that trained it @throws WorkerUsageError, PluginError */
+/** Finds a model file, or the one in a run's folder, and reads its recipe. @throws WorkerUsageError, PluginError */
 export function findModel(given: string): FoundModel {
   const path = modelFile(given);
   const recipe = recipeOf(path);
@@ -35,7 +35,7 @@ export function findModel(given: string): FoundModel {
 
 /** @throws CheckpointMissingError, CheckpointDamagedError */
 export async function readEmbeddingTensors(path: string): Promise<EmbeddingTensors> {
-  return (await readSafetensors(path, undefined, isOfEmbeddings)).tensors;
+  return (await readSafetensors(path, undefined, affectsEmbeddings)).tensors;
 }
 
 interface EngineOptions {
@@ -43,7 +43,7 @@ interface EngineOptions {
   readonly threads: number | undefined;
 }
 
-/** Starts TensorFlow and puts the weights in place. @throws CheckpointArchitectureError where they are of another network */
+/** Starts TensorFlow and loads the weights. @throws CheckpointArchitectureError if they belong to another network */
 export async function loadModel(
   { path, recipe }: FoundModel,
   tensors: EmbeddingTensors,
@@ -54,7 +54,7 @@ export async function loadModel(
   return trainer;
 }
 
-/** Starts TensorFlow. The weights are those that the recipe's seed gives, with which its training began unless it named a file of some. */
+/** Starts TensorFlow, and builds the network with the random weights of the recipe's seed. */
 export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOptions): Trainer {
   const runtime = startTensorflow({ directory, threads, tf32: recipe.tf32 });
   return createTrainer({
@@ -68,24 +68,27 @@ export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOpt
   });
 }
 
-/** @param path of the file that has them, for the error @throws CheckpointArchitectureError where they are of another network */
+/**
+ * Loads weights into a trainer. `path` names their file in errors. @throws CheckpointArchitectureError if they belong
+ * to another network
+ */
 export async function putWeights(trainer: Trainer, path: string, tensors: EmbeddingTensors): Promise<void> {
   const state = await trainer.snapshot();
-  const expected = shapesOf(modelTensors(state)).filter(({ name }) => isOfEmbeddings(name));
+  const expected = shapesOf(modelTensors(state)).filter(({ name }) => affectsEmbeddings(name));
   mustMatchTensors(path, expected, shapesOf(tensors));
   await trainer.restore({ step: 0, tensors: new Map([...state.tensors, ...tensors]) });
 }
 
 /**
- * SHA-256 over all that decides an embedding but for rounding: names, shapes and bits of the weights, and what the recipe says of the
- * network and of how images become its input. Embeddings can be compared where it is the same.
+ * Returns a SHA-256 of everything that determines an embedding, apart from rounding: the names, shapes and bits of the
+ * weights, the architecture and the preprocessing. Embeddings are comparable if their models have the same hash.
  */
 export function modelHash({ model, data }: Recipe, tensors: EmbeddingTensors): string {
   const { backbone, depth, width, inputShape, embeddingDimension, firstStageStride } = model;
   const { lastStride, stemPool, pooling } = model;
   const network = {
     ...{ backbone, depth, width, inputShape, embeddingDimension, firstStageStride },
-    // Recipes had no such keys once: at their defaults they are left out, so that a model keeps its hash.
+    // These keys are omitted at their defaults, so that models stored without them keep their hashes.
     ...(lastStride === 1 ? {} : { lastStride }),
     ...(stemPool === 'padded' ? {} : { stemPool }),
     ...(pooling === null ? {} : { pooling }),
@@ -101,8 +104,8 @@ export function modelHash({ model, data }: Recipe, tensors: EmbeddingTensors): s
   return hash.digest('hex');
 }
 
-/** Class weights, gigabytes where there are many classes, have no part in embeddings. */
-function isOfEmbeddings(name: string): boolean {
+/** The class weights, which may take gigabytes, do not affect the embeddings. */
+function affectsEmbeddings(name: string): boolean {
   return name !== HEAD;
 }
 
@@ -110,15 +113,15 @@ function shapesOf(tensors: ReadonlyMap<string, { readonly shape: readonly number
   return [...tensors].map(([name, { shape }]) => ({ name, shape }));
 }
 
-/** Of a path in a message: it may come from the description of embeddings. */
-const MOST_PATH = 500;
+/** A path in a message is cut to this length, because it may come from an index's metadata. */
+const MAX_PATH_CHARACTERS = 500;
 
-/** A model file, or the one in the folder of a run. */
+/** Returns the model file that a path names, directly or as a run's folder. */
 function modelFile(path: string): string {
   const file = existsSync(path) && statSync(path).isDirectory() ? join(path, 'model.safetensors') : path;
   if (existsSync(file)) return file;
   throw new WorkerUsageError(
-    `--model: there is no model file at ${readable(file, MOST_PATH)}; a finished run has one, for example runs/latest/model.safetensors`,
+    `--model: there is no model file at ${readable(file, MAX_PATH_CHARACTERS)}; a finished run has one, for example runs/latest/model.safetensors`,
   );
 }
 
@@ -129,13 +132,13 @@ function recipeOf(model: string): Recipe {
     .find((candidate) => existsSync(candidate));
   if (path === undefined) {
     throw new WorkerUsageError(
-      `--model: there is no recipe.yaml beside ${readable(model, MOST_PATH)}; copy it there from the run folder`,
+      `--model: there is no recipe.yaml beside ${readable(model, MAX_PATH_CHARACTERS)}; copy it there from the run folder`,
     );
   }
   const { size } = statSync(path);
   if (size > MAX_RECIPE_BYTES) {
     throw new WorkerUsageError(
-      `expected a recipe of at most ${MAX_RECIPE_BYTES} bytes at ${readable(path, MOST_PATH)}, got ${size}`,
+      `expected a recipe of at most ${MAX_RECIPE_BYTES} bytes at ${readable(path, MAX_PATH_CHARACTERS)}, got ${size}`,
     );
   }
   return applyOverrides(parseStoredRecipe(readFileSync(path, 'utf8')), {

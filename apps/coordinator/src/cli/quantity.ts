@@ -1,8 +1,8 @@
 import { UsageError } from '@circlet/common';
 import type { Link } from '@circlet/prediction';
 
-/** Of a line's bits, those that carry payload: TCP over Ethernet in frames of 1,500 bytes, 1,448 of 1,538. */
-const PAYLOAD_SHARE = 0.94;
+/** TCP over Ethernet carries 1,448 bytes of payload in every 1,538 bytes on the wire. */
+const PAYLOAD_FRACTION = 0.94;
 
 const BYTES_PER_SECOND: Readonly<Record<string, number>> = {
   'B/s': 1,
@@ -16,12 +16,14 @@ const BYTES_PER_SECOND: Readonly<Record<string, number>> = {
 
 const SECONDS: Readonly<Record<string, number>> = { us: 1e-6, µs: 1e-6, ms: 1e-3, s: 1 };
 
-/** `25Gbps`, of which 94 % are payload, or `3GB/s`, which is payload. @throws UsageError */
+/**
+ * Parses a line rate such as `25Gbps`, of which 94 % is payload, or a payload rate such as `3GB/s`. @throws UsageError
+ */
 export function rate(flag: string, text: string): number {
   return quantity(flag, text, BYTES_PER_SECOND, 'a rate such as 25Gbps or 3GB/s');
 }
 
-/** `25Gbps`, or with its latency `25Gbps,latency=30us`. @throws UsageError */
+/** Parses a link such as `25Gbps` or `25Gbps,latency=30us`. @throws UsageError */
 export function link(flag: string, text: string, latencySeconds: number): Link {
   const [bandwidth = '', ...rest] = text.split(',');
   const [name, value = '', ...more] = (rest[0] ?? '').split('=');
@@ -36,7 +38,7 @@ export function link(flag: string, text: string, latencySeconds: number): Link {
   return { bytesPerSecond, latencySeconds: given };
 }
 
-/** `3%` or `0.03`. @throws UsageError */
+/** Parses a fraction such as `3%` or `0.03`. @throws UsageError */
 export function share(flag: string, text: string): number {
   const value = text.endsWith('%') ? Number(text.slice(0, -1)) / 100 : Number(text);
   if (text.trim() === '' || !(value >= 0 && value <= 1)) {
@@ -50,12 +52,12 @@ function quantity(
   text: string,
   units: Readonly<Record<string, number>>,
   expected: string,
-  least: number = Number.MIN_VALUE,
+  min: number = Number.MIN_VALUE,
 ): number {
   const [, digits = '', unit = ''] = /^([0-9]*\.?[0-9]+)\s*(\D+)$/.exec(text.trim()) ?? [];
   const factor = units[unit];
   const value = Number(digits) * (factor ?? NaN);
-  if (digits === '' || !(value >= least)) {
+  if (digits === '' || !(value >= min)) {
     const hint = digits === '' || factor !== undefined ? '' : ` (units: ${Object.keys(units).join(', ')})`;
     throw new UsageError(`${flag}: expected ${expected}, got '${text}'${hint}`);
   }
@@ -65,6 +67,6 @@ function quantity(
 function bits(unit: string): Record<string, number> {
   const scales = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
   return Object.fromEntries(
-    Object.entries(scales).map(([prefix, scale]) => [`${prefix}${unit}`, (scale / 8) * PAYLOAD_SHARE]),
+    Object.entries(scales).map(([prefix, scale]) => [`${prefix}${unit}`, (scale / 8) * PAYLOAD_FRACTION]),
   );
 }

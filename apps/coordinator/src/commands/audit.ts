@@ -26,9 +26,9 @@ export const command: Command<AuditFlags> = {
 const DEFAULT_RUN = 'runs/latest';
 
 /**
- * Says whether a run's ledger proves that every planned position was trained exactly once. Returns the exit code: 0 for yes.
- *
- * @throws UsageError where there is no ledger, LedgerVersionError
+ * Checks whether a run's ledger proves that every planned sample was trained exactly once. Returns the exit code, which
+ * is 0 if it does.
+ * @throws UsageError if there is no ledger, LedgerVersionError
  */
 export function audit(flags: AuditFlags, run: string = DEFAULT_RUN): Promise<number> {
   const folder = resolve(run);

@@ -70,8 +70,8 @@ export const command: Command<ChaosFlags> = {
   run: chaos,
 };
 
-/** What was asked for, checked. */
-interface Asked {
+/** The checked options of a trial. */
+interface Settings {
   readonly workers: number;
   readonly minWorkers: number;
   readonly steps: number;
@@ -80,20 +80,19 @@ interface Asked {
   readonly plan: readonly PlannedFault[];
 }
 
-const MOST_WORKERS = 64;
+const MAX_CHAOS_WORKERS = 64;
 /** Once a silent worker is lost, its replacement trains within this time. */
 const REPLACEMENT_MS = 150_000;
-/** Between two words of where the run is. */
+/** The time between two progress lines. */
 const PROGRESS_MS = 10_000;
 
 /**
- * Trains, does what a schedule says to the run, and says whether all is as if nothing had been done. Returns the exit code: 1 where
- * some promise is broken.
- *
+ * Trains while injecting a schedule's faults, and checks that the result equals that of an undisturbed run. Returns the
+ * exit code, which is 1 if a guarantee is broken.
  * @throws UsageError
  */
 export async function chaos(flags: ChaosFlags): Promise<number> {
-  const asked = ask(flags);
+  const asked = parseSettings(flags);
   const ownDisk = process.env[OWN_DISK] ?? null;
   if (ownDisk !== null) return await tryOut(flags, asked, dirname(ownDisk), ownDisk);
   const folder = newFolder(flags.keep);
@@ -110,11 +109,11 @@ export async function chaos(flags: ChaosFlags): Promise<number> {
 }
 
 /** @throws UsageError */
-function ask(flags: ChaosFlags): Asked {
+function parseSettings(flags: ChaosFlags): Settings {
   if (process.platform !== 'linux') {
     throw new UsageError(`expected Linux, whose /proc shows what processes hold, got ${process.platform}`);
   }
-  const workers = wholeNumber('--workers', flags.workers, 2, MOST_WORKERS);
+  const workers = wholeNumber('--workers', flags.workers, 2, MAX_CHAOS_WORKERS);
   const minWorkers = wholeNumber('--min-workers', flags.minWorkers, 1, workers);
   const steps = wholeNumber('--steps', flags.steps, 2);
   const seed = wholeNumber('--seed', flags.seed, 0, 2 ** 32 - 1);
@@ -127,7 +126,7 @@ function ask(flags: ChaosFlags): Asked {
   return { workers, minWorkers, steps, seed, timeouts, plan: planFaults(schedule, { seed, steps, workers }) };
 }
 
-async function tryOut(flags: ChaosFlags, asked: Asked, folder: string, ownDisk: string | null): Promise<number> {
+async function tryOut(flags: ChaosFlags, asked: Settings, folder: string, ownDisk: string | null): Promise<number> {
   const { workers, steps, seed, plan } = asked;
   const progress = progressOf(flags, folder, steps);
   const recipe = flags.recipe ?? writeTinyRecipe(folder, workers, steps);
@@ -147,7 +146,7 @@ async function tryOut(flags: ChaosFlags, asked: Asked, folder: string, ownDisk: 
     workers,
     plan,
     compares: hasSameBits && flags.skipComparison !== true,
-    // Its tensors are so small that oneDNN's own work for each call is most of a step.
+    // The built-in recipe's tensors are so small that oneDNN's overhead for each call would be most of a step.
     environment: flags.recipe === undefined ? { TF_ENABLE_ONEDNN_OPTS: '0' } : {},
     patienceMs: silenceTimeouts(asked.timeouts).silenceMs + REPLACEMENT_MS,
     progress,
@@ -162,21 +161,24 @@ async function tryOut(flags: ChaosFlags, asked: Asked, folder: string, ownDisk: 
       : `\n${formatTrial(result, broken, styleFor(process.stdout, process.env))}\n`,
   );
   if (flags.keep === undefined && broken.length === 0) return EXIT.OK;
-  // What is on its own file system is gone with it.
+  // The trial's private file system disappears with the trial, so the run is copied out of it.
   if (ownDisk !== null) cpSync(join(ownDisk, DISTURBED), join(folder, DISTURBED), { recursive: true });
   const runs = result.bits === null ? [DISTURBED] : [DISTURBED, UNDISTURBED];
   progress.say(`The runs are kept in ${folder}: ${runs.join(', ')}`);
   return broken.length === 0 ? EXIT.OK : EXIT.FAILURE;
 }
 
-/** Whether a recipe promises the same bits whoever takes part, with the threads that a trial has. @throws RecipeInvalidError */
+/**
+ * Returns whether a recipe guarantees the same bits for any set of workers, with a trial's thread count. @throws
+ * RecipeInvalidError
+ */
 export function keepsBits(recipe: string, set: readonly string[] = []): boolean {
   return overriddenRecipe(readRecipe(recipe), { threads: '1', set }, 'fp32').deterministic;
 }
 
 function launchArguments(
   { data, device, set = [] }: ChaosFlags,
-  { workers, minWorkers, steps, timeouts }: Asked,
+  { workers, minWorkers, steps, timeouts }: Settings,
   recipe: string,
 ): string[] {
   return [
@@ -189,12 +191,13 @@ function launchArguments(
     `--device=${deviceChoice(device)}`,
     ...(data === undefined ? [] : [`--data=${data}`]),
     ...set.map((pair) => `--set=${pair}`),
-    // Sealed frames, so that a bit that changes on its way is noticed; workers that fail again and again by design.
+    // Authenticated frames reveal a bit flipped in transit. The workers fail repeatedly by design, so none is
+    // quarantined.
     ...['--threads=1', '--min-dwell=0', '--max-failures=0', '--worker-wait=300', '--security=authenticated'],
   ];
 }
 
-/** Sockets in it have names of at most 107 bytes. @throws UsageError */
+/** Creates the trial's folder. The path of a socket in it may have at most 107 bytes. @throws UsageError */
 function newFolder(keep: string | undefined): string {
   if (keep === undefined) return mkdtempSync(join(tmpdir(), 'circlet-chaos-'));
   const folder = resolve(keep);

@@ -69,7 +69,7 @@ export const command: Command<DoctorFlags> = {
   run: doctor,
 };
 
-/** Says whether this machine, or this and others, are fit to train. Returns the exit code: 1 where something has to be mended. */
+/** Checks whether this machine, or several, can train. Returns the exit code, which is 1 if something must be fixed. */
 export async function doctor(flags: DoctorFlags): Promise<number> {
   const network = networkOf(flags);
   const say = (text: string): void => {
@@ -127,7 +127,7 @@ type Network = { readonly patienceMs: number } & (
   { readonly bind: string; readonly numHosts: number } | { readonly peer: string; readonly host: string | undefined }
 );
 
-/** Null: this machine alone. @throws UsageError */
+/** Returns the settings of a check between hosts, or null to check only this machine. @throws UsageError */
 function networkOf({ bind, hosts, peer, host, patience }: DoctorFlags): Network | null {
   const patienceMs = 1_000 * wholeNumber('--patience', patience, 1, 86_400);
   const numHosts = wholeNumber('--hosts', hosts, 2, MAX_HOSTS);
@@ -158,7 +158,7 @@ function peerAddress(text: string): string {
   return text;
 }
 
-/** Of this machine what is well, and of all, this one included, what is not. */
+/** Returns this machine's passed checks, and the failed checks of all machines. */
 async function withOthers(
   { findings, card }: Examination,
   network: Network,

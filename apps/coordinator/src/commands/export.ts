@@ -65,7 +65,7 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   if (page === true && format !== 'tfjs') throw new UsageError('--page needs --format=tfjs');
   const { file, recipe } = storedModel(await localModel(model));
   mustBeDefined(recipe, await usePlugins(plugin), 'backbone', recipe.model.backbone);
-  // Only this command and `import` work on weights: the others start without what reads them.
+  // The weight readers are imported here, so that other commands start without them.
   const { exportNetwork, matchWeights, readWeights, usualNames, WEIGHT_NAMES, writeWeights } =
     await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');

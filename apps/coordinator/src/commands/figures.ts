@@ -71,27 +71,26 @@ export const command: Command<FigureFlags> = {
   run: figures,
 };
 
-/** What was asked for, checked. */
-interface Asked {
+/** The checked options, and the runs that they call for. */
+interface Settings {
   readonly out: string;
   readonly numWorkers: number;
   readonly device: DeviceChoice;
   readonly plan: FigurePlan;
-  /** Of each planned run. */
+  /** The status of each planned run. */
   readonly standings: ReadonlyMap<string, Standing>;
 }
 
-/** Of γ, or of m. */
-const MOST_VALUES = 24;
+/** A sweep has at most this many values of γ or of the margin. */
+const MAX_SWEEP_VALUES = 24;
 
 /**
- * Draws the paper's figures from the losses and from runs, of which it trains those that are not there yet. Returns the exit code: 1 where
- * a training failed.
- *
- * @throws UsageError; RecipeInvalidError where the recipe does not go with one of the losses
+ * Draws the paper's figures from the losses and from runs, and trains the runs that are missing. Returns the exit code,
+ * which is 1 if a run failed.
+ * @throws UsageError, or RecipeInvalidError if the recipe does not fit one of the losses
  */
 export async function figures(flags: FigureFlags): Promise<number> {
-  const asked = await ask(flags);
+  const asked = await parseSettings(flags);
   const { out, plan } = asked;
   makeFolder(out);
   const gradients = join(out, GRADIENTS_FILE);
@@ -116,8 +115,8 @@ export async function figures(flags: FigureFlags): Promise<number> {
   return end.hasFailed ? EXIT.FAILURE : EXIT.OK;
 }
 
-/** All that can be wrong is found out before anything is trained. @throws UsageError, RecipeInvalidError */
-async function ask(flags: FigureFlags): Promise<Asked> {
+/** Checks all options before anything is trained. @throws UsageError, RecipeInvalidError */
+async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const level = levelOf(flags.level);
   const gammas = numbers('--gammas', flags.gammas, (value) => value > 0, 'above 0');
   const margins = numbers('--margins', flags.margins, (value) => Math.abs(value) < 1, 'between -1 and 1');
@@ -127,7 +126,8 @@ async function ask(flags: FigureFlags): Promise<Asked> {
   const { value: numWorkers } = numWorkersOf(workers, null, gpus);
   const { value: auto } = autoPrecision(null, gpus.slice(0, numWorkers));
   const asked = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
-  // Runs that are compared have batch statistics of as many images, with how many workers each was trained.
+  // The micro-batch size is fixed, so that the compared runs have the same BatchNorm statistics with any number of
+  // workers.
   const recipe = applyOverrides(asked, { 'batch.shardSize': asked.batch.global / shardsFor(asked, numWorkers) });
   const plan = planFigures({ recipe, level, gammas, margins });
   const out = resolve(flags.out);
@@ -143,9 +143,11 @@ async function ask(flags: FigureFlags): Promise<Asked> {
   return { out, numWorkers, device, plan, standings };
 }
 
-/** One after the other: each has the whole machine. What fails is told, and the others are trained. */
+/**
+ * Trains the runs one at a time, so that each has the whole machine. A failed run is reported, and the others continue.
+ */
 async function trainAll(
-  { out, numWorkers, device, plan, standings }: Asked,
+  { out, numWorkers, device, plan, standings }: Settings,
   progress: FigureProgress,
 ): Promise<{ readonly isStopped: boolean; readonly hasFailed: boolean }> {
   let hasFailed = false;
@@ -170,12 +172,12 @@ async function trainAll(
   return { isStopped: false, hasFailed };
 }
 
-function completeRuns({ out, plan }: Asked): ReadonlyMap<string, RunFacts> {
+function completeRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts> {
   const complete = plan.runs.filter((run) => standingOf(join(out, run.name), run.recipe) === 'kept');
   return new Map(complete.map(({ name }) => [name, readRun(join(out, name))]));
 }
 
-/** What is drawn, as JSON; values that are not known are null. The maps themselves are in the file of the gradients. */
+/** Returns the plotted values as JSON, with null for unknown ones. The gradient maps have their own file. */
 function numbersOf({ gradients, ...facts }: FigureFacts): string {
   const { states, losses } = gradients;
   const atStates = losses.map(({ name, atStates: at }) => ({ name, ...at }));
@@ -197,9 +199,10 @@ function levelOf(text: string): Level {
   throw new UsageError(`--level: expected class or pair, got '${text}'`);
 }
 
-/** `32,80,256`. @throws UsageError */
+/** Parses a list such as `32,80,256`. @throws UsageError */
 function numbers(flag: string, text: string, fits: (value: number) => boolean, range: string): readonly number[] {
   const values = text.split(',').map((part) => (part.trim() === '' ? NaN : Number(part)));
-  if (values.length <= MOST_VALUES && values.every((value) => Number.isFinite(value) && fits(value))) return values;
-  throw new UsageError(`${flag}: expected at most ${MOST_VALUES} comma-separated numbers ${range}, got '${text}'`);
+  if (values.length <= MAX_SWEEP_VALUES && values.every((value) => Number.isFinite(value) && fits(value)))
+    return values;
+  throw new UsageError(`${flag}: expected at most ${MAX_SWEEP_VALUES} comma-separated numbers ${range}, got '${text}'`);
 }

@@ -65,7 +65,7 @@ export const command: Command<ImportFlags> = {
 };
 
 /**
- * Makes a model of Circlet, to be scored, exported or trained on, out of a file of another program's weights. Returns the exit code.
+ * Converts another framework's weights into a Circlet model, to evaluate, export or fine-tune. Returns the exit code.
  * @throws UsageError, RecipeInvalidError, RecipeNotFoundError, BackboneOptionsError, WeightsError
  */
 export async function importWeights(flags: ImportFlags): Promise<number> {
@@ -74,7 +74,7 @@ export async function importWeights(flags: ImportFlags): Promise<number> {
   if (existsSync(model)) throw new UsageError(`--out: expected a folder without a model, found ${model}`);
   const recipe = await recipeOfWeights(flags);
   const source = hubUrlOf(flags.weights) === null ? null : recipe.model.initialWeights;
-  // Only this command and `export` work on weights: the others start without what reads them.
+  // The weight readers are imported here, so that other commands start without them.
   const { describeMatch, matchWeights, readWeights, WEIGHT_NAMES, writeWeights } = await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');
   const names = namesOf(flags.names, ['auto', ...WEIGHT_NAMES]);
@@ -121,7 +121,7 @@ async function recipeOfWeights(flags: ImportFlags): Promise<Recipe> {
   return overriddenRecipe(await withPlugins(written, flags), {}, 'fp32');
 }
 
-/** What the recipe alone says of a network: where it is not as the weights were trained, embeddings are others, and nothing fails. */
+/** Lists the settings that the weights cannot confirm. A wrong one gives other embeddings without any error. */
 function describeChoices(model: ModelRecipe): string {
   if (resnetFeatures(model) === null) return '';
   const { lastStride, stemPool, pooling } = model;
@@ -132,7 +132,10 @@ function describeChoices(model: ModelRecipe): string {
   );
 }
 
-/** Without this a model of ImageNet's weights looks whole, and compares images by a layer of random numbers. @param initial what the file did not have */
+/**
+ * Warns if the embedding layer is randomly initialized, as it is with ImageNet weights.
+ * @param initial - The tensors that the file lacked.
+ */
 function warnOfNewLayer({ backbone, width, embeddingDimension }: ModelRecipe, initial: readonly string[]): string {
   // A new neck changes no cosine: it multiplies by 1.
   if (!initial.some((name) => /^(fc|b\d+_head)\b.*\.weight$/.test(name))) return '';

@@ -80,18 +80,18 @@ export const command: Command<PredictFlags> = {
   run: predict,
 };
 
-/** From one program to another through ZeroMQ in Node, measured on loopback; the wire adds little within a room. */
+/** The latency between two Node processes over ZeroMQ, measured on loopback. A local network adds little. */
 const LATENCY_SECONDS = 100e-6;
 
-/** What a run leaves for predictions. */
+/** A run stores its measured step in this file. */
 const PROFILE_FILE = 'profile.json';
 
-/** As the ring cuts its segments (packages/collective). */
+/** The ring all-reduce of packages/collective sends chunks of this size. */
 const CHUNK_BYTES = 2 ** 21;
 
-const MOST_WORKERS = 4096;
+const MAX_PREDICTED_WORKERS = 4096;
 
-/** Says what a measured step would take on other workers and links. Returns the exit code. */
+/** Predicts how long a measured step would take with other workers and links. Returns the exit code. */
 export function predict(flags: PredictFlags): Promise<number> {
   const { scenarios, profile } = scenariosOf(flags);
   const predictions = scenarios.map(predictStep);
@@ -109,13 +109,13 @@ export function scenariosOf(flags: PredictFlags): {
   readonly profile: StepProfile;
 } {
   const hosts: Omit<Cluster, 'workers'> = {
-    workersPerHost: wholeNumber('--workers-per-host', flags.workersPerHost, 1, MOST_WORKERS),
+    workersPerHost: wholeNumber('--workers-per-host', flags.workersPerHost, 1, MAX_PREDICTED_WORKERS),
     link: link('--link', flags.link, LATENCY_SECONDS),
     localLink: link('--local-link', flags.localLink, 0),
     laneBytesPerSecond: laneRateOf(flags.laneRate),
     addBytesPerSecond: rate('--add-rate', flags.addRate),
   };
-  // After what is on the command line: what is wrong there is said first.
+  // The profile is read last, so that a mistake on the command line is reported first.
   const profile = profileOf(flags);
   const wire = flags.wire ?? profile.wire;
   if (wire !== 'fp32' && wire !== 'bf16') throw new UsageError(`--wire: expected fp32 or bf16, got '${wire}'`);
@@ -129,7 +129,7 @@ export function scenariosOf(flags: PredictFlags): {
   } as const;
   const spread = flags.spread === undefined ? profile.computeSpread : share('--spread', flags.spread);
   const scenarios = flags.workers.split(',').map((text) => {
-    const workers = wholeNumber('--workers', text, 1, MOST_WORKERS);
+    const workers = wholeNumber('--workers', text, 1, MAX_PREDICTED_WORKERS);
     return { profile, strategy, spread, cluster: { ...hosts, workers } };
   });
   return { scenarios, profile };
@@ -143,7 +143,7 @@ function algorithmOf(text: string): Algorithm {
   return algorithm;
 }
 
-/** @throws UsageError where the profile cannot tell what PowerSGD would send */
+/** Parses the rank of PowerSGD. @throws UsageError if the profile does not show what PowerSGD would send */
 function powerSGDRankOf(text: string, profile: StepProfile): number {
   const rank = wholeNumber('--power-sgd', text, 1, 32);
   if (canCompress(profile)) return rank;

@@ -57,13 +57,13 @@ export const command: Command<PrepareFlags> = {
 };
 
 /**
- * Makes a prepared set of any kind of data. Ctrl-C ends it after the images in work; the same command goes on.
- * @returns the exit code
- * @throws UsageError, and DataError of @circlet/data for whatever is wrong with the data or the folder
+ * Converts any data set into a prepared one. Ctrl-C stops it after the current images, and the same command resumes.
+ * Returns the exit code.
+ * @throws UsageError, DataError
  */
 export async function prepare(flags: PrepareFlags): Promise<number> {
   const options = optionsOf(flags, await usePlugins(flags.plugin));
-  // Only this command works on images: the others start without what decodes them.
+  // The image decoders are imported here, so that other commands start without them.
   const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared } = await import('@circlet/data');
   const readerVersion = readerVersionOfPrepared(flags.out);
   await using dataset = await openDataset(flags.data, {
@@ -140,7 +140,7 @@ function shapeOf(text: string): ImageShape | null {
   return { height: Number(found[1]), width: Number(found[2]), channels: Number(found[3]) as 1 | 3 };
 }
 
-/** What was made, in a few lines. */
+/** Summarizes the prepared data set. */
 function preparedLines(manifest: PreparedManifest, fingerprint: string, folder: string): string[] {
   const { images, classes, broken, duplicates, duplicatesAcrossClasses: across, shards, from } = manifest;
   const bytes = shards.reduce((sum, shard) => sum + shard.bytes, 0);

@@ -50,9 +50,8 @@ export const command: Command<ReportFlags> = {
 const DEFAULT_RUN = 'runs/latest';
 
 /**
- * Writes the report of a run, or of several side by side, and says where it is. Returns the exit code.
- *
- * @throws UsageError where something is no run, has no steps or is damaged; as readRun and writeReport do
+ * Writes the report of a run, or of several side by side, and prints its path. Returns the exit code.
+ * @throws UsageError if a folder is not a run, has no steps or is damaged
  */
 export async function report(flags: ReportFlags, named: readonly string[]): Promise<number> {
   const hourlyPrice = flags.hourlyPrice === undefined ? null : priceOf(flags.hourlyPrice);
@@ -77,16 +76,16 @@ export async function report(flags: ReportFlags, named: readonly string[]): Prom
   const [first = DEFAULT_RUN] = folders;
   if (flags.skipEmbeddings !== true && (await summarise(folders, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
     return EXIT.INTERRUPTED;
-  const told = folders.map(readRun);
+  const summarisedRuns = folders.map(readRun);
   const folder = resolve(flags.out ?? join(first, runs.length === 1 ? 'report' : 'comparison'));
-  const page = await writeReport(told, { folder, hourlyPrice, withPng: true, now: new Date() });
+  const page = await writeReport(summarisedRuns, { folder, hourlyPrice, withPng: true, now: new Date() });
   process.stdout.write(`Report  ${page}\n`);
   return EXIT.OK;
 }
 
 /**
- * Has a worker process work out what the models make of images that they never saw, where nobody has: this program never loads TensorFlow.
- * What comes between, data that is not here say, is told, and the report goes without.
+ * Embeds the held-out images of each run that has no summary yet, in a worker process. If that fails, for example
+ * because the data is missing, the report omits the plots.
  */
 async function summarise(
   folders: readonly string[],

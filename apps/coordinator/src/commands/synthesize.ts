@@ -32,7 +32,7 @@ export const command: Command<SynthesizeFlags> = {
   run: synthesize,
 };
 
-/** What the recipes of the paper's tables train on, by their names. */
+/** The kind of data that each of the paper's recipes trains on, by recipe name. */
 const DATA_SETS: readonly (readonly [names: RegExp, kind: SyntheticKind])[] = [
   [/table[123]-/, 'recordio'],
   [/-market-/, 'market1501'],
@@ -42,7 +42,10 @@ const DATA_SETS: readonly (readonly [names: RegExp, kind: SyntheticKind])[] = [
   [/-sop-/, 'sop'],
 ];
 
-/** Writes made-up images as a recipe of the paper's tables wants them. Returns the exit code. @throws UsageError */
+/**
+ * Writes synthetic images in the layout that one of the paper's recipes expects. Returns the exit code. @throws
+ * UsageError
+ */
 export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promise<number> {
   const kind = paperNames().includes(name) ? DATA_SETS.find(([names]) => names.test(name))?.[1] : undefined;
   if (kind === undefined) {
@@ -63,7 +66,7 @@ export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promis
   return EXIT.OK;
 }
 
-/** As much as one batch takes. */
+/** Returns the smallest data set that fills one batch. */
 function sizeFor({ batch, data: { sampler } }: Recipe): SyntheticSize {
   const { P, K } = typeof sampler === 'object' ? sampler : { P: Math.ceil(batch.global / 4), K: 4 };
   return { train: P, unseen: 4, imagesPerClass: K };

@@ -42,9 +42,9 @@ export const command: Command<TakeOverFlags> = {
 const DEFAULT_RUN = 'runs/latest';
 
 /**
- * Takes the place of a run's coordinator that was killed: its workers go on. Returns the exit code.
- *
- * @throws UsageError where there is nothing to take over, or the other one is there; StateVersionError, StateDamagedError; as runJob does
+ * Replaces a run's killed coordinator while its workers keep training. Returns the exit code.
+ * @throws UsageError if there is nothing to take over or the old coordinator is alive; StateVersionError,
+ * StateDamagedError
  */
 export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN): Promise<number> {
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
@@ -53,7 +53,7 @@ export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN):
       `The workers of ${run} have ended with their coordinator, because a launcher started them. Repeat its command with the same --run-dir, or use --resume.`,
     );
   }
-  mustKeepDevice(predecessor, flags);
+  assertSameDevice(predecessor, flags);
   const plugins = await usePlugins(flags.plugin);
   const options = { ...optionsOf(predecessor, flags), plugins: plugins.files };
   // Only a coordinator that restarts workers needs the plugins.
@@ -78,7 +78,7 @@ export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN):
 }
 
 /** The workers keep running through a failover, so `--device` can only confirm what they use. @throws UsageError */
-function mustKeepDevice({ state: { job, membership } }: Predecessor, flags: TakeOverFlags): void {
+function assertSameDevice({ state: { job, membership } }: Predecessor, flags: TakeOverFlags): void {
   const device = deviceChoice(flags.device);
   const used = [
     membership.settings.device,
@@ -116,7 +116,7 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
     local: job.local,
     access: job.access,
     metrics: pageAccess(flags, flags.metricsPort),
-    // What workers did so far is on another coordinator's clock.
+    // A trace is not continued, because its earlier events are on the old coordinator's clock.
     trace: null,
     skipEmbeddings: flags.skipEmbeddings === true,
   };

@@ -10,7 +10,8 @@ export interface AccessFlags extends PageFlags {
 }
 
 /**
- * @param bind null: the launcher starts the workers
+ * Returns how the job authenticates its workers.
+ * @param bind - The address that workers join at, or null if the coordinator starts them all on this host.
  * @throws UsageError
  */
 export function accessOptions(flags: AccessFlags, bind: string | null): AccessOptions {
@@ -22,9 +23,8 @@ export function accessOptions(flags: AccessFlags, bind: string | null): AccessOp
 }
 
 /**
- * Workers of this host that come on their own need nothing; those that the launcher starts are given a token, since other users of
- * this host can reach its sockets too; between hosts everything is encrypted.
- *
+ * Workers that a user starts on loopback need no token. Those that the coordinator starts get one, because other users
+ * of the host can reach its sockets. Traffic between hosts is encrypted.
  * @throws UsageError
  */
 function securityMode({ security }: AccessFlags, bind: string | null): SecurityMode {
@@ -39,7 +39,7 @@ function securityMode({ security }: AccessFlags, bind: string | null): SecurityM
   return mode;
 }
 
-/** What is worth a warning at the start, or null. */
+/** Returns a warning if the job is unprotected on a network, and otherwise null. */
 export function accessWarning({ mode }: AccessOptions, bind: string): string | null {
   if (mode !== 'plain' || isLoopback(hostOf(bind))) return null;
   return (
@@ -48,7 +48,7 @@ export function accessWarning({ mode }: AccessOptions, bind: string): string | n
   );
 }
 
-/** Of tcp://HOST:PORT. */
+/** Returns the host of `tcp://HOST:PORT`. */
 function hostOf(bind: string): string {
   return bind.replace(/^tcp:\/\//, '').replace(/:[^:]*$/, '');
 }

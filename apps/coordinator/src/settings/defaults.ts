@@ -12,7 +12,7 @@ const DEFAULT_WORKERS = 2;
 /** A worker of the quick start needs this much memory; larger networks need more. */
 const MIN_WORKER_BYTES = 1e9;
 
-/** How many workers a launch starts. @throws UsageError */
+/** Returns the number of workers that `launch` starts, with the reason. */
 export function numWorkersOf(
   flag: number | undefined,
   resume: ResumePoint | null,
@@ -28,7 +28,7 @@ export function numWorkersOf(
     : { value: DEFAULT_WORKERS, because: 'two workers share the CPU cores when there is no GPU and no --workers' };
 }
 
-/** The cores are shared out; a worker computes with as many threads as it has cores. */
+/** Returns the number of threads of each worker, with the reason. By default the workers divide the cores equally. */
 export function threadsOf(
   recipe: number | null,
   flag: number | string | undefined,

@@ -38,11 +38,14 @@ export interface RecipeFlags extends LabelFlags {
   readonly decoders?: number | string;
   readonly set?: readonly string[];
   readonly plugin?: readonly string[];
-  /** The recipe is only looked at: it need not name data yet. */
+  /** The recipe is only printed, so it need not name data yet. */
   readonly check?: boolean | undefined;
 }
 
-/** A recipe by the name of a preset or the path of a file; `auto` as in {@link effectiveRecipe}. @throws RecipeInvalidError, RecipeNotFoundError */
+/**
+ * Reads a preset by its name, or a recipe file. `auto` is as in {@link effectiveRecipe}. @throws RecipeInvalidError,
+ * RecipeNotFoundError
+ */
 export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
   return parseRecipe(recipeText(name), auto);
 }
@@ -74,9 +77,8 @@ export function recipeText(name: string): string {
 }
 
 /**
- * The recipe as it is trained: with the flags and the path of the data in it.
- *
- * @param auto what `precision: auto` means on this host
+ * Returns the recipe that is trained, with the flags applied and its paths checked.
+ * @param auto - The precision that `precision: auto` means on this host.
  * @throws UsageError, RecipeInvalidError
  */
 export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision'] = 'fp32'): Recipe {
@@ -86,11 +88,11 @@ export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto:
     const source = flags.data !== undefined && !existsSync(flags.data) ? flags.data : overridden.data.source;
     return withAbsoluteWeights({ ...overridden, data: { ...overridden.data, source } });
   }
-  if (flags.check !== true || overridden.data.source !== null) mustHaveData(overridden, flags.data);
+  if (flags.check !== true || overridden.data.source !== null) assertHasData(overridden, flags.data);
   return withAbsoluteWeights(overridden);
 }
 
-/** The recipe with the flags in it. @throws UsageError, RecipeInvalidError */
+/** Applies the flags to a recipe and resolves every `auto`. @throws UsageError, RecipeInvalidError */
 export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision']): Recipe {
   return applyOverrides(withFlags(recipe, flags), {}, auto);
 }
@@ -139,10 +141,10 @@ function imageSizeOverrides(imageSize: string): Record<string, number> {
 }
 
 /**
- * Into how many shards the global batch is cut for so many workers.
- *
- * @param resumed shards of the run that is gone on with; they stay where every worker gets one, because batch statistics are theirs
- * @throws UsageError when some workers would have nothing to do; RecipeBatchError
+ * Returns the number of micro-batches (shards) of a global batch for this many workers.
+ * @param resumed - The number of the resumed run. It is kept if every worker gets a micro-batch, because BatchNorm
+ * statistics depend on it.
+ * @throws UsageError if a worker would have nothing to do; RecipeBatchError
  */
 export function shardsFor(recipe: Recipe, numWorkers: number, resumed: number | null = null): number {
   const { global, shardSize } = recipe.batch;
@@ -158,13 +160,13 @@ export function shardsFor(recipe: Recipe, numWorkers: number, resumed: number | 
   return numShards;
 }
 
-/** Settings that fix which images are trained when, with the data. */
-const OF_ORDER = /^(seed|batch\.global|data\.(sampler|unseenEvery|unseenBy))\b/;
+/** These keys and the data determine the order of the samples. */
+const SAMPLE_ORDER_KEYS = /^(seed|batch\.global|data\.(sampler|unseenEvery|unseenBy))\b/;
 
-/** What gives a run another order of images than the one that it goes on with, each as `key before → now`. */
+/** Lists the changes that give a run another sample order than the run that it resumes, each as `key old → new`. */
 export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
   return recipeDifference([resumed, recipe])
-    .filter(({ key }) => OF_ORDER.test(key))
+    .filter(({ key }) => SAMPLE_ORDER_KEYS.test(key))
     .map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
 }
 
@@ -217,7 +219,7 @@ function labelOverrides({
   return Object.fromEntries(given.map(([key, value]) => [`data.${key}`, JSON.stringify(value)]));
 }
 
-/** Workers are started elsewhere, and `runs/latest` is another run when this one has ended. */
+/** Resolves the path of the initial weights, because workers may start in another folder and `runs/latest` moves. */
 function withAbsoluteWeights(recipe: Recipe): Recipe {
   const { initialWeights } = recipe.model;
   if (initialWeights === null || isHubUrl(initialWeights)) return recipe;
@@ -225,7 +227,7 @@ function withAbsoluteWeights(recipe: Recipe): Recipe {
   return { ...recipe, model: { ...recipe.model, initialWeights: existsSync(path) ? realpathSync(path) : path } };
 }
 
-/** Of a run on this host that begins with them. @throws UsageError */
+/** Checks that the initial weights exist on this host. @throws UsageError */
 export function mustHaveInitialWeights({ model: { initialWeights } }: Recipe): void {
   if (initialWeights === null || isHubUrl(initialWeights) || existsSync(initialWeights)) return;
   throw new UsageError(
@@ -234,7 +236,7 @@ export function mustHaveInitialWeights({ model: { initialWeights } }: Recipe): v
   );
 }
 
-function mustHaveData({ name, data }: Recipe, flag: string | undefined): void {
+function assertHasData({ name, data }: Recipe, flag: string | undefined): void {
   if (data.source === null) {
     throw new UsageError(`recipe ${name} names no data. Pass a folder or file of images with --data=PATH.`);
   }

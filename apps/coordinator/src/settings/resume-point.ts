@@ -4,25 +4,24 @@ import { readTextFile, UsageError } from '@circlet/common';
 import { MOST_WORKERS } from './parse-values.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
-/** What a resumed run takes over from the one before it. */
+/** The checkpoint and settings that a resumed run takes from the earlier run. */
 export interface ResumePoint {
-  /** A checkpoint's folder, or one of checkpoints of which the latest is meant. */
+  /** A checkpoint's folder, or a folder of checkpoints whose latest is meant. */
   readonly checkpoint: string;
   /** The run's folder. */
   readonly run: string;
   /** The effective recipe's file. */
   readonly recipe: string;
-  /** How many workers it had; null when that is not known. */
+  /** The run's number of workers, or null if it is unknown. */
   readonly workers: number | null;
-  /** Into how many shards its global batch was cut; null when that is not known. */
+  /** The run's number of micro-batches in a step, or null if it is unknown. */
   readonly shards: number | null;
 }
 
 /**
- * What --resume names: a run's folder, the name of a run below `runs`, or one checkpoint's folder. Told without links, because
- * `runs/latest` is the new run itself from its first checkpoint on.
- *
- * @throws UsageError when there is no checkpoint
+ * Resolves `--resume`, which names a run's folder, a run within `runs`, or one checkpoint's folder. Links are resolved,
+ * because `runs/latest` points to the new run from its first checkpoint on.
+ * @throws UsageError if there is no checkpoint
  */
 export function resumePoint(text: string, runs: string): ResumePoint {
   for (const path of [resolve(text), resolve(runs, text)]) {
@@ -45,7 +44,7 @@ function holdsCheckpoints(folder: string): boolean {
   return existsSync(folder) && readdirSync(folder).some((name) => /^\.?step-\d+/.test(name));
 }
 
-/** Only defaults are taken from it. */
+/** Reads the run's run.json. It gives only defaults, so a damaged file is ignored. */
 function startOf(run: string): Pick<ResumePoint, 'workers' | 'shards'> {
   const count = (value: unknown): number | null =>
     Number.isInteger(value) && Number(value) > 0 ? Number(value) : null;

@@ -5,11 +5,13 @@ import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recip
 
 export interface StoredModel {
   readonly file: string;
-  /** That a run keeps beside its model. */
+  /** The recipe that the run stored beside its model. */
   readonly recipe: Recipe;
 }
 
-/** What --model names: a model file, or the one in the folder of a run. @throws UsageError, RecipeInvalidError */
+/**
+ * Finds the model that `--model` names: a file, or the one in a run's folder. @throws UsageError, RecipeInvalidError
+ */
 export function storedModel(path: string, flag = '--model'): StoredModel {
   const file = existsSync(path) && statSync(path).isDirectory() ? join(path, 'model.safetensors') : path;
   if (!existsSync(file)) {

@@ -5,11 +5,11 @@ import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_ABOUT_BYTES } from '../limits.ts';
 import { type LayoutName, LAYOUTS } from './layout.ts';
 
-/** All that decides what a file of embeddings has in it. */
+/** The settings that determine the contents of an embeddings file. */
 export interface EmbeddingSettings {
   readonly layout: LayoutName;
   readonly dimension: number;
-  /** Whether every row was divided by its length. */
+  /** Whether the rows are L2-normalized. */
   readonly unitLength: boolean;
   /** Whether the embedding of an image's mirror image was added. */
   readonly mirrored: boolean;
@@ -24,17 +24,17 @@ export interface EmbeddingSettings {
     readonly readerVersion?: ReaderVersion;
     /** The flags that the images were labeled with, to open them in the same way again. */
     readonly labels?: LabelFlags;
-    /** Images of the data set, broken ones included. */
+    /** The number of images in the data set, including corrupt ones. */
     readonly images: number;
   };
 }
 
-/** What is known of a file of embeddings: stands beside it, as `FILE.json`, and is written last. */
+/** The metadata of an embeddings file. It is stored as `FILE.json`, and is written last. */
 export interface EmbeddingsAbout extends EmbeddingSettings {
   readonly format: typeof ABOUT_FORMAT;
   readonly rows: number;
   readonly broken: number;
-  /** Of the file. */
+  /** The size of the embeddings file. */
   readonly bytes: number;
 }
 
@@ -43,12 +43,12 @@ export const ABOUT_FORMAT = 'circlet-embeddings-1';
 /** The files of one output. */
 export interface EmbeddingFiles {
   readonly embeddings: string;
-  /** Which image each row is of: a line for each. Null: the embeddings themselves say it. */
+  /** This file names the image of each row, one in a line. It is null for JSON lines, whose rows name their images. */
   readonly items: string | null;
-  /** Only where there are any. */
+  /** This file lists the corrupt images, and exists only if there are any. */
   readonly broken: string;
   readonly about: string;
-  /** The folder of what is not finished. */
+  /** This folder holds the partial output. */
   readonly unfinished: string;
 }
 
@@ -62,7 +62,7 @@ export function embeddingFiles(output: string): EmbeddingFiles {
   };
 }
 
-/** @throws EmbeddingsDamagedError where it is no such file; errors of the file system */
+/** Reads the metadata file. @throws EmbeddingsDamagedError, and errors of the file system */
 export function readAbout(path: string): EmbeddingsAbout {
   const { size } = statSync(path);
   if (size > MAX_ABOUT_BYTES) throw new EmbeddingsDamagedError(path, `it has ${size} bytes`);
@@ -76,7 +76,7 @@ export function readAbout(path: string): EmbeddingsAbout {
   return value;
 }
 
-/** Texts for layouts that have a place for them. */
+/** Returns the entries for formats that have metadata in their header. */
 export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSettings): Readonly<Record<string, string>> {
   return {
     format: ABOUT_FORMAT,
@@ -87,7 +87,10 @@ export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSetti
   };
 }
 
-/** What the first has that the second has not: `another model`; null where they give the same rows. */
+/**
+ * Describes how the first settings differ from the second, such as `another model`. Returns null if they give the same
+ * rows.
+ */
 export function differenceOf(one: EmbeddingSettings, other: EmbeddingSettings): string | null {
   if (one.model.sha256 !== other.model.sha256) return 'another model';
   if (one.data.fingerprint !== other.data.fingerprint) return 'other data';
@@ -115,7 +118,7 @@ export function isSettings(value: unknown): value is EmbeddingSettings {
   );
 }
 
-/** None for anything but an object. */
+/** Returns an object's fields, and no fields for any other value. */
 export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }

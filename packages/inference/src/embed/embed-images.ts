@@ -10,24 +10,24 @@ import type { EmbeddedItem } from './layout.ts';
 
 // Shapes: B = embedded images of a block, D = dimension.
 
-/** Blocks decoded ahead, while one is embedded. */
-const AHEAD = 2;
+/** This many blocks are decoded ahead while one is embedded. */
+const PREFETCH_BLOCKS = 2;
 
-const MOST_IMAGES = 256;
-/** Images that a program of the trainer takes at once. */
-const UNIT = 32;
-/** Of a block's pixels, where a unit is not larger: 64 MiB. */
-const MOST_PIXEL_BYTES = 2 ** 26;
+const MAX_BLOCK_IMAGES = 256;
+/** The batch size of one forward pass. */
+const FORWARD_BATCH = 32;
+/** A block has at most 64 MiB of pixels, unless one forward pass needs more. */
+const MAX_BLOCK_BYTES = 2 ** 26;
 
-/** Some images of a data set, one after the other. */
+/** The embeddings of consecutive images of a data set. */
 export interface EmbeddedBlock {
-  /** The image behind them. */
+  /** The index of the first image after this block. */
   readonly next: number;
   readonly items: readonly EmbeddedItem[];
   readonly rows_BD: Float32Array;
-  /** Images that have no row. */
+  /** The corrupt images, which have no row. */
   readonly broken: readonly BrokenImage[];
-  /** Rows of zeros, which have no direction. */
+  /** The number of all-zero embeddings, which cannot be normalized. */
   readonly numZero: number;
 }
 
@@ -42,9 +42,9 @@ export interface EmbedImagesOptions {
   readonly loader: Pick<ImageLoader, 'load' | 'prefetch' | 'skipped'>;
   readonly trainer: Pick<Trainer, 'embed'>;
   readonly dimension: number;
-  /** Images of a block. */
+  /** The number of images in a block. */
   readonly blockImages: number;
-  /** The first image that is wanted: a multiple of `blockImages`. */
+  /** The index of the first image to embed, which is a multiple of `blockImages`. */
   readonly first: number;
   readonly unitLength: boolean;
 }
@@ -52,12 +52,12 @@ export interface EmbedImagesOptions {
 export interface EmbedDatasetOptions {
   readonly recipe: Recipe;
   readonly trainer: Pick<Trainer, 'embed'>;
-  /** The first image that is wanted: 0, or what a block named as its next. Default: 0. */
+  /** The index of the first image to embed: 0, which is the default, or a block's `next`. */
   readonly first?: number;
   readonly unitLength: boolean;
   /** Whether the embedding of an image's mirror image is added. */
   readonly mirrored: boolean;
-  /** Broken images before it gives up. */
+  /** The most corrupt images to skip before failing. */
   readonly maxBroken: number;
 }
 
@@ -72,7 +72,7 @@ export async function* embedDataset(
     shape,
     seed: recipe.seed,
     resize: recipe.data.resize,
-    prefetch: AHEAD,
+    prefetch: PREFETCH_BLOCKS,
     processes,
     maxBroken,
   });
@@ -88,16 +88,17 @@ export async function* embedDataset(
 }
 
 /**
- * Images of a block: always the same for the same shape, so that one that goes on has the blocks of one that was never interrupted.
+ * Returns the number of images in a block. It depends only on the shape, so that a resumed run has the blocks of an
+ * uninterrupted one.
  */
 export function blockImagesOf({ height, width, channels }: ImageShape): number {
-  const fitting = Math.floor(MOST_PIXEL_BYTES / (height * width * channels * UNIT));
-  return UNIT * Math.max(1, Math.min(MOST_IMAGES / UNIT, fitting));
+  const fitting = Math.floor(MAX_BLOCK_BYTES / (height * width * channels * FORWARD_BATCH));
+  return FORWARD_BATCH * Math.max(1, Math.min(MAX_BLOCK_IMAGES / FORWARD_BATCH, fitting));
 }
 
 /**
- * Embeds the images of a data set in its order, in the memory of a few blocks.
- * @throws EmbeddingNotFiniteError for NaN or ±Infinity, and whatever data and trainer throw
+ * Embeds the images of a data set in order, holding only a few blocks in memory.
+ * @throws EmbeddingNotFiniteError for NaN or ±Infinity, and the errors of the data and the trainer
  */
 export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerator<EmbeddedBlock> {
   const { dataset, loader, trainer, dimension, blockImages, first, unitLength } = options;
@@ -106,33 +107,33 @@ export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerat
     items: Int32Array.from({ length: Math.min(blockImages, numImages - begin) }, (_, index) => begin + index),
     augment: null,
   });
-  let announced = first;
+  let prefetched = first;
   for (let begin = first; begin < numImages; begin += blockImages) {
-    for (; announced < Math.min(numImages, begin + (1 + AHEAD) * blockImages); announced += blockImages) {
-      loader.prefetch(request(announced));
+    for (; prefetched < Math.min(numImages, begin + (1 + PREFETCH_BLOCKS) * blockImages); prefetched += blockImages) {
+      loader.prefetch(request(prefetched));
     }
     const wanted = request(begin);
     const batch = await loader.load(wanted);
     const all = await trainer.embed(batch.images, wanted.items.length);
-    const isWhole = (index: number): boolean => batch.items[index] === wanted.items[index];
-    const kept = [...wanted.items.keys()].filter(isWhole);
+    const isIntact = (index: number): boolean => batch.items[index] === wanted.items[index];
+    const kept = [...wanted.items.keys()].filter(isIntact);
     const rows_BD = rowsAt(all, dimension, kept);
     const unit = unitEmbeddings(rows_BD, dimension, 'embedding of image', begin);
     const reasonOf = (id: string): string => loader.skipped.find((one) => one.id === id)?.reason ?? 'broken';
     yield {
       next: begin + wanted.items.length,
-      items: kept.map((index) => named(dataset, begin + index)),
+      items: kept.map((index) => embeddedItem(dataset, begin + index)),
       rows_BD: unitLength ? unit.values : rows_BD,
       numZero: unit.numZero,
       broken: [...wanted.items.keys()]
-        .filter((index) => !isWhole(index))
-        .map((index) => ({ item: begin + index, id: named(dataset, begin + index).id }))
+        .filter((index) => !isIntact(index))
+        .map((index) => ({ item: begin + index, id: embeddedItem(dataset, begin + index).id }))
         .map(({ item, id }) => ({ item, id, reason: reasonOf(id) })),
     };
   }
 }
 
-function named({ items, classes }: ImageDataset, index: number): EmbeddedItem {
+function embeddedItem({ items, classes }: ImageDataset, index: number): EmbeddedItem {
   const { id, classIndex } = items.at(index) as Item;
   return { item: index, id, class: classes[classIndex] ?? '' };
 }

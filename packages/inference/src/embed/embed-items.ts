@@ -2,25 +2,25 @@ import type { ImageDataset, Item } from '@circlet/data';
 import type { LabelledEmbeddings } from '@circlet/evaluation';
 import type { Trainer, TrainingBatch } from '@circlet/training';
 
-// Shapes: N = images with an embedding of their own, D = dimension.
+// Shapes: N = images that could be decoded, D = dimension.
 
-/** Images decoded and embedded at a time. */
+/** This many images are decoded and embedded at a time. */
 export const BLOCK = 256;
 
-/** Embedded images: broken ones, whose place another took, are left out. */
+/** The embeddings of some images, without the corrupt ones. */
 export interface Embedded {
   readonly embeddings_ND: Float32Array;
-  /** Position of each in the data set. */
+  /** The index of each image in the data set. */
   readonly items_N: Int32Array;
 }
 
 export interface EmbeddingOptions {
   readonly signal?: AbortSignal;
-  /** Told after each block how much is done, 0 to 1. */
+  /** Receives the fraction that is done after each block. */
   readonly onShare?: (share: number) => void;
 }
 
-/** Embeds some images block by block. `load` gives the batch of these items. */
+/** Embeds the images with these indices, block by block. `load` returns the batch of some of them. */
 export async function embedItems(
   trainer: Pick<Trainer, 'embed'>,
   load: (items: Int32Array) => Promise<TrainingBatch>,
@@ -60,7 +60,7 @@ export function labelsOf(dataset: ImageDataset, items: Int32Array): Int32Array {
   return items.map((item) => (dataset.items.at(item) as Item).classIndex);
 }
 
-/** As an evaluation takes them. */
+/** Pairs the embeddings with their class labels, as the metrics take them. */
 export function labelled(
   dataset: ImageDataset,
   { embeddings_ND, items_N }: Embedded,

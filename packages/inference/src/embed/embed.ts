@@ -24,9 +24,9 @@ export interface EmbedFlags extends LinkFlags, LabelFlags {
   readonly output: string;
   readonly kind?: string;
   readonly flip?: boolean;
-  /** Rows as the network gives them. */
+  /** Skips the L2 normalization. */
   readonly raw?: boolean;
-  /** Default: as the recipe says. */
+  /** The most corrupt images to skip before failing. The default is the recipe's. */
   readonly maxBroken?: number | string;
   readonly threads?: number | string;
   readonly json?: boolean;
@@ -54,12 +54,12 @@ export interface EmbedDependencies {
   readonly onProgress?: (progress: EmbedProgress) => void;
 }
 
-/** Broken images in a message; their file has all. */
-const MOST_NAMED = 10;
+/** The output names at most this many corrupt images. Their file lists all. */
+const MAX_LISTED = 10;
 
 /**
- * Embeds all images of a data set, in its order, into one file. Killed at any time, the same command goes on.
- * @throws WorkerUsageError, EmbeddingsWriteError, and whatever data and model have to object
+ * Embeds all images of a data set, in order, into one file. After an interruption at any point, the same call resumes.
+ * @throws WorkerUsageError, EmbeddingsWriteError, and the errors of the data and the model
  */
 export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<EmbedResult> {
   const { print } = dependencies;
@@ -101,7 +101,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     const maxBroken = Math.max(0, (brokenLimit ?? recipe.data.maxBroken) - output.broken);
     const { mirrored, unitLength } = settings;
     const blocks = embedDataset(dataset, { recipe, trainer, first: before, mirrored, unitLength, maxBroken });
-    work = await takeAll(blocks, output, dataset.items.length, dependencies);
+    work = await appendBlocks(blocks, output, dataset.items.length, dependencies);
   }
   const about = await output.finish();
   const done = about.data.images - before;
@@ -109,7 +109,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const isNew = output.finished === null;
   const speed = rate === null ? (isNew ? '' : ', all from an earlier run') : `, ${rateText(rate)} images/s`;
   print(`${count(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
-  (await brokenLines(about.broken, embeddingFiles(flags.output).broken)).forEach((line) => print(line));
+  (await corruptImageLines(about.broken, embeddingFiles(flags.output).broken)).forEach((line) => print(line));
   if (work.numZero > 0) print(`${count(work.numZero)} embeddings are zero: they have no direction`);
   const { rows, dimension, broken } = about;
   const { sha256 } = about.model;
@@ -119,13 +119,13 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   return result;
 }
 
-/** What one call has done. */
+/** The time that one call spent embedding, and its number of all-zero embeddings. */
 interface Work {
   readonly seconds: number;
   readonly numZero: number;
 }
 
-async function takeAll(
+async function appendBlocks(
   blocks: AsyncIterable<EmbeddedBlock>,
   output: UnfinishedEmbeddings,
   numImages: number,
@@ -141,15 +141,15 @@ async function takeAll(
   return { seconds: (performance.now() - beganMs) / 1000, numZero };
 }
 
-/** How many were broken, and the first few of them as their file names them. */
-async function brokenLines(numBroken: number, path: string): Promise<string[]> {
+/** Returns lines with the number of corrupt images and the first few of them. */
+async function corruptImageLines(numBroken: number, path: string): Promise<string[]> {
   if (numBroken === 0) return [];
   if (!existsSync(path)) return [`${count(numBroken)} corrupt images were skipped`];
   const lines = [`${count(numBroken)} corrupt images were skipped; they are listed in ${path}`];
   for await (const line of jsonLines(path)) {
     const { id, reason } = fieldsOf(line);
     lines.push(`  ${readable(String(id), 200)}: ${readable(String(reason), 200)}`);
-    if (lines.length > MOST_NAMED) break;
+    if (lines.length > MAX_LISTED) break;
   }
   return lines;
 }

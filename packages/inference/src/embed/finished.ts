@@ -4,15 +4,13 @@ import { dirname, join } from 'node:path';
 import { syncFolder, WorkerUsageError } from '@circlet/common';
 import { differenceOf, type EmbeddingFiles, type EmbeddingsAbout, type EmbeddingSettings, readAbout } from './about.ts';
 
-/** Files in the folder of what is not finished. The description is there when all others are whole, and only then. */
+/** The files in the folder of the partial output. The metadata file exists only once all others are complete. */
 export const PARTS = { embeddings: 'embeddings', items: 'items', broken: 'broken', about: 'about.json' } as const;
 
 /**
- * What an earlier call has finished: with the same settings it is all that is wanted. One that was killed while it moved files to their
- * places is helped to its end.
- *
- * @returns null where nothing stands in the way
- * @throws WorkerUsageError where something else does
+ * Returns the metadata of an output that an earlier call finished with the same settings, or null if there is no
+ * output. If that call was killed while it moved its files, the move is completed.
+ * @throws WorkerUsageError if another file is in the way
  */
 export async function finishedBefore(
   files: EmbeddingFiles,
@@ -43,7 +41,7 @@ export async function finishedBefore(
   return about;
 }
 
-/** Moves what is whole to its place, the description last. Can be killed anywhere, and called again. */
+/** Moves the complete files to their final names, the metadata last. It may be killed at any point and called again. */
 export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Promise<void> {
   const { unfinished: folder } = files;
   if (about.broken === 0) await rm(files.broken, { force: true }); // of an output that somebody removed without it

@@ -2,7 +2,9 @@ import { createReadStream } from 'node:fs';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_EMBEDDING_LINE_BYTES } from '../limits.ts';
 
-/** The objects of a file of JSON lines, from the first to the last, in the memory of a megabyte and a line. @throws EmbeddingsDamagedError */
+/**
+ * Streams the values of a JSON lines file, holding one megabyte and one line in memory. @throws EmbeddingsDamagedError
+ */
 export async function* jsonLines(path: string): AsyncGenerator<unknown> {
   let rest: Buffer = Buffer.alloc(0);
   let number = 0;

@@ -4,23 +4,23 @@ import { SAFETENSORS_HEADER_BYTES, safetensorsHeader } from './safetensors.ts';
 
 // Shapes: B = rows of a block, D = dimension.
 
-/** How embeddings lie in a file, by the ending of its name. */
+/** The format of an embeddings file, which its extension selects. */
 export type LayoutName = 'npy' | 'safetensors' | 'jsonl';
 
-/** An image that has a row. */
+/** The image of one row. */
 export interface EmbeddedItem {
-  /** Position in the data set. */
+  /** The image's index in the data set. */
   readonly item: number;
   readonly id: string;
   readonly class: string;
 }
 
 export interface Layout {
-  /** What stands before the first row. */
+  /** The size of the header before the first row. */
   readonly headerBytes: number;
-  /** @param metadata short texts, which some layouts have a place for */
+  /** Returns the header. Formats without room for `metadata` ignore it. */
   header(rows: number, dimension: number, metadata: Readonly<Record<string, string>>): Buffer;
-  /** @param rows_BD the rows of these items */
+  /** Returns the bytes of these images' rows. */
   encode(items: readonly EmbeddedItem[], rows_BD: Float32Array): Uint8Array;
 }
 
@@ -37,12 +37,12 @@ export function layoutOf(output: string): LayoutName {
   throw new WorkerUsageError(`--output: expected a name that ends in .npy, .safetensors or .jsonl, got '${output}'`);
 }
 
-/** Null where embeddings have no such names. */
+/** Returns the format of a path's extension, or null if it is not that of an embeddings file. */
 export function maybeLayoutOf(path: string): LayoutName | null {
   return (/\.(npy|safetensors|jsonl)$/.exec(path)?.[1] ?? null) as LayoutName | null;
 }
 
-/** Every machine that this runs on is little-endian, as the formats are. */
+/** Returns the raw bytes. All supported machines are little-endian, as the formats are. */
 function bytesOf(_items: readonly EmbeddedItem[], rows_BD: Float32Array): Uint8Array {
   return new Uint8Array(rows_BD.buffer, rows_BD.byteOffset, rows_BD.byteLength);
 }
@@ -56,7 +56,7 @@ function jsonLines(items: readonly EmbeddedItem[], rows_BD: Float32Array): Uint8
   return Buffer.from(lines.join(''));
 }
 
-/** Nine digits are enough for every float32 to come back as it was. */
+/** Rounds to nine digits, which restore every float32 exactly. */
 function shortened(value: number): number {
   return Number(value.toPrecision(9));
 }

@@ -1,7 +1,7 @@
 import { type ImageShape, mirror } from '@circlet/data';
 import type { Trainer } from '@circlet/training';
 
-/** An embedder whose embeddings are the sum of an image's and of its mirror image's, both as the network gives them. */
+/** Wraps a model so that it returns the sum of the unnormalized embeddings of an image and of its horizontal flip. */
 export function withMirrorImages(trainer: Pick<Trainer, 'embed'>, shape: ImageShape): Pick<Trainer, 'embed'> {
   return {
     async embed(images, count) {
@@ -13,13 +13,13 @@ export function withMirrorImages(trainer: Pick<Trainer, 'embed'>, shape: ImageSh
   };
 }
 
-/** [B, height, width, channels] with every row turned round. */
+/** Flips a batch of shape [B, height, width, channels] horizontally. */
 export function mirrorImages(
   images: Uint8Array,
   { width, channels }: Pick<ImageShape, 'width' | 'channels'>,
 ): Uint8Array {
   const mirrored = new Uint8Array(images);
-  // Images of a batch lie one below the other.
+  // The batch is treated as one tall image.
   mirror(mirrored, { height: images.length / (width * channels), width, channels });
   return mirrored;
 }

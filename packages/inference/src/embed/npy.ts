@@ -6,7 +6,7 @@ export const NPY_HEADER_BYTES = 128;
 
 const MAGIC = Buffer.from('\x93NUMPY', 'latin1');
 
-/** Of a float32 array [rows, dimension], row-major. */
+/** Returns the header of a row-major float32 array of shape [rows, dimension]. */
 export function npyHeader(rows: number, dimension: number): Buffer {
   const text = `{'descr': '<f4', 'fortran_order': False, 'shape': (${rows}, ${dimension}), }`;
   const start = MAGIC.length + 4;

@@ -18,7 +18,7 @@ export interface LinkFlags {
   readonly outsideLinks?: boolean;
 }
 
-/** Images without questions about their classes: one file, or a folder of them, will do. @throws DataError of @circlet/data */
+/** Opens images that need no labels: a data set, a plain folder or one file. @throws DataError */
 export function openImages(
   path: string,
   kind: string,
@@ -45,7 +45,7 @@ export function dataKind(text: string = 'auto'): string {
   throw new WorkerUsageError(`--kind: expected ${kinds.join(', ')} or the data set of a --plugin, got '${text}'`);
 }
 
-/** The path that leads there from any folder; the quick-start set has none. */
+/** Returns the absolute path of a source. The built-in emoji set and URLs stay as they are. */
 export function placeOf(path: string): string {
   return path === 'emoji' || isS3Url(path) ? path : resolve(path);
 }

@@ -3,11 +3,11 @@ import { hostname } from 'node:os';
 import { isAlive } from '@circlet/common';
 import { fieldsOf } from './about.ts';
 
-/** A process that writes: by when it began as well, since numbers of processes come again. */
+/** The process that writes an output. Process ids are reused, so its start time identifies it too. */
 export interface Owner {
   readonly host: string;
   readonly process: number;
-  /** Ticks since the machine's start; null where the system does not tell. */
+  /** The start time in clock ticks since boot, or null if the system does not report it. */
   readonly began: string | null;
 }
 
@@ -15,7 +15,7 @@ export function thisOwner(): Owner {
   return { host: hostname(), process: process.pid, began: beganOf(process.pid) };
 }
 
-/** The number of the process that is writing now, on this host; null where there is none. */
+/** Returns the id of another process on this host that is writing the output, or null. */
 export function otherOwner(written: unknown): number | null {
   const { host, process: id, began } = fieldsOf(written);
   if (host !== hostname() || typeof id !== 'number' || id === process.pid) return null;
@@ -23,10 +23,10 @@ export function otherOwner(written: unknown): number | null {
   return began === null || began === beganOf(id) ? id : null;
 }
 
-/** Linux only. Null too for one that has ended and that nobody has waited for. */
+/** Returns a process's start time on Linux. It is null elsewhere, and for a zombie. */
 function beganOf(id: number): string | null {
   try {
-    // The name before these, in brackets, may hold anything.
+    // The fields follow the command's name, which is in parentheses and may contain any character.
     const fields = readFileSync(`/proc/${id}/stat`, 'latin1')
       .replace(/^.*\) /s, '')
       .split(' ');

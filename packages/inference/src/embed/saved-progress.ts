@@ -8,10 +8,10 @@ import { type Owner, thisOwner } from './owner.ts';
 
 const PROGRESS = 'progress.json';
 
-/** Of the files in the folder of what is unfinished. */
+/** The size of each file of the partial output. */
 export type Bytes = Readonly<Record<'embeddings' | 'items' | 'broken', number>>;
 
-/** What is on the disk for certain. Whatever files have behind these bytes is written again. */
+/** The progress that is safely on disk. A resumed call overwrites any bytes beyond these sizes. */
 export interface SavedProgress {
   readonly settings: EmbeddingSettings;
   readonly next: number;
@@ -26,7 +26,7 @@ export function freshProgress(settings: EmbeddingSettings): SavedProgress {
   return { settings, next: 0, rows: 0, broken: 0, bytes, owner: thisOwner() };
 }
 
-/** What an earlier call has left; null where it left nothing. */
+/** Returns the progress that an earlier call saved, or null. */
 export function readProgress({ unfinished }: EmbeddingFiles): SavedProgress | null {
   const path = join(unfinished, PROGRESS);
   if (!existsSync(path)) return null;
@@ -47,7 +47,7 @@ function isProgress(value: unknown): value is SavedProgress {
   return isSettings(settings) && counts.every(isCount) && isConsistent(value as SavedProgress);
 }
 
-/** Every image has a row or is broken, and rows of numbers have their place. */
+/** Checks that every processed image has a row or is corrupt, and that the file's size fits its rows. */
 function isConsistent({ settings, next, rows, broken, bytes }: SavedProgress): boolean {
   const { layout, dimension, data } = settings;
   const ofRows = LAYOUTS[layout].headerBytes + 4 * rows * dimension;
@@ -58,7 +58,7 @@ export async function writeProgress(files: EmbeddingFiles, progress: SavedProgre
   await writeJson(files, PROGRESS, { ...progress, owner: thisOwner() });
 }
 
-/** In the folder of what is unfinished: whole under its name, or as it was before. */
+/** Atomically writes a JSON file in the folder of the partial output. */
 export async function writeJson({ unfinished }: EmbeddingFiles, name: string, value: unknown): Promise<void> {
   await writeWhole(join(unfinished, name), `${JSON.stringify(value, null, 2)}\n`);
   syncFolder(unfinished);

@@ -27,11 +27,11 @@ import {
   writeProgress,
 } from './saved-progress.ts';
 
-/** A file of embeddings in the making: killed at any time, it goes on where it last saved. */
+/** An embeddings file that is being written. After a kill at any point, it resumes from its last save. */
 export interface UnfinishedEmbeddings extends AsyncDisposable {
-  /** Where all of it was made before. */
+  /** The metadata, if an earlier call has already finished the file. */
   readonly finished: EmbeddingsAbout | null;
-  /** The first image of the data set that is not dealt with. */
+  /** The index of the first image that has not been processed. */
   readonly next: number;
   readonly rows: number;
   readonly broken: number;
@@ -41,15 +41,15 @@ export interface UnfinishedEmbeddings extends AsyncDisposable {
 
 export interface UnfinishedOptions {
   /**
-   * Milliseconds of work that a kill may cost, behind the first block, which is saved at once. Default: 5,000. Zero: what was appended
-   * is saved.
+   * The time between saves, which bounds the work that a kill loses. The first block is saved at once. The default is
+   * 5,000, and 0 saves every block.
    */
   readonly saveEveryMs?: number;
 }
 
 /**
- * Begins a file of embeddings, or goes on with one that was begun with the same settings.
- * @throws WorkerUsageError where something else is in the way; EmbeddingsWriteError
+ * Starts an embeddings file, or resumes one that was started with the same settings.
+ * @throws WorkerUsageError if another file is in the way; EmbeddingsWriteError
  */
 export async function openEmbeddings(
   output: string,
@@ -58,7 +58,7 @@ export async function openEmbeddings(
 ): Promise<UnfinishedEmbeddings> {
   const files = embeddingFiles(output);
   return await guarded(output, async () => {
-    mustHaveNoOther(files, settings);
+    assertResumable(files, settings);
     const finished = await finishedBefore(files, settings);
     if (finished !== null) return finishedEmbeddings(finished);
     await mkdir(files.unfinished, { recursive: true });
@@ -149,8 +149,8 @@ async function writing(
   };
 }
 
-/** @throws WorkerUsageError where what is unfinished is of other settings, or another process writes it */
-function mustHaveNoOther(files: EmbeddingFiles, settings: EmbeddingSettings): void {
+/** @throws WorkerUsageError if the partial output has other settings, or another process is writing it */
+function assertResumable(files: EmbeddingFiles, settings: EmbeddingSettings): void {
   const { embeddings, unfinished } = files;
   const begun = readProgress(files);
   if (begun === null) return;
@@ -172,7 +172,7 @@ async function openParts(
   { unfinished }: EmbeddingFiles,
   { rows, bytes }: SavedProgress,
 ): Promise<Record<keyof Bytes, FileHandle>> {
-  // Before the first row there is nothing: the header is written last.
+  // The file is empty before its first row, because the header is written last.
   const written = { ...bytes, embeddings: rows === 0 ? 0 : bytes.embeddings };
   const handles: Partial<Record<keyof Bytes, FileHandle>> = {};
   try {
@@ -191,7 +191,7 @@ async function openParts(
   return handles as Record<keyof Bytes, FileHandle>;
 }
 
-/** A write may take only part of what it is given, when the disk fills up, say; the next one then tells why. */
+/** Writes all bytes. One write may be partial, for example on a full disk, and the next one then reports why. */
 async function writeAt(file: FileHandle, piece: Uint8Array, position: number): Promise<void> {
   for (let written = 0; written < piece.length;) {
     const { bytesWritten } = await file.write(piece, written, piece.length - written, position + written);

@@ -5,26 +5,25 @@ import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
 import { writeOutput } from './output-file.ts';
 
-/** What counts must share to be put together. */
+/** The counts of two parts can be merged only if they have the same origin. */
 export interface CountsOrigin {
-  /** Of the model, and whether mirror images were added. */
+  /** The model's hash, and whether mirror images were added. */
   readonly model: string;
-  /** Fingerprint of the data set. */
+  /** The data set's fingerprint. */
   readonly data: string;
 }
 
 interface Header extends CountsOrigin, Pick<DistractorCounts, 'sizes' | 'ranges' | 'numZero'> {
   readonly format: typeof FORMAT;
-  /** Numbers of `ahead_MS`; those of `impostors` are the rest. */
+  /** The length of `ahead_MS`. The rest of the file is `impostors`. */
   readonly numAhead: number;
 }
 
 const FORMAT = 'circlet-distractor-counts-1';
 
 /**
- * Writes the counts of a part: gzip, whose checksum covers all, of a line of JSON, `ahead_MS` as uint32 and `impostors` as float64,
- * both little-endian (docs/file-formats.md).
- *
+ * Writes the counts of one part of MegaFace's distractors. The file is gzip, whose checksum covers it, and holds a line
+ * of JSON, `ahead_MS` as uint32 and `impostors` as float64, both little-endian (docs/file-formats.md).
  * @throws WorkerUsageError
  */
 export function writeCounts(path: string, origin: CountsOrigin, counts: DistractorCounts): void {
@@ -34,7 +33,7 @@ export function writeCounts(path: string, origin: CountsOrigin, counts: Distract
   writeOutput('--counts', path, gzipSync(Buffer.concat(parts), { level: 1 }));
 }
 
-/** @throws WorkerUsageError where the file is damaged, or of something else */
+/** Reads what {@link writeCounts} wrote. @throws WorkerUsageError if the file is damaged or of another kind */
 export function readCounts(path: string): { readonly origin: CountsOrigin; readonly counts: DistractorCounts } {
   const bytes = unpacked(path);
   const end = bytes.indexOf('\n');
@@ -48,7 +47,7 @@ export function readCounts(path: string): { readonly origin: CountsOrigin; reado
       `it has ${bytes.length - end - 1} bytes of numbers, which are not ${numAhead} and cells of scores`,
     );
   }
-  // Copies: numbers stand in the file at any byte.
+  // The arrays are copied, because they are not aligned in the file.
   const ahead_MS = new Uint32Array(Uint8Array.from(bytes.subarray(end + 1, begin)).buffer);
   const impostors = new Float64Array(Uint8Array.from(bytes.subarray(begin)).buffer);
   return { origin: { model, data }, counts: { sizes, ranges, numZero, ahead_MS, impostors } };

@@ -18,30 +18,36 @@ import type { CountedShare, DistractorShare } from './protocol-flags.ts';
 import type { CountedPart, Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
-/** As the challenge has it. InsightFace's list names some 27,000 more, which would make the headline another's. */
-const MOST_DISTRACTORS = 1_000_000;
+/**
+ * The challenge has this many distractors. InsightFace's list has some 27,000 more, which would give an incomparable
+ * score.
+ */
+const MAX_DISTRACTORS = 1_000_000;
 
-/** Distractors embedded and compared at a time: 8 MiB of embeddings of 512 dimensions. */
+/** This many distractors are embedded and compared at a time, which is 8 MiB at 512 dimensions. */
 const BLOCK = 4096;
 
-/** InsightFace's remove_noises.py fills the places of noisy probes; its noisy distractors are too far from all to matter. */
+/**
+ * InsightFace's remove_noises.py replaces noisy probes. Its noisy distractors are too far from all probes to matter.
+ */
 const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
 /**
- * MegaFace's challenge 1: images of the part `query` are probes, the first million of `gallery` distractors. They go by in blocks; however
- * many there are, one block is in memory. Several processes can count a part each, and another one scores what they have written.
+ * Returns MegaFace's challenge 1. The `query` images are the probes, and the first million `gallery` images are the
+ * distractors, of which one block is in memory at a time. Several processes can each count a part, and another one then
+ * scores their counts.
  */
 export function distractorsProtocol(share: DistractorShare | undefined): Protocol<DistractorScores | CountedPart> {
   return (dataset) => {
     const probes = itemsOfPart(dataset, 'query');
-    const distractors = itemsOfPart(dataset, 'gallery').subarray(0, MOST_DISTRACTORS);
+    const distractors = itemsOfPart(dataset, 'gallery').subarray(0, MAX_DISTRACTORS);
     if (probes.length === 0 || distractors.length === 0) {
       throw new WorkerUsageError(
         `--protocol=megaface: expected probes and distractors, ${dataset.name} has ${probes.length} and ${distractors.length}; ` +
           'give a folder with facescrub_lst and megaface_lst',
       );
     }
-    if (share?.kind === 'merge') return { items: probes, score: merged(share.files, dataset, distractors.length) };
+    if (share?.kind === 'merge') return { items: probes, score: mergeCounts(share.files, dataset, distractors.length) };
     const range = share === undefined ? { first: 0, count: distractors.length } : rangeOf(share, distractors.length);
     const score: Score<DistractorScores | CountedPart> =
       share === undefined
@@ -68,8 +74,8 @@ function countedPart(share: CountedShare, distractors: Int32Array, range: Distra
   };
 }
 
-/** Reads the counts before anything is embedded, so that a part that is missing is told of at once. */
-function merged(files: readonly string[], dataset: ImageDataset, numDistractors: number): Score<DistractorScores> {
+/** Reads the counts before anything is embedded, so that a missing part is reported at once. */
+function mergeCounts(files: readonly string[], dataset: ImageDataset, numDistractors: number): Score<DistractorScores> {
   const models = new Map<string, string>();
   let counts: DistractorCounts | undefined;
   for (const file of files) {
@@ -80,7 +86,7 @@ function merged(files: readonly string[], dataset: ImageDataset, numDistractors:
       );
     }
     models.set(file, read.origin.model);
-    // One after the other: two of them are in memory, however many there are.
+    // The parts are merged one at a time, so that only two are in memory.
     counts = mergeDistractorCounts(counts === undefined ? [read.counts] : [counts, read.counts]);
   }
   const all = counts as DistractorCounts;
@@ -121,12 +127,15 @@ async function count(input: ProtocolInput, distractors: Int32Array, range: Distr
 
 function scoresOf(input: ProtocolInput, counts: DistractorCounts): Printable<DistractorScores> {
   const scores = evaluateDistractors({ probes: labelled(input.dataset, input, input.dimension), counts });
-  // Only noise lists have images passed over.
+  // In this data set, only the noise lists make the reader ignore files.
   const hasNoisy = input.dataset.ignored.notAnImage > 0;
   return { ...scores, conventions: { ...scores.conventions, ...(hasNoisy && { noisy: NOISY }) } };
 }
 
-/** Whole blocks: the same images are embedded and compared together as in one process, so that scores have the same bits. */
+/**
+ * Splits the distractors at block boundaries, so that the batches, and with them the bits of the scores, are those of
+ * one process.
+ */
 function rangeOf({ part, numParts }: CountedShare, numDistractors: number): DistractorRange {
   const numBlocks = Math.ceil(numDistractors / BLOCK);
   const endOf = (parts: number): number => Math.min(numDistractors, BLOCK * Math.floor((parts * numBlocks) / numParts));
@@ -134,7 +143,7 @@ function rangeOf({ part, numParts }: CountedShare, numDistractors: number): Dist
   return { first, count: endOf(part) - first };
 }
 
-/** 10, 100, … as the challenge draws its curves, and all. */
+/** Returns the gallery sizes of the challenge's curves: 10, 100 and so on, and then all distractors. */
 function sizesUpTo(numDistractors: number): number[] {
   const powers = Array.from({ length: 7 }, (_, power) => 10 ** power);
   return [...powers.filter((size) => size >= 10 && size < numDistractors), numDistractors];

@@ -4,7 +4,7 @@ import { rowsAt } from '../embed/rows-at.ts';
 
 // Shapes: N = embedded images, D = dimension.
 
-/** What is measured of a data set: with a split of its own the images that nothing is trained on, else all. */
+/** Returns the images to evaluate: those outside the training split if the data set has splits, and otherwise all. */
 export function measuredItems(dataset: ImageDataset): Int32Array {
   const parts = evaluatedParts(dataset, 'test');
   return itemsWhere(dataset, (part) => part === undefined || parts.includes(part));
@@ -14,7 +14,7 @@ export function itemsOfPart(dataset: ImageDataset, wanted: Part): Int32Array {
   return itemsWhere(dataset, (part) => part === wanted);
 }
 
-/** Queries and the gallery they are searched in; null where the data set does not tell them apart. */
+/** Splits the embeddings into queries and gallery. Returns null if the data set has no such split. */
 export function queriesAndGallery(
   dataset: ImageDataset,
   embedded: Embedded,
@@ -26,7 +26,7 @@ export function queriesAndGallery(
   return queries === undefined || gallery === undefined || queries.items_N.length === 0 ? null : { queries, gallery };
 }
 
-/** Null where an image has none. */
+/** Returns the camera of each image, or null if an image has none. */
 export function maybeCamerasOf(dataset: ImageDataset, items: Int32Array): Int32Array | null {
   const cameras = items.map((item) => dataset.items.at(item)?.sourceIndex ?? -1);
   return cameras.includes(-1) ? null : cameras;

@@ -6,7 +6,7 @@ export function writeOutput(flag: string, path: string, content: string | Uint8A
   writing(flag, () => writeFileSync(path, content));
 }
 
-/** To be asked before hours of embedding. What is there stays until it is replaced. @throws WorkerUsageError */
+/** Checks an output file before hours of embedding, without truncating it. @throws WorkerUsageError */
 export function mustBeWritable(flag: string, path: string): void {
   writing(flag, () => closeSync(openSync(path, 'a')));
 }

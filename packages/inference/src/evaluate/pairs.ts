@@ -15,8 +15,8 @@ import type { Protocol, Scoring } from './scoring.ts';
 import { videoPairs } from './video-pairs.ts';
 
 /**
- * Verification of the pairs that a file lists, of images or of videos. Only the images that it names are embedded.
- * @throws WorkerUsageError where the file cannot be read; PairListError
+ * Returns the verification of the image or video pairs that a file lists. Only the images that it names are embedded.
+ * @throws WorkerUsageError if the file cannot be read; PairListError
  */
 export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
   const text = textOf(path);
@@ -31,7 +31,7 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
       items: images,
       calibration: { items: pairs, same },
       score: ({ embeddings_ND, items_N, dimension }) => {
-        if (items_N.length < images.length) throw brokenImage(list, pairs, images, items_N, ids);
+        if (items_N.length < images.length) throw corruptImageError(list, pairs, images, items_N, ids);
         return Promise.resolve({
           ...evaluateListedPairs({ embeddings: embeddings_ND, dimension, pairs, same, numFolds: list.numFolds }),
         });
@@ -40,10 +40,10 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
   };
 }
 
-/** Folds of the sets that bring their pairs with them: LFW's, CFP-FP's and AgeDB-30's. */
+/** LFW, CFP-FP and AgeDB-30, which come with their pairs, have this many folds. */
 const NUM_FOLDS = 10;
 
-/** Verification of the pairs that a data set brings with it. */
+/** Returns the verification of the pairs that come with a data set. */
 export function ownPairs(dataset: ImageDataset, { items, same }: DatasetPairs): Scoring<ListedPairsScores> {
   const images = Int32Array.from(new Set(items)).sort();
   const rowOf = new Map([...images].map((item, row) => [item, row]));
@@ -80,15 +80,15 @@ function textOf(path: string): string {
   }
 }
 
-/** Without one of its pairs the list would have other folds, and a score that compares with nobody's. */
-function brokenImage(
+/** A pair cannot be skipped, because the folds would shift and the score would not be comparable. */
+function corruptImageError(
   list: PairList,
   pairs: Int32Array,
   images: Int32Array,
   items_N: Int32Array,
   ids: readonly string[],
 ): PairListError {
-  const broken = images.findIndex((item, place) => items_N[place] !== item);
+  const broken = images.findIndex((item, index) => items_N[index] !== item);
   const pair = list.pairs[Math.floor(pairs.indexOf(broken) / 2)];
   return new PairListError(
     pair?.line ?? 0,

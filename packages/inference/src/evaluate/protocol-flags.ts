@@ -21,17 +21,17 @@ export function reRankingOf(given: ReRanking | string | undefined): ReRanking | 
   );
 }
 
-/** A part of MegaFace's distractors that this process counts, of several. */
+/** The part of MegaFace's distractors that this process counts. */
 export interface CountedShare {
   readonly kind: 'part';
-  /** From 1. */
+  /** The part's number, from 1. */
   readonly part: number;
   readonly numParts: number;
-  /** Where its counts are written. */
+  /** The file that receives its counts. */
   readonly counts: string;
 }
 
-/** What a process does that does not do all: count a part, or score what others have counted. */
+/** One process's job in a distributed MegaFace evaluation: to count a part, or to score the counts of all parts. */
 export type DistractorShare = CountedShare | { readonly kind: 'merge'; readonly files: readonly string[] };
 
 /** The options that spread MegaFace's distractors over several processes. */

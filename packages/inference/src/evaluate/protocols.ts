@@ -17,31 +17,31 @@ import type { Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 import { identificationProtocol, templatesProtocol } from './templates-protocol.ts';
 
-/** What the command line says of scoring. */
+/** The options that select and configure the evaluation protocol. */
 export interface ProtocolOptions {
   readonly protocol: string | undefined;
   readonly pairs: string | undefined;
-  /** K of further Recall@K and CMC@K. */
+  /** Further values of K for Recall@K and CMC@K. */
   readonly ks: readonly number[] | undefined;
   readonly reRanking: ReRanking | undefined;
   /** Whether CMC is over galleries with one image of each person. */
   readonly singleShot: boolean;
-  /** Where the points of a curve are written. */
+  /** The file that receives the points of the ROC curve. */
   readonly curve: string | undefined;
-  /** What of MegaFace's distractors this process does. Absent: all. */
+  /** This process's job in a distributed MegaFace evaluation. Without one, it does everything. */
   readonly share: DistractorShare | undefined;
-  /** Where the data is. */
+  /** The path of the data. */
   readonly data: string;
 }
 
 const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>> = {
   retrieval: ({ ks }) =>
-    measured(async (input) => ({ ...(await scoreUnseen(input.dataset, input, input.dimension, ks)) })),
+    onAllImages(async (input) => ({ ...(await scoreUnseen(input.dataset, input, input.dimension, ks)) })),
   verification: () => (dataset) =>
     dataset.pairs === undefined
-      ? measured(async (input) => ({ ...(await evaluateVerification(compared(input, input))) }))(dataset)
+      ? onAllImages(async (input) => ({ ...(await evaluateVerification(compared(input, input))) }))(dataset)
       : ownPairs(dataset, dataset.pairs),
-  're-identification': (options) => measured((input) => reIdentification(input, options)),
+  're-identification': (options) => onAllImages((input) => reIdentification(input, options)),
   templates: ({ data }) => templatesProtocol(data),
   identification: ({ data }) => identificationProtocol(data),
   megaface: ({ share }) => distractorsProtocol(share),
@@ -50,10 +50,9 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
 const WITH_CURVE: readonly string[] = ['verification', 'templates', 'megaface'];
 
 /**
- * What `--protocol` and `--pairs` ask for. Without either it is verification of the pairs that the data set brings with it, else
- * retrieval; `--pairs` is verification.
- *
- * @throws WorkerUsageError, and whatever is wrong with the list of pairs
+ * Returns the protocol that `--protocol` and `--pairs` select. The default is verification if there are pairs, and
+ * retrieval otherwise.
+ * @throws WorkerUsageError, PairListError
  */
 export function protocolOf(options: ProtocolOptions): Protocol {
   const { protocol, pairs, ks, reRanking, singleShot, curve, share } = options;
@@ -62,31 +61,33 @@ export function protocolOf(options: ProtocolOptions): Protocol {
     if (made !== undefined) return made(options);
     throw new WorkerUsageError(`--protocol: expected ${Object.keys(protocols).join(', ')}, got '${name}'`);
   };
-  const asked = protocol ?? (pairs === undefined ? undefined : 'verification');
-  if (asked !== undefined) make(asked);
-  if (pairs !== undefined && asked !== 'verification') {
-    throw new WorkerUsageError(`--pairs needs --protocol=verification, not --protocol=${asked}; leave one of them out`);
-  }
-  if (reRanking !== undefined && asked !== 're-identification') {
+  const requested = protocol ?? (pairs === undefined ? undefined : 'verification');
+  if (requested !== undefined) make(requested);
+  if (pairs !== undefined && requested !== 'verification') {
     throw new WorkerUsageError(
-      `--re-rank needs --protocol=re-identification, got ${asked ?? 'none'}; pass that protocol, or leave the flag out`,
+      `--pairs needs --protocol=verification, not --protocol=${requested}; leave one of them out`,
     );
   }
-  if (singleShot && asked !== 're-identification') {
+  if (reRanking !== undefined && requested !== 're-identification') {
     throw new WorkerUsageError(
-      `--single-shot needs --protocol=re-identification, got ${asked ?? 'none'}; pass that protocol, or leave the flag out`,
+      `--re-rank needs --protocol=re-identification, got ${requested ?? 'none'}; pass that protocol, or leave the flag out`,
     );
   }
-  if (ks !== undefined && asked !== undefined && asked !== 'retrieval' && asked !== 're-identification') {
+  if (singleShot && requested !== 're-identification') {
     throw new WorkerUsageError(
-      `--ks applies only to retrieval and re-identification, not to --protocol=${asked}; leave it out`,
+      `--single-shot needs --protocol=re-identification, got ${requested ?? 'none'}; pass that protocol, or leave the flag out`,
     );
   }
-  if (curve !== undefined && asked !== undefined) mustHaveCurve(asked);
-  if (share !== undefined && asked !== 'megaface') {
+  if (ks !== undefined && requested !== undefined && requested !== 'retrieval' && requested !== 're-identification') {
+    throw new WorkerUsageError(
+      `--ks applies only to retrieval and re-identification, not to --protocol=${requested}; leave it out`,
+    );
+  }
+  if (curve !== undefined && requested !== undefined) assertHasCurve(requested);
+  if (share !== undefined && requested !== 'megaface') {
     const flag = share.kind === 'merge' ? '--merge' : '--part';
     throw new WorkerUsageError(
-      `${flag} needs --protocol=megaface, got ${asked ?? 'none'}; pass that protocol, or leave the flag out`,
+      `${flag} needs --protocol=megaface, got ${requested ?? 'none'}; pass that protocol, or leave the flag out`,
     );
   }
   if (share?.kind === 'part' && curve !== undefined) {
@@ -96,22 +97,22 @@ export function protocolOf(options: ProtocolOptions): Protocol {
   }
   if (pairs !== undefined) return pairsProtocol(pairs);
   return (dataset) => {
-    const name = asked ?? (dataset.pairs === undefined ? 'retrieval' : 'verification');
-    if (curve !== undefined) mustHaveCurve(name);
+    const name = requested ?? (dataset.pairs === undefined ? 'retrieval' : 'verification');
+    if (curve !== undefined) assertHasCurve(name);
     return make(name)(dataset);
   };
 }
 
 /** @throws WorkerUsageError */
-function mustHaveCurve(protocol: string): void {
+function assertHasCurve(protocol: string): void {
   if (WITH_CURVE.includes(protocol)) return;
   throw new WorkerUsageError(
     `--curve needs --protocol=verification, templates or megaface, got ${protocol}; pass one of them, or leave the flag out`,
   );
 }
 
-/** A protocol that embeds and scores everything that is measured. */
-function measured(score: Scoring['score']): Protocol {
+/** Returns a protocol that embeds and scores all evaluated images. */
+function onAllImages(score: Scoring['score']): Protocol {
   return (dataset) => {
     const items = measuredItems(dataset);
     const classes = new Set(labelsOf(dataset, items));
@@ -130,14 +131,14 @@ async function reIdentification(
   { ks, reRanking, singleShot }: ProtocolOptions,
 ): Promise<Printable<ReIdentificationScores>> {
   const parts = queriesAndGallery(input.dataset, input, input.dimension);
-  const seen = (embedded: Embedded): CameraEmbeddings => ({
+  const withCameras = (embedded: Embedded): CameraEmbeddings => ({
     ...compared(input, embedded),
-    cameras: mustHaveCameras(input.dataset, embedded),
+    cameras: requireCameras(input.dataset, embedded),
   });
   const scores = await evaluateReIdentification({
-    // Without queries of its own, every image is one, against all others of other cameras.
-    queries: seen(parts?.queries ?? input),
-    gallery: seen(parts?.gallery ?? input),
+    // Without a query split, every image is a query against the images of all other cameras.
+    queries: withCameras(parts?.queries ?? input),
+    gallery: withCameras(parts?.gallery ?? input),
     similarityBlock: engineSimilarity(),
     singleShot,
     ...(ks !== undefined && { ks }),
@@ -150,8 +151,8 @@ function compared({ dimension, dataset }: ProtocolInput, embedded: Embedded) {
   return { ...labelled(dataset, embedded, dimension), similarityBlock: engineSimilarity() };
 }
 
-/** @throws WorkerUsageError where an image has none */
-function mustHaveCameras(dataset: ImageDataset, { items_N }: Embedded): Int32Array {
+/** @throws WorkerUsageError if an image has no camera */
+function requireCameras(dataset: ImageDataset, { items_N }: Embedded): Int32Array {
   const cameras = maybeCamerasOf(dataset, items_N);
   if (cameras !== null) return cameras;
   const unknown = items_N.find((item) => dataset.items.at(item)?.sourceIndex === undefined) as number;

@@ -2,34 +2,34 @@ import { rawPixelEmbeddings } from '@circlet/evaluation';
 import type { TrainingData } from '@circlet/training/loader';
 import type { Embedded } from '../embed/embed-items.ts';
 
-/** Pixels, as float32, that may be held in memory: 1 GiB. */
-const MOST_VALUES = 2 ** 28;
+/** At most this many float32 pixel values are kept, which is 1 GiB. */
+const MAX_VALUES = 2 ** 28;
 
-/** Keeps the pixels of images that are loaded, to score them as embeddings: what a model has to be better than. */
+/** Keeps the pixels of the loaded images, to score them as embeddings. That is the baseline that a model must beat. */
 export interface PixelKeeper {
   readonly load: TrainingData['evaluation'];
-  /** Bare pixels minus their mean image, of all that was loaded so far. */
+  /** Returns the pixels of all images so far, minus their mean image. */
   embedded(): Embedded;
 }
 
 /**
- * @param numImages that are going to be loaded
- * @param numValues of one image
- * @returns null: they would not fit into memory
+ * Wraps a loader so that it keeps its pixels. Returns null if they would not fit into memory.
+ * @param numImages - The number of images that will be loaded.
+ * @param numValues - The number of values in one image.
  */
 export function pixelKeeper(
   load: TrainingData['evaluation'],
   numImages: number,
   numValues: number,
 ): PixelKeeper | null {
-  if (numImages * numValues > MOST_VALUES) return null;
+  if (numImages * numValues > MAX_VALUES) return null;
   const all = new Uint8Array(numImages * numValues);
   const kept: number[] = [];
   return {
     async load(wanted) {
       const batch = await load(wanted);
       wanted.forEach((item, index) => {
-        // Another one is in the place of a broken image.
+        // The loader has replaced a corrupt image with another one.
         if (batch.items[index] !== item) return;
         all.set(batch.images.subarray(index * numValues, (index + 1) * numValues), kept.length * numValues);
         kept.push(item);

@@ -5,9 +5,10 @@ import { maybeCamerasOf, queriesAndGallery } from './measured-items.ts';
 import { engineSimilarity } from './similarity.ts';
 
 /**
- * Retrieval as the data set has it: queries in its gallery where it tells them apart, without what the query's own camera took where
- * cameras are known (Market-1501, MSMT17); else every image in all others (CUB-200-2011), whatever its source, such as a vendor.
- * @param ks K of further Recall@K
+ * Computes the retrieval metrics. If the data set has queries and a gallery, as Market-1501 and MSMT17 do, matches from
+ * a query's own camera are excluded. Otherwise, as in CUB-200-2011, every image is a query against all others, whatever
+ * their source.
+ * @param ks - Further values of K for Recall@K.
  */
 export async function scoreUnseen(
   dataset: ImageDataset,

@@ -10,7 +10,7 @@ import type {
 } from '@circlet/evaluation';
 import type { Embedded } from '../embed/embed-items.ts';
 
-/** What is told of a part: its scores are those of all. */
+/** The result of counting one part of MegaFace's distractors. Only all parts together have metrics. */
 export interface CountedPart {
   readonly protocol: 'megaface-part';
   readonly numProbes: number;
@@ -22,9 +22,9 @@ export interface CountedPart {
 export interface ProtocolInput extends Embedded {
   readonly dimension: number;
   readonly dataset: ImageDataset;
-  /** Embeds further images of it. */
+  /** Embeds further images of the data set. */
   readonly embed: (items: Int32Array) => Promise<Embedded>;
-  /** Tells what embeds: its embeddings can be compared with others of the same. */
+  /** Identifies the model. Embeddings are comparable only if this is equal. */
   readonly model: string;
 }
 
@@ -38,19 +38,22 @@ export type AnyScores =
   | IdentificationScores
   | TemplateVerificationScores;
 
-/** Written as an object literal, so that its entries can be printed one by one. */
+/** Scores that may have further fields. */
 export type Printable<S> = S & Readonly<Record<string, unknown>>;
 
-/** What is to be embedded of a data set, and how it is scored then. */
+/** The images that a protocol needs embedded, and the function that scores them. */
 export interface Scoring<S = AnyScores> {
   readonly items: Int32Array;
-  /** Images that `score` embeds besides. Default: 0. */
+  /** The number of further images that `score` embeds itself. The default is 0. */
   readonly numFurther?: number;
-  /** What a threshold for two images can be calibrated on: the labels, or listed pairs of rows of `items`. Absent: nothing. */
+  /** A threshold can be calibrated on the labels, or on listed pairs of rows of `items`. Without this, it cannot be. */
   readonly calibration?: 'labels' | DatasetPairs;
-  /** Beside the scores there may be `curve`, and `numBrokenElsewhere`: images that other processes could not decode. */
+  /**
+   * Computes the metrics. They may include `curve`, and `numBrokenElsewhere`, the number of images that other processes
+   * could not decode.
+   */
   score(input: ProtocolInput): Promise<Printable<S>>;
 }
 
-/** Throws where the data set lacks what it needs, before anything is embedded. */
+/** Plans the evaluation of a data set. It throws before anything is embedded if the data set lacks what it needs. */
 export type Protocol<S = AnyScores> = (dataset: ImageDataset) => Scoring<S>;

@@ -1,7 +1,10 @@
 import type { SimilarityBlock } from '@circlet/evaluation';
 import * as tf from '@tensorflow/tfjs-core';
 
-/** Similarity blocks for @circlet/evaluation through the engine's matrix product. Galleries stay on the device until it is disposed of. */
+/**
+ * Returns a function that computes blocks of cosine similarities on the device. Galleries stay there until it is
+ * disposed of.
+ */
 export function engineSimilarity(): SimilarityBlock & Disposable {
   const galleries = new Map<Float32Array, tf.Tensor2D>();
   const similarityBlock: SimilarityBlock = async (queries_QD, gallery_GD, dimension) => {

@@ -15,11 +15,11 @@ import type { Printable, Protocol, ProtocolInput } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
 /**
- * IJB-B's and IJB-C's 1:1 verification of templates. The lists are those beside the images.
- * @param data the folder with `loose_crop` and `meta`, or what was prepared of it
+ * Returns the 1:1 template verification of IJB-B and IJB-C.
+ * @param data - The folder with `loose_crop` and `meta`, or a set prepared from it.
  */
 export function templatesProtocol(data: string): Protocol<TemplateVerificationScores> {
-  return ofTemplates('templates', data, async (options) => {
+  return templateProtocol('templates', data, async (options) => {
     const { first, second, same, notes } = await readTemplatePairs(data);
     const pairs = new Int32Array(2 * same.length);
     first.forEach((template, pair) => (pairs[2 * pair] = template));
@@ -30,9 +30,9 @@ export function templatesProtocol(data: string): Protocol<TemplateVerificationSc
   });
 }
 
-/** Their 1:N identification, of the same templates. */
+/** Returns the 1:N identification of the same templates. */
 export function identificationProtocol(data: string): Protocol<IdentificationScores> {
-  return ofTemplates('identification', data, async (options) => {
+  return templateProtocol('identification', data, async (options) => {
     const { gallery, probes } = await readIdentification(data);
     const templates = templateEmbeddings(options);
     const scores = await evaluateIdentification({
@@ -44,7 +44,7 @@ export function identificationProtocol(data: string): Protocol<IdentificationSco
   });
 }
 
-function ofTemplates<S>(
+function templateProtocol<S>(
   protocol: string,
   data: string,
   evaluate: (options: TemplateOptions) => Promise<Printable<S>>,
@@ -71,7 +71,7 @@ async function imagesOf(
   data: string,
 ): Promise<TemplateOptions> {
   const images = await readIjbImages(data);
-  // Images stand in the data set in another order than in the lists: their names end with the line.
+  // The data set orders the images differently from the lists, so each image's id ends with its line in them.
   const lines = items_N.map((item) => lineOf(dataset.items.at(item)?.id ?? ''));
   return {
     embeddings: embeddings_ND,
@@ -82,12 +82,12 @@ async function imagesOf(
   };
 }
 
-/** Of `photo.jpg#17` it is 17. */
+/** Returns 17 for `photo.jpg#17`. */
 function lineOf(id: string): number {
   return Number(id.slice(id.lastIndexOf('#') + 1));
 }
 
-/** The listed templates, with whom they show. */
+/** Returns the embeddings of the listed templates, labeled with their subjects. */
 function rowsOf(
   { embeddings, templates }: TemplateEmbeddings,
   listed: TemplateSubjects,

@@ -10,8 +10,9 @@ import {
 import type { Scoring } from './scoring.ts';
 
 /**
- * Verification of listed pairs of videos, as YTF's: each is the mean of its frames. A broken frame is left out of it.
- * @throws PairListError for a video that is not there, or none of whose frames can be read
+ * Returns the verification of listed pairs of videos, as in YTF. A video's embedding is the mean over its frames,
+ * without the corrupt ones.
+ * @throws PairListError if a video is missing or has no readable frame
  */
 export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<ListedPairsScores> {
   const ids = dataset.items.map(({ id }) => id);
@@ -27,7 +28,7 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
         media: new Uint8Array(items_N.length), // Frames count alike.
         keepNorms: false,
       });
-      mustHaveAll(list, pairs, templates);
+      assertAllEmbedded(list, pairs, templates);
       const scores = evaluateListedPairs({ embeddings, dimension, pairs, same, numFolds: list.numFolds });
       const video = 'the mean of the unit embeddings of its frames, scaled to length 1';
       return Promise.resolve({ ...scores, conventions: { ...scores.conventions, video } });
@@ -35,8 +36,8 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
   };
 }
 
-/** Without one of its pairs the list would have other folds, and a score that compares with nobody's. */
-function mustHaveAll(list: PairList, pairs: Int32Array, embedded: Int32Array): void {
+/** A pair cannot be skipped, because the folds would shift and the score would not be comparable. */
+function assertAllEmbedded(list: PairList, pairs: Int32Array, embedded: Int32Array): void {
   const known = new Set(embedded);
   const place = pairs.findIndex((video) => !known.has(video));
   const pair = list.pairs[Math.floor(place / 2)];

@@ -4,11 +4,11 @@ import * as tf from '@tensorflow/tfjs-core';
 
 // Shapes: B = states, each a sample that is compared with its own class weight and with another.
 
-/** What a loss compares where an anchor has one positive and one negative: two cosines between −1 and 1. */
+/** The two cosines of an anchor that has one positive and one negative. */
 export interface State {
-  /** s_p. */
+  /** s_p, the cosine to the positive. */
   readonly positive: number;
-  /** s_n. */
+  /** s_n, the cosine to the negative. */
   readonly negative: number;
 }
 
@@ -18,7 +18,7 @@ export interface ToyGradients {
   readonly negative: readonly number[];
 }
 
-/** Of a class-level loss on cosines with two classes: one logit is s_p, the other s_n. */
+/** Returns the gradients of a class-level loss with two classes, whose cosines are s_p and s_n. */
 export async function classGradients(
   engine: Engine,
   loss: ClassLevelLoss,
@@ -46,8 +46,8 @@ export async function classGradients(
 }
 
 /**
- * Of a pair-level loss, for the first of three samples: the anchor (1, 0, 0), a positive and a negative at these cosines to it, in planes
- * of their own. The gradient is that of the loss with respect to the cosines, through the embeddings that have them.
+ * Returns the gradients of a pair-level loss with respect to the two cosines. The batch has three samples: the anchor
+ * (1, 0, 0), and a positive and a negative at these cosines to it, in separate planes.
  */
 export async function pairGradients(
   engine: Engine,

@@ -8,29 +8,32 @@ import { EmbeddingsDamagedError } from '../errors.ts';
 
 // Shapes: G = rows of a block, D = dimension.
 
-/** Embeddings that are searched. */
+/** The embeddings that a search runs over. */
 export interface EmbeddingIndex {
-  /** Of their file, or of the images where there is none. */
+  /** The path of the embeddings file, or of the images if there is none. */
   readonly path: string;
   readonly about: Pick<EmbeddingsAbout, 'rows' | 'dimension' | 'mirrored'> & {
     readonly model: Pick<EmbeddingsAbout['model'], 'sha256'>;
     readonly data: Pick<EmbeddingsAbout['data'], 'name'>;
   };
-  /** The rows, [G, D] at a time. @throws EmbeddingsDamagedError */
+  /** Yields the rows in blocks of shape [G, D]. @throws EmbeddingsDamagedError */
   blocks(): AsyncIterable<Float32Array> | Iterable<Float32Array>;
-  /** The images of some rows. @throws EmbeddingsDamagedError */
+  /** Returns the images of some rows. @throws EmbeddingsDamagedError */
   itemsOf(rows: ReadonlySet<number>): Promise<ReadonlyMap<number, EmbeddedItem>>;
 }
 
-/** What `embed` has made. */
+/** An index in a file that `embed` wrote. */
 export interface StoredIndex extends EmbeddingIndex {
   readonly about: EmbeddingsAbout;
 }
 
-/** 32 MiB: the kernel reads it in some 10 ms. */
+/** A block has 32 MiB, which takes about 10 ms to read. */
 const BLOCK_VALUES = 2 ** 23;
 
-/** @param blockValues of a block, at least one row @throws WorkerUsageError, EmbeddingsDamagedError */
+/**
+ * Opens an embeddings file. A block holds `blockValues` numbers, but at least one row. @throws WorkerUsageError,
+ * EmbeddingsDamagedError
+ */
 export function openIndex(path: string, blockValues: number = BLOCK_VALUES): StoredIndex {
   const files = embeddingFiles(path);
   if (!existsSync(path)) {
@@ -46,7 +49,7 @@ export function openIndex(path: string, blockValues: number = BLOCK_VALUES): Sto
   if (size !== about.bytes) {
     throw new EmbeddingsDamagedError(path, `it should have ${about.bytes} bytes, it has ${size}`);
   }
-  // A number takes a byte at least, whatever the layout.
+  // A number takes at least one byte in every format.
   if (about.rows * about.dimension > size) {
     throw new EmbeddingsDamagedError(path, `${size} bytes are too few for ${about.rows} rows of ${about.dimension}`);
   }
@@ -82,7 +85,7 @@ function aboutOf(path: string): EmbeddingsAbout {
   }
 }
 
-/** What the system has to say of a file, as a sentence of ours. */
+/** Turns an error of the file system into one with a code and a remedy. */
 function asIndexError(path: string, error: unknown): Error {
   const { code = '', message } = error as NodeJS.ErrnoException;
   if (code.startsWith('CIRCLET_')) return error as Error;
@@ -91,7 +94,7 @@ function asIndexError(path: string, error: unknown): Error {
   });
 }
 
-/** Of .npy and .safetensors, which are float32 behind a header. */
+/** Reads .npy and .safetensors, which hold float32 values after a header. */
 async function* storedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock: number): AsyncGenerator<Float32Array> {
   const { layout, rows, dimension } = about;
   const expected = LAYOUTS[layout].header(rows, dimension, metadataOf(about));
@@ -107,7 +110,7 @@ async function* storedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock:
   }
 }
 
-/** Of JSON lines. */
+/** Reads JSON lines. */
 async function* listedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock: number): AsyncGenerator<Float32Array> {
   const { dimension, rows } = about;
   let [block, numRows, total] = [new Float32Array(rowsPerBlock * dimension), 0, 0];

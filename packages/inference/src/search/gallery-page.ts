@@ -4,14 +4,17 @@ import { THUMBNAIL_PIXELS } from './thumbnails.ts';
 
 export interface GalleryPage {
   readonly results: readonly SearchResult[];
-  /** Pictures by position in their data sets, as data URLs. */
+  /** The thumbnails as data URLs, by their images' indices in the data sets. */
   readonly queryPictures: ReadonlyMap<number, string>;
   readonly indexPictures: ReadonlyMap<number, string>;
-  /** Sentences for the head of the page. */
+  /** The sentences at the top of the page. */
   readonly facts: readonly string[];
 }
 
-/** One page that needs nothing else: pictures are in it, nothing is asked of any network, and every name is text. */
+/**
+ * Returns a self-contained HTML page of the results. It embeds its thumbnails, makes no requests and escapes every
+ * name.
+ */
 export function galleryPage({ results, queryPictures, indexPictures, facts }: GalleryPage): string {
   const sections = results.map(({ query, neighbours }, place) => {
     const rows = neighbours.map((neighbour) => `<li>${neighbourFigure(neighbour, indexPictures)}</li>`);
@@ -56,7 +59,9 @@ function picture(url: string | undefined, text: string): string {
   return `<img src="${url}" alt="${escaped(text)}" width="${THUMBNAIL_PIXELS}" height="${THUMBNAIL_PIXELS}" loading="lazy">`;
 }
 
-/** Text between tags and between quotes. What would turn the direction of the text around it, or be obeyed, is shown as a mark. */
+/**
+ * Escapes text for HTML content and attributes. Control and bidirectional characters are replaced with a visible mark.
+ */
 export function escaped(text: string): string {
   return escapeHtml(text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, '\ufffd'));
 }

@@ -6,7 +6,7 @@ import { toldBlocks } from '../embed/told-blocks.ts';
 import type { EmbeddingIndex } from './embedding-index.ts';
 
 /**
- * Embeds images, to be searched once: nothing is written. In memory stay their embeddings, four bytes a number, and their names.
+ * Embeds images into an index that is not written to disk. It keeps their names and float32 embeddings in memory.
  * @throws as `embedDataset`
  */
 export async function embedIndex(

@@ -1,15 +1,15 @@
 import { readable } from '@circlet/common';
 import type { SearchResult } from './search-queries.ts';
 
-const MOST_NAME = 200;
+const MAX_NAME_CHARACTERS = 200;
 
-/** Each query with its neighbours below it: place, cosine, image. */
+/** Formats each query with its neighbours below it, each as rank, cosine and image. */
 export function resultLines(results: readonly SearchResult[]): string[] {
   return results.flatMap(({ query, neighbours }) => [
-    readable(query.id, MOST_NAME),
-    ...neighbours.map(({ similarity, id }, place) => {
-      const [rank, cosine] = [String(place + 1).padStart(4), similarity.toFixed(4).padStart(7)];
-      return `  ${rank}  ${cosine}  ${readable(id, MOST_NAME)}`;
+    readable(query.id, MAX_NAME_CHARACTERS),
+    ...neighbours.map(({ similarity, id }, index) => {
+      const [rank, cosine] = [String(index + 1).padStart(4), similarity.toFixed(4).padStart(7)];
+      return `  ${rank}  ${cosine}  ${readable(id, MAX_NAME_CHARACTERS)}`;
     }),
   ]);
 }

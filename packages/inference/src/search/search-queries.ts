@@ -6,16 +6,16 @@ import type { EmbeddingIndex } from './embedding-index.ts';
 
 // Shapes: Q = queries, D = dimension, K = neighbours.
 
-/** A query and what is nearest to it, nearest first. */
+/** A query and its neighbours, nearest first. */
 export interface SearchResult {
   readonly query: EmbeddedItem;
   readonly neighbours: readonly Neighbour[];
 }
 
 export interface Neighbour extends EmbeddedItem {
-  /** Of the index. */
+  /** The neighbour's row in the index. */
   readonly row: number;
-  /** The cosine. */
+  /** The cosine similarity to the query. */
   readonly similarity: number;
 }
 
@@ -50,7 +50,7 @@ export async function searchQueries(
   async function* blocks(): AsyncGenerator<Float32Array> {
     for await (const block of index.blocks()) {
       yield block;
-      // It is done with: the device needs room for one block only.
+      // Freeing the finished block means that the device needs room for only one.
       similarityBlock[Symbol.dispose]();
     }
   }
@@ -62,20 +62,20 @@ export async function searchQueries(
     blocks: blocks(),
     similarityBlock,
   });
-  const named = await index.itemsOf(new Set(found.rows_QK.filter((row) => row >= 0)));
-  return items.map((query, place) => ({ query, neighbours: neighboursOf(found, place, named) }));
+  const itemsByRow = await index.itemsOf(new Set(found.rows_QK.filter((row) => row >= 0)));
+  return items.map((query, position) => ({ query, neighbours: neighboursOf(found, position, itemsByRow) }));
 }
 
 export function neighboursOf(
   { rows_QK, similarities_QK, numNeighbours }: GalleryNeighbours,
   query: number,
-  named: ReadonlyMap<number, EmbeddedItem>,
+  itemsByRow: ReadonlyMap<number, EmbeddedItem>,
 ): Neighbour[] {
   const begin = query * numNeighbours;
   const rows = [...rows_QK.subarray(begin, begin + numNeighbours)].filter((row) => row >= 0);
   return rows.map((row, rank) => ({
     row,
-    ...(named.get(row) as EmbeddedItem),
+    ...(itemsByRow.get(row) as EmbeddedItem),
     similarity: similarities_QK[begin + rank] as number,
   }));
 }

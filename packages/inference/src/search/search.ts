@@ -28,14 +28,14 @@ import { writeGallery } from './write-gallery.ts';
 
 /** The options of `circlet search`. Numbers may be given as text. */
 export interface SearchFlags extends LinkFlags {
-  /** A file that `embed` has made, or images, which are embedded first. */
+  /** A file that `embed` wrote, or images, which are embedded first. */
   readonly index: string;
   readonly query: string;
-  /** Default: where it was when it made the index; images need to be told. */
+  /** The default is the model that made the index. An index of images needs one. */
   readonly model?: string;
   readonly k: number | string;
   readonly gallery?: string;
-  /** Where the images of a file are; default: where they were. */
+  /** The location of the index's images. The default is where they were embedded. */
   readonly images?: string;
   readonly threads?: number | string;
   readonly json?: boolean;
@@ -58,13 +58,13 @@ interface Search extends EmbedDependencies {
   readonly flags: SearchFlags;
   readonly k: number;
   readonly queries: ImageDataset;
-  /** Of TensorFlow. */
+  /** The options with which TensorFlow starts. */
   readonly runtime: { readonly directory: string; readonly threads: number | undefined };
 }
 
 /**
- * Finds the images that are nearest to each query: of an index, by the model that made it, or of any data set, which is embedded first.
- * @throws WorkerUsageError, EmbeddingsDamagedError, and whatever data and model have to object
+ * Finds the nearest images to each query. The index is an embeddings file, or a data set that is embedded first.
+ * @throws WorkerUsageError, EmbeddingsDamagedError, and the errors of the data and the model
  */
 export async function search(flags: SearchFlags, dependencies: EmbedDependencies): Promise<SearchResults> {
   const k = whole('--k', flags.k, 1);
@@ -84,22 +84,22 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
       `--query: ${count(queries.items.length)} images with ${count(k)} neighbours each exceed the limit of ${count(MAX_SEARCH_RESULTS)} results; lower --k, or search in parts`,
     );
   }
-  const wanted: Search = { ...dependencies, flags, k, queries, runtime: { directory, threads } };
-  return await (index === null ? searchImages(wanted) : searchIndex(index, wanted));
+  const request: Search = { ...dependencies, flags, k, queries, runtime: { directory, threads } };
+  return await (index === null ? searchImages(request) : searchIndex(index, request));
 }
 
-async function searchIndex(index: StoredIndex, wanted: Search): Promise<SearchResults> {
-  const { flags } = wanted;
+async function searchIndex(index: StoredIndex, request: Search): Promise<SearchResults> {
+  const { flags } = request;
   const model = findModel(flags.model ?? index.about.model.path);
   const tensors = await readEmbeddingTensors(model.path);
   mustHaveMade(index, model, tensors);
   await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
-  await using trainer = await startModel(model, tensors, wanted);
-  return await answer(index, images, { recipe: model.recipe, trainer }, wanted);
+  await using trainer = await startModel(model, tensors, request);
+  return await runQueries(index, images, { recipe: model.recipe, trainer }, request);
 }
 
-async function searchImages(wanted: Search): Promise<SearchResults> {
-  const { flags, print, stream } = wanted;
+async function searchImages(request: Search): Promise<SearchResults> {
+  const { flags, print, stream } = request;
   if (flags.model === undefined) {
     throw new WorkerUsageError(
       `--model is needed to embed the images of ${flags.index}; pass it, or give --index a file that circlet embed wrote`,
@@ -110,23 +110,23 @@ async function searchImages(wanted: Search): Promise<SearchResults> {
   await using images = await openImages(flags.index, 'auto', flags);
   images.caveats.forEach((caveat) => print(`${images.name}: ${caveat}`));
   const tensors = await readEmbeddingTensors(model.path);
-  await using trainer = await startModel(model, tensors, wanted);
+  await using trainer = await startModel(model, tensors, request);
   const options = { recipe, trainer, unitLength: true, mirrored: false, maxBroken: recipe.data.maxBroken };
   const embedded = { path: flags.index, dataset: images, model: modelHash(recipe, tensors) };
   const index = await embedIndex(embedded, options, stream);
   const broken = images.items.length - index.about.rows;
   if (broken > 0) print(`${count(broken)} corrupt images of ${flags.index} were skipped`);
-  return await answer(index, images, { recipe, trainer }, wanted);
+  return await runQueries(index, images, { recipe, trainer }, request);
 }
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<Trainer> {
-  // Whether the page can be written is known before anything is embedded.
+  // The page's file is checked before anything is embedded.
   if (flags.gallery !== undefined) mustBeWritable('--gallery', flags.gallery);
   return loadModel(model, tensors, runtime);
 }
 
-/** @param images of the index; null where nobody wants to see them */
-async function answer(
+/** Embeds the queries, searches and prints. `images` are the index's images, or null if no gallery page is wanted. */
+async function runQueries(
   index: EmbeddingIndex,
   images: ImageDataset | null,
   { recipe, trainer }: Pick<EmbedDatasetOptions, 'recipe' | 'trainer'>,
@@ -148,7 +148,10 @@ async function answer(
   return found;
 }
 
-/** @throws WorkerUsageError where another model made the index: cosines between two models' embeddings say nothing */
+/**
+ * Checks that this model made the index, because cosines between two models' embeddings mean nothing. @throws
+ * WorkerUsageError
+ */
 export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
   const hash = modelHash(model.recipe, tensors);
   if (hash === about.model.sha256) return;
@@ -158,7 +161,7 @@ export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, te
   );
 }
 
-/** The images of an index, for pictures. @throws WorkerUsageError where they are not those that were embedded */
+/** Opens the images of an index, for thumbnails. @throws WorkerUsageError if they are not those that were embedded */
 async function imagesOf(
   { about, path }: StoredIndex,
   flags: SearchFlags,

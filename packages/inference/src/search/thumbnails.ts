@@ -1,12 +1,12 @@
 import { type ImageDataset, imageLoader, pictureSheet } from '@circlet/data';
 
-/** Side of a picture: some 4 kB each as JPEG. */
+/** The side of a thumbnail, which gives JPEGs of about 4 kB. */
 export const THUMBNAIL_PIXELS = 128;
 
-/** Pictures decoded at a time. */
+/** This many images are decoded at a time. */
 const BATCH = 64;
 
-/** Small square pictures of some images, as data URLs; those that cannot be decoded are missing. */
+/** Returns square thumbnails of some images as data URLs, without those that cannot be decoded. */
 export async function thumbnails(dataset: ImageDataset, items: Iterable<number>): Promise<ReadonlyMap<number, string>> {
   const wanted = Int32Array.from(new Set(items));
   const shape = { height: THUMBNAIL_PIXELS, width: THUMBNAIL_PIXELS, channels: 3 } as const;

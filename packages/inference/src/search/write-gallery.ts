@@ -7,7 +7,7 @@ import { galleryPage } from './gallery-page.ts';
 import type { SearchResult } from './search-queries.ts';
 import { thumbnails } from './thumbnails.ts';
 
-/** Writes the page with what was found, and pictures of it. @throws WorkerUsageError where it cannot be written */
+/** Writes the HTML page of a search's results. @throws WorkerUsageError if it cannot be written */
 export async function writeGallery(
   path: string,
   index: EmbeddingIndex,

@@ -6,27 +6,27 @@ import {
   type SimilarityBlock,
 } from '@circlet/evaluation';
 
-/** What the embeddings of images make of pairs and of retrieval: ROC, CMC, and how cosines are distributed. */
+/** The verification and retrieval metrics of some embeddings: ROC, CMC and the histograms of their cosines. */
 export interface PairScores {
   readonly rocAuc: number;
   readonly equalErrorRate: number;
-  /** Points of the curve, from the strictest threshold. */
+  /** The points of the ROC curve, from the strictest threshold. */
   readonly roc: { readonly falseAccept: readonly number[]; readonly trueAccept: readonly number[] };
   readonly tarAtFar: readonly { readonly far: number; readonly tar: number; readonly resolvable: boolean }[];
-  /** Share of queries with an image of their class among the nearest 1, 2, 3 … */
+  /** The fraction of queries with a match among their nearest 1, 2, 3 … images. */
   readonly cmc: readonly number[];
-  /** Shares in equal bins of the cosines from −1 to 1. */
+  /** The fraction of pairs in each of equal bins of the cosine, from −1 to 1. */
   readonly bins: { readonly positive: readonly number[]; readonly negative: readonly number[] };
   readonly numPositive: number;
   readonly numNegative: number;
   readonly conventions: readonly string[];
 }
 
-/** Ranks of the CMC curve. */
+/** The CMC curve has this many ranks. */
 const RANKS = 50;
 const BINS = 100;
 const POINTS_PER_DECADE = 20;
-/** Of a share: more than a picture shows. */
+/** Fractions are rounded to this many digits, which is more than a plot shows. */
 const DIGITS = 6;
 
 export async function pairScores(

@@ -13,16 +13,16 @@ import { itemsOfWholeClasses } from './sampled-items.ts';
 
 // Shapes: N = embedded images, S = images of the map, D = dimension.
 
-/** Tiles of equal size in one JPEG, as base64, row after row. */
+/** A sprite sheet: equal tiles in row-major order, as one JPEG in base64. */
 export interface Sheet {
   readonly jpeg: string;
   readonly tile: number;
   readonly columns: number;
 }
 
-/** Two maps of the same images. */
+/** Two 2-D projections of the same images' embeddings. */
 export interface ImageMap {
-  /** Class and tile of each. */
+  /** The class of each image, in the order of the tiles. */
   readonly classes: readonly string[];
   readonly sheet: Sheet;
   readonly pca: { readonly x: readonly number[]; readonly y: readonly number[]; readonly shares: readonly number[] };
@@ -30,10 +30,10 @@ export interface ImageMap {
 }
 
 export interface Gallery {
-  /** A query and its neighbours in each row. */
+  /** Each row of tiles shows a query and its neighbours. */
   readonly sheet: Sheet;
   readonly best: readonly GalleryRow[];
-  /** After the best ones in the sheet. */
+  /** These rows follow the best ones in the sheet. */
   readonly worst: readonly GalleryRow[];
 }
 
@@ -51,7 +51,7 @@ export interface PictureSource {
   readonly seed: number;
 }
 
-/** As many as can be told apart in a picture of some 640 pixels. */
+/** A plot of about 640 pixels can show this many images apart. */
 const MAP_IMAGES = 350;
 const MAP_COLUMNS = 20;
 const MAP_PIXELS = 32;
@@ -75,7 +75,7 @@ export async function imageMap({ embedded, dimension, dataset, data, seed }: Pic
   };
 }
 
-/** The best and worst queries among all images; null where there are too few. */
+/** Returns the best and worst queries with their neighbours, or null if there are too few images. */
 export async function gallery(
   { embedded, dimension, dataset, data }: PictureSource,
   labels: Int32Array,
@@ -124,7 +124,7 @@ async function sheetOf(
   return { jpeg: jpeg.toString('base64'), tile, columns };
 }
 
-/** Four digits: more than a picture shows. */
+/** Rounds the points to four digits, which is more than a plot shows. */
 function coordinates(points_N2: Float64Array): { readonly x: readonly number[]; readonly y: readonly number[] } {
   const column = (first: 0 | 1): number[] =>
     Array.from({ length: points_N2.length / 2 }, (_, row) =>

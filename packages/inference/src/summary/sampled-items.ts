@@ -1,6 +1,6 @@
 import type { ImageDataset, Item } from '@circlet/data';
 
-/** Images by class, the classes in the order of their numbers. */
+/** Groups the images by class, in the order of the class indices. */
 function byClass(dataset: ImageDataset, items: Int32Array): readonly (readonly number[])[] {
   const classes = new Map<number, number[]>();
   for (const item of items) {
@@ -13,16 +13,15 @@ function byClass(dataset: ImageDataset, items: Int32Array): readonly (readonly n
 }
 
 /**
- * Images of whole classes, spread evenly over all of them: as many classes as have `most` images together, but one at least. All where
- * there are no more.
+ * Samples at most `maxImages` images as complete classes, spread evenly over all classes. It takes at least one class.
  */
-export function itemsOfWholeClasses(dataset: ImageDataset, items: Int32Array, most: number): Int32Array {
-  if (items.length <= most) return items;
+export function itemsOfWholeClasses(dataset: ImageDataset, items: Int32Array, maxImages: number): Int32Array {
+  if (items.length <= maxImages) return items;
   const classes = byClass(dataset, items);
-  const numClasses = Math.max(1, Math.floor((classes.length * most) / items.length));
+  const numClasses = Math.max(1, Math.floor((classes.length * maxImages) / items.length));
   const chosen = Array.from(
     { length: numClasses },
     (_, index) => classes[Math.floor(((index + 0.5) * classes.length) / numClasses)] ?? [],
   );
-  return Int32Array.from(chosen.flat()).subarray(0, most).sort();
+  return Int32Array.from(chosen.flat()).subarray(0, maxImages).sort();
 }

@@ -16,21 +16,21 @@ import { pairScores, type PairScores } from './pair-scores.ts';
 import { gallery, type Gallery, type ImageMap, imageMap } from './pictures.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
 
-/** What a report needs of a model's embeddings, worked out once. */
+/** The metrics and plots of a model's held-out embeddings, computed once for its report. */
 export interface ModelSummary {
   readonly format: 1;
-  /** As `modelHash`. */
+  /** The model's `modelHash`. */
   readonly model: string;
   readonly data: string;
-  /** Embedded, of so many that could have been. */
+  /** The number of embedded images, out of `ofImages` held-out ones. */
   readonly images: number;
   readonly ofImages: number;
   readonly classes: number;
   readonly seconds: number;
   readonly scores: PairScores;
-  /** Of the same images by the same network with the weights that its training began with. Null: the file that had them is gone. */
+  /** The metrics of the same images with the initial weights, or null if the file of those is gone. */
   readonly untrained: PairScores | null;
-  /** Of bare pixels minus their mean image: what a model has to be better than. Null: they would not fit into memory. */
+  /** The baseline of raw pixels minus their mean image, or null if they would not fit into memory. */
   readonly rawPixels: PairScores | null;
   readonly map: ImageMap;
   readonly gallery: Gallery | null;
@@ -44,16 +44,16 @@ export interface SummariseOptions {
   readonly print: (line: string) => void;
 }
 
-/** All pairs of so many images are compared in some seconds; of more, whole classes are taken. */
-const MOST_IMAGES = 12_000;
+/** All pairs of this many images are compared in seconds. A larger set is sampled by classes. */
+const MAX_IMAGES = 12_000;
 /** The report embeds its images twice, so it takes fewer of large ones: about this many pixels, but at least `MIN_IMAGES`. */
 const MAX_PIXELS = 2 ** 24;
 const MIN_IMAGES = 2_000;
 /** The report must not outlast a short training, so it takes this share of the images trained, but at least `MIN_IMAGES_IF_SHORT`. */
-const SHARE_OF_TRAINING = 1 / 8;
+const FRACTION_OF_TRAINING = 1 / 8;
 const MIN_IMAGES_IF_SHORT = 512;
 
-/** Embeds the images that the model never saw and writes what a report needs of them. @throws WorkerUsageError */
+/** Embeds a model's held-out images, and writes the summary that its report needs. @throws WorkerUsageError */
 export async function summarise({ model: given, out, threads, print }: SummariseOptions): Promise<void> {
   const begun = performance.now();
   const model = findModel(given);
@@ -62,8 +62,8 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   const isProbe = recipe.model.linearProbe === true;
   const tensors = await readEmbeddingTensors(model.path);
   const { directory } = locateTensorflow();
-  await using whole = await openDataset(data.source ?? '', datasetOptionsOf(data));
-  const { train, unseen: dataset } = splitDataset(whole, data);
+  await using fullDataset = await openDataset(data.source ?? '', datasetOptionsOf(data));
+  const { train, unseen: dataset } = splitDataset(fullDataset, data);
   if (dataset === null) {
     throw new WorkerUsageError(
       'the model was trained on all classes of its data, so there are no held-out classes to evaluate',
@@ -71,10 +71,10 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   }
   const all = measuredItems(dataset);
   const shape = shapeOf(recipe);
-  const maxImages = Math.min(MOST_IMAGES, Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))));
+  const maxImages = Math.min(MAX_IMAGES, Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))));
   // A linear probe's epochs cost next to nothing, because its features are cached.
   const numTrained = isProbe ? 0 : recipe.epochs * train.items.length;
-  const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(SHARE_OF_TRAINING * numTrained));
+  const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
   const items = itemsOfWholeClasses(dataset, all, Math.min(maxImages, affordable));
   await using trainer = untrainedModel(recipe, { directory, threads });
   const { resize, maxBroken } = data;
@@ -93,14 +93,14 @@ export async function summarise({ model: given, out, threads, print }: Summarise
     : null;
   const embed = (from: typeof load, when: string): Promise<Embedded> =>
     embedItems(trainer, (wanted) => features?.load(wanted) ?? from(wanted), items, dimension, {
-      onShare: tellerOf(items.length, when, print),
+      onShare: progressPrinter(items.length, when, print),
     });
   using similarityBlock = engineSimilarity();
   const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
     pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
 
-  const isAsBegun = await takeFirstWeights(trainer, recipe, print);
-  const untrained = isAsBegun ? await scoresOf(await embed(load, 'before training')) : null;
+  const hasInitialWeights = await loadInitialWeights(trainer, recipe, print);
+  const untrained = hasInitialWeights ? await scoresOf(await embed(load, 'before training')) : null;
   await putWeights(trainer, model.path, tensors);
   const embedded = await embed(loadAndKeep, 'after training');
   const labels = labelsOf(dataset, embedded.items_N);
@@ -108,7 +108,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   const summary: ModelSummary = {
     format: 1,
     model: modelHash(recipe, tensors),
-    data: whole.name,
+    data: fullDataset.name,
     images: embedded.items_N.length,
     ofImages: all.length,
     classes: new Set(labels).size,
@@ -125,8 +125,8 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   );
 }
 
-/** The weights that training began with: those of the recipe's seed, or of its file. @returns whether they could be had */
-async function takeFirstWeights(trainer: Trainer, recipe: Recipe, print: (line: string) => void): Promise<boolean> {
+/** Loads the weights that training began with, and returns whether they are still available. */
+async function loadInitialWeights(trainer: Trainer, recipe: Recipe, print: (line: string) => void): Promise<boolean> {
   try {
     await putInitialWeights(trainer, recipe, () => undefined);
     return true;
@@ -136,8 +136,8 @@ async function takeFirstWeights(trainer: Trainer, recipe: Recipe, print: (line: 
   }
 }
 
-/** Says now and then how many images are embedded. */
-function tellerOf(numImages: number, when: string, print: (line: string) => void): (share: number) => void {
+/** Returns a callback that prints the progress at intervals. */
+function progressPrinter(numImages: number, when: string, print: (line: string) => void): (share: number) => void {
   const write = (line: string): boolean => {
     print(`${when}: ${line.trimEnd()}`);
     return true;
