@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { judgeStragglers } from '../../apps/coordinator/src/health/stragglers/judge.ts';
-import { addPace, noPace } from '../../apps/coordinator/src/health/stragglers/rank-pace.ts';
+import { findStraggler } from '../../apps/coordinator/src/health/stragglers/find-straggler.ts';
+import { accumulateTimings, emptyTimings } from '../../apps/coordinator/src/health/stragglers/rank-timings.ts';
 import { startLinkedHosts, whyNoLinkedHosts } from '../../tools/bench/src/links/linked-hosts.ts';
 import { getText, until } from './support/deadline.ts';
 import type { RunEvent } from './support/events.ts';
@@ -77,7 +77,7 @@ function inTurns(pids: readonly number[], { stoppedMs, runningMs }: Turn): Dispo
 describe.skipIf(obstacle !== null)(`edges${obstacle === null ? '' : ` (not here: ${obstacle})`}`, () => {
   const SECONDS = 2;
 
-  async function pacesOf(rates: readonly string[]): Promise<Parameters<typeof judgeStragglers>[0]> {
+  async function pacesOf(rates: readonly string[]): Promise<Parameters<typeof findStraggler>[0]> {
     await using hosts = await startLinkedHosts(rates.length);
     for (const [host, rate] of rates.entries()) {
       const bucket = [
@@ -120,7 +120,7 @@ describe.skipIf(obstacle !== null)(`edges${obstacle === null ? '' : ` (not here:
           exchangedBytes: number;
           steps: number;
         };
-        return addPace(noPace(rank, `host${rank}`), {
+        return accumulateTimings(emptyTimings(rank, `host${rank}`), {
           ...own,
           ...load,
           lastStep: own.steps,
@@ -134,12 +134,12 @@ describe.skipIf(obstacle !== null)(`edges${obstacle === null ? '' : ` (not here:
   }
 
   it('names the slowest of three links with its hosts', async () => {
-    const verdict = judgeStragglers(await pacesOf(['400mbit', '40mbit', '400mbit']));
+    const verdict = findStraggler(await pacesOf(['400mbit', '40mbit', '400mbit']));
     expect(verdict).toMatchObject({ rank: 1, who: 'edge 1→2', cause: 'network' });
     expect(verdict?.text).toMatch(/host1.*host2/);
   });
 
   it('names no link if all are equally fast', async () => {
-    expect(judgeStragglers(await pacesOf(['100mbit', '100mbit', '100mbit']))).toBeNull();
+    expect(findStraggler(await pacesOf(['100mbit', '100mbit', '100mbit']))).toBeNull();
   });
 });

@@ -1,6 +1,6 @@
 import { CircletError, commandLine, EXIT, isStorageOutage } from '@circlet/common';
 
-/** The training ended before it was complete; the message says whose fault it was and how to go on. */
+/** Training ended before it was complete. The message names the cause and says how to resume. */
 export class RunFailedError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_RUN_FAILED';
 }
@@ -15,7 +15,7 @@ export class RendezvousError extends CircletError {
   }
 }
 
-/** What a coordinator wrote for its successor is of another release. */
+/** The failover state was written by another release of Circlet. */
 export class StateVersionError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_STATE_VERSION';
 
@@ -27,7 +27,7 @@ export class StateVersionError extends CircletError {
   }
 }
 
-/** What a coordinator wrote for its successor is not what is there. */
+/** The failover state or its keys are missing or corrupt. */
 export class StateDamagedError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_STATE_DAMAGED';
 
@@ -38,12 +38,14 @@ export class StateDamagedError extends CircletError {
   }
 }
 
-/** Another coordinator has taken this one's place: this one leaves, and leaves everything as it is. */
+/** Another coordinator has taken over the run, so this one exits without changing anything. */
 export class SupersededError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_SUPERSEDED';
 
-  constructor(own: number, seen: number) {
-    super(`coordinator ${seen} has taken over this run, so this one (number ${own}) exits and changes nothing`);
+  constructor(incarnation: number, successor: number) {
+    super(
+      `coordinator ${successor} has taken over this run, so this one (number ${incarnation}) exits and changes nothing`,
+    );
   }
 }
 
@@ -58,13 +60,13 @@ export class NothingToLearnError extends CircletError {
   }
 }
 
-/** Which exit code an error ends the program with. */
+/** Returns the exit code for an error: USAGE if the user can correct it, and otherwise FAILURE. */
 export function exitCodeOf(error: unknown): number {
   const { code } = error as { code?: unknown };
-  const isUsers =
+  const isUserError =
     typeof code === 'string' &&
     /^CIRCLET_(RECIPE_|PLUGIN_|DATA_|BACKBONE_|CHECKPOINT_|WEIGHTS_|EMBEDDER_|PREDICTION_|SECURITY_|STORAGE_|HUB_(CACHE|NOT_FOUND|OFFLINE)$|TENSORFLOW_DEVICE$|COORDINATOR_(USAGE|PORT_IN_USE|LEDGER_VERSION|STATE_VERSION|STATE_DAMAGED)$)/.test(
       code,
     );
-  return isUsers && !isStorageOutage(error) ? EXIT.USAGE : EXIT.FAILURE;
+  return isUserError && !isStorageOutage(error) ? EXIT.USAGE : EXIT.FAILURE;
 }

@@ -1,4 +1,4 @@
-// What reads bytes of others, for those who feed it hostile ones (tools/campaign). This program's own way in is main.ts.
+// Exports the parsers of untrusted input for the fuzzer in tools/campaign. The program's entry point is main.ts.
 export { decodeMessage, type DoctorMessage, encodeMessage } from '@circlet/diagnostics';
 export { networkFindings } from '@circlet/diagnostics';
 export type { DurableState } from './failover/durable-state.ts';

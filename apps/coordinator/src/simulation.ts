@@ -1,4 +1,4 @@
-// Membership and ledger without their processes, sockets and files, for those who simulate a cluster (tools/campaign).
+// Exports the membership and the ledger without processes, sockets or files, for the simulator in tools/campaign.
 export { driveMembership, type MembershipDriver } from './job/membership-driver.ts';
 export { tellLedger } from './job/run-ledger.ts';
 export { auditLedger } from '@circlet/ledger';

@@ -23,7 +23,7 @@ function textOf(steps: number, { refuses = false, how = 'complete' as 'complete'
 }
 
 describe('formatAudit', () => {
-  it('begins with the verdict and tells of every broken image once, with its first replacement', () => {
+  it('starts with the verdict, and lists each corrupt image once with its first replacement', () => {
     const lines = textOf(100).split('\n');
     expect(lines[0]).toBe('Proven: every planned sample was trained exactly once.');
     expect(lines).toContain('plan       100 steps of 4 samples, 3 per epoch, P 2 × K 2, seed 1');
@@ -35,7 +35,7 @@ describe('formatAudit', () => {
     expect(lines.at(-1)).toBe('  There are 5 more; --json lists all.');
   });
 
-  it('names twenty refused batches behind the proof of the others, and counts the rest', () => {
+  it('lists twenty skipped batches after the verdict, and counts the rest', () => {
     const lines = textOf(100, { refuses: true }).split('\n');
     expect(lines[0]).toBe(
       'Proven: every planned sample was trained exactly once, except for 50 non-finite batches, which were skipped and made up for at the end.',
@@ -46,7 +46,7 @@ describe('formatAudit', () => {
     expect(lines).toContain('  There are 30 more; --json lists all.');
   });
 
-  it('says how far all is well where training has not come to its end', () => {
+  it('reports how many steps are proven when training is unfinished', () => {
     const [verdict, finding] = textOf(40, { how: 'failed' }).split('\n');
     expect(verdict).toBe(
       'Not proven: training has not finished. Every sample of the first 40 steps was trained exactly once.',

@@ -88,13 +88,13 @@ const beat = encodeControl('heartbeat', { step: 0, phase: 'x', residentBytes: 0,
 
 const hasIPv6 = Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === '::1'));
 
-it.skipIf(!hasIPv6)('a coordinator listens on an address of IPv6', async () => {
+it.skipIf(!hasIPv6)('a coordinator listens on an IPv6 address', async () => {
   await using job = await coordinator('encrypted', newJobKeys(), 'tcp://[::1]:*');
   expect(job.address).toMatch(/^tcp:\/\/\[::1\]:\d+$/);
 });
 
 describe.each(['authenticated', 'encrypted'] as const)('a coordinator (%s)', (mode) => {
-  it('hears who has its token, and nobody else', async () => {
+  it('accepts only workers with its token', async () => {
     await using job = await coordinator(mode);
     await using another = await coordinator(mode);
     const own = decodeJoinToken(job.token());
@@ -117,7 +117,7 @@ describe.each(['authenticated', 'encrypted'] as const)('a coordinator (%s)', (mo
     await job.hasHeard(1);
   });
 
-  it('lets nobody in by a token after its time, and keeps who came before', async () => {
+  it('refuses an expired token, and keeps the workers that joined earlier', async () => {
     await using job = await coordinator(mode);
     const first = job.token();
     using worker = dealer(job.address, first);
@@ -134,7 +134,7 @@ describe.each(['authenticated', 'encrypted'] as const)('a coordinator (%s)', (mo
     await job.hasHeard(3);
   });
 
-  it('lets a member come again at any time, to another coordinator with its keys too', async () => {
+  it('lets a member reconnect at any time, also to a successor with the same keys', async () => {
     const keys = newJobKeys();
     let memberToken = '';
     {
@@ -154,7 +154,7 @@ describe.each(['authenticated', 'encrypted'] as const)('a coordinator (%s)', (mo
 });
 
 describe('a plain coordinator', () => {
-  it('survives whatever comes, counts it, and hears the next message', async () => {
+  it('survives and counts malformed input, and receives the next message', async () => {
     await using job = await coordinator('plain');
     using stranger = dealer(job.address, null);
     const messages = fc.sample(

@@ -25,7 +25,7 @@ describe('shardsFor', () => {
     [4, 32],
     [5, 16],
     [128, 1],
-  ])('cuts the quick start’s batch for %i workers into shards of %i', (workers, shardSize) => {
+  ])("splits the quick start's batch for %i workers into micro-batches of %i", (workers, shardSize) => {
     expect(shardsFor(quickstart, workers)).toBe(128 / shardSize);
   });
 
@@ -43,11 +43,11 @@ describe('shardsFor', () => {
       1,
     ],
     ['as the recipe says', 1, { 'batch.shardSize': 32 }, 4],
-  ])('cuts the batch of a resumed run of two shards %s', (_how, workers, changes, expected) => {
+  ])('splits the batch of a resumed run that had two micro-batches %s', (_how, workers, changes, expected) => {
     expect(shardsFor(applyOverrides(quickstart, changes), workers, 2)).toBe(expected);
   });
 
-  it('refuses more workers than the recipe has shards for', () => {
+  it('refuses more workers than the recipe has micro-batches', () => {
     expect(() => shardsFor(applyOverrides(quickstart, { 'batch.shardSize': 64 }), 3, 4)).toThrow(
       usageError('--workers', 'batch.shardSize', 2, 64, 3),
     );
@@ -55,7 +55,7 @@ describe('shardsFor', () => {
 });
 
 describe('effectiveRecipe', () => {
-  it('says where initial weights are to whoever starts elsewhere, and that they are not there', () => {
+  it('makes the path of the initial weights absolute, and reports missing ones', () => {
     const set = ['model.initialWeights=weights/none.pth'];
     const recipe = effectiveRecipe(quickstart, { set });
     expect(recipe.model.initialWeights).toBe(join(process.cwd(), 'weights/none.pth'));
@@ -63,7 +63,7 @@ describe('effectiveRecipe', () => {
     expect(() => mustHaveInitialWeights(quickstart)).not.toThrow();
   });
 
-  it('names initial weights by where they are when runs/latest has become another run', () => {
+  it('resolves runs/latest in the path of the initial weights', () => {
     const folder = realpathSync(mkdtempSync(join(tmpdir(), 'circlet-latest-')));
     mkdirSync(join(folder, 'first'));
     writeFileSync(join(folder, 'first/model.safetensors'), '');
@@ -92,14 +92,14 @@ describe('effectiveRecipe', () => {
     expect(() => effectiveRecipe(quickstart, { set: ['a', '=b'] })).toThrow(usageError('--set', "'a'", '=b'));
   });
 
-  it('needs data that is there', () => {
+  it('refuses missing data', () => {
     expect(() => effectiveRecipe(readRecipe('face-r34'), {})).toThrow(usageError('face-r34', '--data'));
     expect(effectiveRecipe(readRecipe('paper/table5-cub-circle'), { check: true }).data.source).toBeNull();
     expect(() => effectiveRecipe(quickstart, { data: 'nowhere/faces' })).toThrow(usageError('--data', 'nowhere/faces'));
   });
 });
 
-it('changesOfOrder names what gives a resumed run another order of images, and nothing else', () => {
+it('changesOfOrder lists exactly the settings that change the sample order', () => {
   const changes = { 'batch.global': 64, 'data.sampler.P': 16, epochs: 99, 'batch.shardSize': 16 };
   const changed = changesOfOrder(quickstart, applyOverrides(quickstart, changes));
   expect(changed).toEqual(['data.sampler.P 32 → 16', 'batch.global 128 → 64']);
@@ -160,7 +160,7 @@ describe('resumePoint', () => {
     });
   });
 
-  it('names them by where they are, since runs/latest is another run soon', () => {
+  it('resolves links, because runs/latest will point to another run', () => {
     symlinkSync('one', join(runs, 'latest'));
     expect(resumePoint(join(runs, 'latest'), 'elsewhere')).toEqual(resumePoint('one', runs));
     const checkpoint = 'checkpoints/step-000004';
@@ -169,10 +169,13 @@ describe('resumePoint', () => {
     );
   });
 
-  it.each(['{"workers": 1e300, "shards": -1}', '{"workers": "3"}', 'null', '{'])('knows no number from %s', (text) => {
-    writeFileSync(join(runs, 'one/run.json'), text);
-    expect(resumePoint('one', runs)).toMatchObject({ workers: null, shards: null });
-  });
+  it.each(['{"workers": 1e300, "shards": -1}', '{"workers": "3"}', 'null', '{'])(
+    'ignores invalid counts in %s',
+    (text) => {
+      writeFileSync(join(runs, 'one/run.json'), text);
+      expect(resumePoint('one', runs)).toMatchObject({ workers: null, shards: null });
+    },
+  );
 
   it('refuses a run without a checkpoint', () => {
     expect(() => resumePoint('two', runs)).toThrow(usageError('--resume', 'two', runs, '--runs'));

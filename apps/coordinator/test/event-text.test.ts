@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { eventWords } from '../src/output/event-text.ts';
+import { describeEvent } from '../src/output/event-text.ts';
 
 /** Milestones that others tell better: curves, the report, the run's files. */
 const TOLD_ELSEWHERE = ['evaluation', 'flight record', 'generation formed', 'note', 'training'];
@@ -16,8 +16,8 @@ function milestones(): string[] {
   return [...new Set(found)].sort();
 }
 
-describe('events in plain words', () => {
-  it.each(milestones().filter((event) => !TOLD_ELSEWHERE.includes(event)))('has some for "%s"', (event) => {
+describe('describeEvent', () => {
+  it.each(milestones().filter((event) => !TOLD_ELSEWHERE.includes(event)))('describes "%s"', (event) => {
     const fields = {
       rank: 1,
       host: 'h',
@@ -29,7 +29,7 @@ describe('events in plain words', () => {
       what: 'stop',
       steps: 9,
     };
-    const words = eventWords(event, fields);
+    const words = describeEvent(event, fields);
     expect(words).not.toBeNull();
     expect(words?.text).toMatch(/^.+[^ ]$/);
     expect(JSON.stringify(words)).not.toMatch(/undefined|null|NaN|\[object/);
@@ -37,7 +37,7 @@ describe('events in plain words', () => {
     if (words?.kind === 'failure') expect(words.advice).not.toBe('');
   });
 
-  it('tells of no others', () => {
-    for (const event of [...TOLD_ELSEWHERE, 'constructor', '__proto__']) expect(eventWords(event, {})).toBeNull();
+  it('returns null for other events', () => {
+    for (const event of [...TOLD_ELSEWHERE, 'constructor', '__proto__']) expect(describeEvent(event, {})).toBeNull();
   });
 });

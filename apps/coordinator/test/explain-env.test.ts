@@ -28,7 +28,7 @@ describe('explain-env', () => {
     await expect(`${text}\n`).toMatchFileSnapshot(join(folder, `${launcher}.txt`));
   });
 
-  it('does not take an empty variable for one that is set', () => {
+  it('treats an empty variable as unset', () => {
     expect(explainEnvironment({ RANK: '', SLURM_JOB_ID: '' }, facts).hints).toEqual([]);
   });
 
@@ -41,7 +41,7 @@ describe('explain-env', () => {
   ])('finds the first host of %j', (list, host) => expect(firstHost(list)).toBe(host));
 });
 
-describe('what a launch has', () => {
+describe('the defaults of launch', () => {
   const resume = { checkpoint: 'c', run: 'runs/a', recipe: 'r', workers: 3, shards: 3 };
   const gpuOf = (id: string) => ({
     id,
@@ -61,7 +61,7 @@ describe('what a launch has', () => {
     expect(numWorkersOf(flag, resumed, gpus.map(gpuOf), unlimited)).toEqual({ value, because });
   });
 
-  it('threads of the recipe before the cores, and one at least', () => {
+  it("prefers the recipe's threads to the cores, and uses at least one", () => {
     expect(threadsOf(3, undefined, 2)).toEqual({ value: 3, because: naming('recipe') });
     expect(threadsOf(3, '3', 2).because).toEqual(naming('--threads'));
     expect(threadsOf(null, undefined, 100_000).value).toBe(1);

@@ -27,7 +27,7 @@ function records(store?: () => void, patienceMs?: number) {
   const asked: string[] = [];
   const told: string[] = [];
   const flights = flightRecords({
-    want: (id) => asked.push(id),
+    request: (id) => asked.push(id),
     nowMs: () => 5_000,
     date: () => new Date(0),
     latest: (id) => (id === 'w1' ? { secondsAgo: 0.5, whereabouts } : null),
@@ -35,20 +35,20 @@ function records(store?: () => void, patienceMs?: number) {
       store?.();
       files.set(name, JSON.parse(text));
     },
-    told: (text) => told.push(text),
+    onWritten: (text) => told.push(text),
     failed: (text) => told.push(text),
-    ...(patienceMs === undefined ? {} : { patienceMs }),
+    ...(patienceMs === undefined ? {} : { timeoutMs: patienceMs }),
   });
   return { flights, files, asked, told };
 }
 
 describe('flight records', () => {
-  it('are asked of everybody and written when all have answered, in the order of ranks', async () => {
+  it('are requested from all workers, and written in rank order when all have answered', async () => {
     const { flights, files, asked, told } = records();
-    const written = flights.ask('rank 1 has not voted', [member(1), member(0)]);
+    const written = flights.collect('rank 1 has not voted', [member(1), member(0)]);
     expect(asked).toEqual(['w1', 'w0']);
-    flights.heard('w1', { entries: [entry] });
-    flights.heard('w0', { entries: [] });
+    flights.receive('w1', { entries: [entry] });
+    flights.receive('w0', { entries: [] });
     await written;
     expect(told).toEqual(['flight-record-1.json']);
     expect(files.get('flight-record-1.json')).toEqual({
@@ -68,29 +68,29 @@ describe('flight records', () => {
     });
   });
 
-  it('are written without those who do not answer', async () => {
+  it('are written without the workers that do not answer', async () => {
     const { flights, files } = records(undefined, 10);
-    flights.heard('w0', { entries: [entry] });
-    await flights.ask('a stopped worker', [member(0), member(1)]);
+    flights.receive('w0', { entries: [entry] });
+    await flights.collect('a stopped worker', [member(0), member(1)]);
     expect(files.get('flight-record-1.json')).toMatchObject({ workers: [{ rank: 0 }, { rank: 1, record: null }] });
   });
 
-  it('are numbered, and none is written where nobody has trained', () => {
+  it('are numbered, and not written if no worker has trained', () => {
     const { flights, files } = records();
-    flights.heard('w0', { entries: [{ ...entry, kind: 'collective', name: 'restore' }] });
+    flights.receive('w0', { entries: [{ ...entry, kind: 'collective', name: 'restore' }] });
     flights.write('failed before the first step', [member(0)]);
     expect([...files.keys()]).toEqual([]);
-    flights.heard('w0', { entries: [entry] });
+    flights.receive('w0', { entries: [entry] });
     flights.write('one', [member(0)]);
     flights.write('two', [member(0)]);
     expect([...files.keys()]).toEqual(['flight-record-1.json', 'flight-record-2.json']);
   });
 
-  it('that cannot be written hide nothing', () => {
+  it('warn instead of throwing when they cannot be written', () => {
     const { flights, told } = records(() => {
       throw new Error('no space');
     });
-    flights.heard('w0', { entries: [entry] });
+    flights.receive('w0', { entries: [entry] });
     flights.write('failed', [member(0)]);
     expect(told).toEqual([naming('flight-record-1.json', 'no space')]);
   });

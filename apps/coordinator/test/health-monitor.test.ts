@@ -45,7 +45,7 @@ function watched(nowMs: () => number) {
 const entry = { generation: 1, step: 4, kind: 'phase', name: 'apply', lane: '', sequence: 0, phase: '', chunk: 0 };
 const entries = [{ ...entry, waits: [], beganAgo: 2, endedAgo: 1, failed: false }];
 
-it('a run that ends for want of workers leaves a flight record of all that trained last', () => {
+it('writes a flight record of the last generation when the run ends for lack of workers', () => {
   const { files, trouble, happens } = watched(() => 0);
   happens({ kind: 'exited', slot: 1, how: 'was killed', nowMs: 0 });
   trouble.tick();
@@ -60,7 +60,7 @@ it('a run that ends for want of workers leaves a flight record of all that train
   });
 });
 
-it('a worker that is lost while the others go on leaves a flight record of what they were doing with it', async () => {
+it("writes the survivors' flight record when a worker is lost", async () => {
   const { files, wanted, trouble, happens } = watched(() => 0);
   happens({ kind: 'exited', slot: 1, how: 'was killed', nowMs: 0 });
   // Whoever is lost is not waited for.
@@ -76,7 +76,7 @@ it('a worker that is lost while the others go on leaves a flight record of what 
   });
 });
 
-it('a worker that falls silent leaves one too, a worker that says why it fails does not', () => {
+it('writes a flight record for a silent worker, but not for one that reports its error', () => {
   const { wanted, happens } = watched(() => 0);
   const nowMs = 29_000;
   const beat = { kind: 'heartbeat', body: { step: 4, phase: 'gradients', shareDone: 0, residentBytes: 0 } } as const;
@@ -90,7 +90,7 @@ it('a worker that falls silent leaves one too, a worker that says why it fails d
   expect(other.wanted).toEqual([]);
 });
 
-it('workers are not to blame for what the coordinator did not hear while it was stopped', () => {
+it('reports no hang for the time that the coordinator was suspended', () => {
   const clock = { ms: 0 };
   const { warnings, trouble } = watched(membershipClock(0, () => clock.ms));
   const body = { generation: 1, step: 4, phase: 'gradients', idleSeconds: 0, waiting: [] };

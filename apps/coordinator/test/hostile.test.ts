@@ -13,7 +13,7 @@ let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-hostile-'))));
 afterEach(() => rmSync(folder, { recursive: true }));
 
-describe('a file from somebody else', () => {
+describe('an untrusted file', () => {
   it('that is too large for a recipe or a step profile is not read', () => {
     const path = join(folder, 'large');
     writeFileSync(path, '');
@@ -24,11 +24,11 @@ describe('a file from somebody else', () => {
     expect(() => scenariosOf({ ...flags, ...more })).toThrow(usageError(path, 2 ** 20, 2 ** 32));
   });
 
-  it('that is a folder is named', () => {
+  it('is named in the error when it is a folder', () => {
     expect(() => readTextFile('a schedule', folder, 2 ** 20)).toThrow(usageError('a schedule', folder, 'EISDIR'));
   });
 
-  it('that is a ledger cannot write to the terminal that shows its audit', () => {
+  it('cannot put control characters into the audit of a ledger', () => {
     const first = encodeRecord(NO_CHAIN, { kind: 'ledger', format: 1 });
     const plan = {
       seed: 1,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { membershipClock } from '../src/job/membership-clock.ts';
 
-it('goes on with the clock, and stands still while nobody asks', () => {
+it('follows the clock, and pauses while it is not read', () => {
   let clockMs = 70;
   const time = membershipClock(1_000, () => clockMs);
   clockMs += 500;

@@ -59,7 +59,7 @@ describe('step', () => {
     fc.constant<MembershipEvent>({ kind: 'stop', reason: 'enough', nowMs: 0 }),
   );
 
-  it('ends at most once, counts generations up, and has each rank of one once, whatever happens', () => {
+  it('ends at most once, only raises the generation, and assigns each rank once, for any events', () => {
     fc.assert(
       fc.property(fc.array(events, { maxLength: 40 }), (sequence) => {
         let state = initialState(settingsOf(2));

@@ -72,6 +72,7 @@ function coordinator(root: string) {
   });
   const hear = messageRouter({
     ...{ incarnation: 1, superseded: (error) => warn(error.message), onStranger: warn, membership, ledger, observer },
+    tensorboard: tensorboardLog({ folder: directory.path, resumedRun: null, warn }),
     ...{ history, live, metrics, targets: scrapeTargets(), health, send: () => undefined, timeMs: nowMs },
     files: { answer: () => Promise.resolve({}) },
     stragglers: observeStragglers(reporter, metrics, directory.log),
@@ -87,7 +88,7 @@ function coordinator(root: string) {
   };
 }
 
-it(`keeps no more of ${NUM_STEPS.toLocaleString('en')} steps than of ${WARM_UP_STEPS.toLocaleString('en')}`, async () => {
+it(`uses no more memory after ${NUM_STEPS.toLocaleString('en')} steps than after ${WARM_UP_STEPS.toLocaleString('en')}`, async () => {
   const root = mkdtempSync(join(tmpdir(), 'circlet-long-'));
   try {
     const { clock, live, history, says } = coordinator(root);

@@ -4,7 +4,7 @@ import { Gauge, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { serveRun } from '../src/telemetry/metrics-page.ts';
 
-it('writes what the registry would, and lets others be heard in between', async () => {
+it("serves the registry's text, and yields to the event loop while it does", async () => {
   const registry = new Registry();
   registry.setDefaultLabels({ run: 'a "run"' });
   const numMetrics = 100;
@@ -28,7 +28,7 @@ it('writes what the registry would, and lets others be heard in between', async 
   expect(numTurns).toBeGreaterThan(numMetrics / 10);
 });
 
-it('is served where it was by the coordinator before, or elsewhere with a note when that port is taken', async () => {
+it("reuses the previous coordinator's port, or another with a note when that is taken", async () => {
   const access = { host: '127.0.0.1', port: 0, token: null, tls: null };
   const notes: string[] = [];
   const serve = (port: number) => serveRun({}, access, () => undefined, { port, note: (text) => notes.push(text) });

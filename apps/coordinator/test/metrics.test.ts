@@ -8,7 +8,7 @@ async function seriesOf({ registry }: CoordinatorMetrics, name: string, label: s
   return values.flatMap(({ labels, value }) => (value > 0 ? [[labels[label], value]] : []));
 }
 
-it('codes that no release has are counted together, whatever workers say', async () => {
+it('counts unknown error codes as "other"', async () => {
   const metrics = coordinatorMetrics();
   const told = ['CIRCLET_DATA_MISSING', 'CIRCLET_MADE_UP', 'CIRCLET_MADE_UP_TOO', '"} 1\n'];
   for (const code of told) {
@@ -23,7 +23,7 @@ it('codes that no release has are counted together, whatever workers say', async
   }
 });
 
-it('phases, scores and outcomes that no release has are told together too', async () => {
+it('counts unknown phases, metrics and outcomes as "other"', async () => {
   const metrics = coordinatorMetrics();
   for (const made of ['made up', 'made up too']) {
     const seconds = ['apply', made].map((phase) => ({ phase, seconds: 1 }));

@@ -5,10 +5,10 @@ import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
 import { liveRegion } from '../src/output/live-region.ts';
 import { replicaText } from '../src/output/replica-text.ts';
-import { buildReport, formatReport, type ReportFacts } from '../src/output/report.ts';
+import { buildReport, formatReport, type ReportInputs } from '../src/output/report.ts';
 import { rateMeter, type Progress, type RunShape } from '../src/output/reporter.ts';
 import { textReporter } from '../src/output/text-reporter.ts';
-import { doingLine, workerLines } from '../src/output/worker-lines.ts';
+import { phaseSummary, workerLines } from '../src/output/worker-lines.ts';
 
 const run: RunShape = { totalSteps: 100, stepsPerEpoch: 10, firstStep: 0, worldSize: 2, startedAtMs: 0 };
 
@@ -66,7 +66,7 @@ function streamOf(isTTY: boolean, columns = 120) {
 }
 
 describe('rateMeter', () => {
-  it('leaves the first step, which compiles, out of the rate of the others', () => {
+  it('excludes the first step, which compiles', () => {
     const rateOf = rateMeter();
     expect(rateOf(progressAt(0), run, 10_000).imagesPerSecond).toBeCloseTo(6.4);
     const rate = rateOf(progressAt(10), run, 15_000);
@@ -75,7 +75,7 @@ describe('rateMeter', () => {
     expect(rate.remainingSeconds).toBeCloseTo(44.5);
   });
 
-  it('of a coordinator that took over counts from the first step that it hears of', () => {
+  it('counts from the first step that it receives after a failover', () => {
     const rateOf = rateMeter();
     // Half of the run in 25 s, then ten steps in 2 s.
     expect(rateOf(progressAt(49), run, 25_000).imagesPerSecond).toBeCloseTo(128);
@@ -104,7 +104,7 @@ describe('duration', () => {
 describe('textReporter', () => {
   const plain = styleFor({ isTTY: false }, {});
 
-  it('writes a plain line now and then, and the last one always, without a terminal', () => {
+  it('prints plain lines at intervals without a terminal, and always the last step', () => {
     const stream = streamOf(false);
     let now = 0;
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => now, plainIntervalMs: 5_000 });
@@ -115,7 +115,7 @@ describe('textReporter', () => {
     expect(stream.text).not.toContain('\x1b');
   });
 
-  it('says without a terminal what keeps the first step waiting', () => {
+  it("prints the workers' phase without a terminal while the first step is delayed", () => {
     const stream = streamOf(false);
     let now = 0;
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => now });
@@ -127,7 +127,7 @@ describe('textReporter', () => {
     expect(lines[1]).toBe('Training has not started yet: 1 worker opening the data, 1 worker building the model');
   });
 
-  it('keeps one moving line with a bar and the workers’ states in a terminal, and clears it for other lines', () => {
+  it('redraws one progress line in a terminal, and clears it for other output', () => {
     const stream = streamOf(true);
     let now = 0;
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => (now += 1_000) });
@@ -144,7 +144,7 @@ describe('textReporter', () => {
     expect(note).toEqual(['hello', '']);
   });
 
-  it('has a line for each worker below it, which is not told twice', () => {
+  it('shows a line for each worker, without repeating their phases in the progress line', () => {
     const stream = streamOf(true);
     let now = 0;
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => (now += 1_000) });
@@ -157,7 +157,7 @@ describe('textReporter', () => {
     expect(after?.[2]).toBe('  rank 1  gpu-01  updating the weights  step 39  612 MB');
   });
 
-  it('draws the moving line no more often than an eye can follow, and the last step always', () => {
+  it('throttles redraws, and always draws the last step', () => {
     const stream = streamOf(true);
     let now = 0;
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => (now += 10) });
@@ -171,7 +171,7 @@ describe('textReporter', () => {
     expect(stream.text).toContain('step 100/100');
   });
 
-  it('draws nothing behind the end', () => {
+  it('draws nothing after the final report', () => {
     const stream = streamOf(true);
     let now = 0;
     const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => (now += 1_000) });
@@ -183,7 +183,7 @@ describe('textReporter', () => {
     expect(stream.text).toBe(text);
   });
 
-  it('fits the moving line to the terminal, whatever its width', () => {
+  it('fits the progress line to any terminal width', () => {
     for (let columns = 1; columns <= 130; columns++) {
       const stream = streamOf(true, columns);
       const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => 0 });
@@ -223,14 +223,14 @@ describe('the lines of workers', () => {
   const room = { rows: 24, width: 80 };
   const two = [worker({}), worker({ rank: 1, host: 'gpu-02', phase: 'waiting for data', memoryBytes: 1.2e9 })];
 
-  it('are a table below the moving line', () => {
+  it('form a table below the progress line', () => {
     expect(workerLines(two, room)).toEqual([
       '  rank 0  gpu-01  computing gradients  step 39  612 MB',
       '  rank 1  gpu-02  waiting for data     step 39  1.2 GB',
     ]);
   });
 
-  it('say what is known of one that builds, and that another is lost', () => {
+  it('show a worker that is starting and one that is lost', () => {
     const building = worker({ rank: -1, phase: 'building programs', step: 0, memoryBytes: 0, state: 'joining' });
     expect(workerLines([building, worker({ rank: 1, state: 'lost' })], room)).toEqual([
       '  no rank  gpu-01  building programs',
@@ -244,11 +244,11 @@ describe('the lines of workers', () => {
       '  rank 0  gpu-01  evaluating  ███░░░░░░░ 25 %   step 39  612 MB',
       '  rank 1  gpu-01  evaluating  ██████████ 100 %  step 39  612 MB',
     ]);
-    expect(doingLine(evaluating.slice(0, 1))).toBe('1 worker evaluating  ███░░░░░░░ 25 %');
-    expect(doingLine(evaluating)).toBe('2 workers evaluating');
+    expect(phaseSummary(evaluating.slice(0, 1))).toBe('1 worker evaluating  ███░░░░░░░ 25 %');
+    expect(phaseSummary(evaluating)).toBe('2 workers evaluating');
   });
 
-  it('are at most eight, those that are lost first', () => {
+  it('are limited to eight, with lost workers first', () => {
     const many = Array.from({ length: 256 }, (_, rank) => worker({ rank, state: rank === 200 ? 'lost' : 'training' }));
     const lines = workerLines(many, room);
     expect(lines).toHaveLength(8);
@@ -256,19 +256,19 @@ describe('the lines of workers', () => {
     expect(lines[7]).toBe('  and 249 more: 249 workers computing gradients');
   });
 
-  it('have no place in a low terminal, and no use for one worker', () => {
+  it('are omitted in a small terminal and for a single worker', () => {
     expect(workerLines(two, { rows: 11, width: 80 })).toEqual([]);
     expect(workerLines(two.slice(1), room)).toEqual([]);
   });
 
-  it('are cut at the width of the terminal, and long names of hosts before', () => {
+  it("are cut to the terminal's width, and shorten long host names", () => {
     const lines = workerLines([worker({ host: 'h'.repeat(200) }), worker({})], { rows: 24, width: 20 });
     expect(lines.map(({ length }) => length)).toEqual([20, 20]);
     expect(workerLines([worker({ host: 'h'.repeat(200) }), worker({})], room)[0]).toContain(`${'h'.repeat(23)}…  `);
   });
 
-  it('counts workers by what they do, most first', () => {
-    expect(doingLine([doing('apply'), doing('gradients'), doing('gradients')])).toBe(
+  it('are summarized by phase, the most common first', () => {
+    expect(phaseSummary([doing('apply'), doing('gradients'), doing('gradients')])).toBe(
       '2 workers computing gradients, 1 worker updating the weights',
     );
   });
@@ -314,13 +314,13 @@ describe('replicaText', () => {
       { outcome: 'undecided', ranks: [] },
       "before step 70, the workers' weights diverged in 1 of 64 slices (fc.weight, head.weight). No majority agrees, so no replica can be trusted. The hashes are in runs/1/e.json",
     ],
-  ])('says what follows: %o', (what, expected) => {
+  ])('describes the outcome %o', (what, expected) => {
     expect(replicaText({ ...difference, ...what })).toBe(expected);
   });
 });
 
 describe('buildReport', () => {
-  const facts: ReportFacts = {
+  const facts: ReportInputs = {
     recipe: { name: 'test', precision: 'fp32', batch: { global: 64 } },
     numWorkers: 2,
     threads: 1,
@@ -350,7 +350,7 @@ describe('buildReport', () => {
     versions: { circlet: '1', node: 'v20' },
   };
 
-  it('tells of checkpoints that could not be written and of refused batches, where there were some', () => {
+  it('reports failed checkpoints and skipped batches', () => {
     const calm = formatReport(buildReport(facts), 'runs/1', styleFor({}, {}));
     expect(calm).not.toMatch(/checkpoint|refused/);
     const failed = [5, 10].map((step) => ({ step, reason: 'the disk is full' }));
@@ -368,14 +368,14 @@ describe('buildReport', () => {
     expect(report.rawPixels).toEqual({ recallAt1: 0.25 });
   });
 
-  it('tells scores beside raw pixels and where the model lies', () => {
+  it("shows the metrics beside raw pixels, and the model's path", () => {
     const text = formatReport(buildReport(facts), 'runs/1', styleFor({}, {}));
     expect(text).toMatch(/this model +0\.750/);
     expect(text).toMatch(/raw pixels +0\.250/);
     expect(text).toContain('runs/1/model.safetensors');
   });
 
-  it('says whose weights had to be replaced', () => {
+  it('names the ranks whose weights were replaced', () => {
     const difference = {
       step: 70,
       outcome: 'healed',
@@ -390,7 +390,7 @@ describe('buildReport', () => {
     expect(formatReport(report, 'runs/1', styleFor({}, {}))).toContain('The weights of rank 1 diverged');
   });
 
-  it('says of which step the model is when the best validation was kept', () => {
+  it("names the model's step when the best validation was kept", () => {
     const report = buildReport({ ...facts, unseen: { ...evaluationOf('unseen', 0.75), step: 60 } });
     expect(report).toMatchObject({ steps: 100, modelStep: 60 });
     expect(formatReport(report, 'runs/1', styleFor({}, {}))).toContain(
@@ -398,7 +398,7 @@ describe('buildReport', () => {
     );
   });
 
-  it('says what Stragglers, and when', () => {
+  it('lists the stragglers with their steps', () => {
     const input = { rank: 2, cause: 'input', text: 'rank 2 waits', firstStep: 60, lastStep: 70 } as const;
     const edge = { rank: 1, cause: 'network', text: 'edge 1→2 is slow', firstStep: 80, lastStep: null } as const;
     const text = formatReport(buildReport({ ...facts, stragglers: [input, edge] }), 'runs/1', styleFor({}, {}));
@@ -406,7 +406,7 @@ describe('buildReport', () => {
     expect(formatReport(buildReport(facts), 'runs/1', styleFor({}, {}))).not.toContain('Stragglers');
   });
 
-  it('says how to go on when the run was stopped', () => {
+  it('shows how to resume a stopped run', () => {
     const finished = { ...facts.finished, complete: false };
     const text = formatReport(buildReport({ ...facts, finished, unseen: null }), 'runs/1', styleFor({}, {}));
     expect(text).toContain('Stopped after 100 steps');

@@ -58,11 +58,11 @@ describe('quantities', () => {
     ['500Mbps', 500e6 / 8],
     ['10 Gb/s', 10e9 / 8],
     ['1.5Gbit/s', 1.5e9 / 8],
-  ])('%s is a line, of which 94 %% are payload', (text, bytes) => {
+  ])('%s is a line rate, of which 94 %% is payload', (text, bytes) => {
     expect(rate('--link', text)).toBeCloseTo(0.94 * bytes, 3);
   });
 
-  it('bytes are payload', () => {
+  it('a rate in bytes counts as payload', () => {
     expect(rate('--link', '6GB/s')).toBe(6e9);
     expect(rate('--link', '.5MB/s')).toBe(5e5);
   });
@@ -73,7 +73,7 @@ describe('quantities', () => {
     expect(link('--link', '6GB/s,latency=0s', 1e-4).latencySeconds).toBe(0);
   });
 
-  it('shares', () => {
+  it('parses fractions', () => {
     expect(share('--spread', '3%')).toBeCloseTo(0.03, 12);
     expect(share('--spread', '0')).toBe(0);
   });
@@ -107,7 +107,7 @@ describe('circlet predict', () => {
       usageError('--profile', join(folder, 'nowhere.json')),
     ],
     ['file of something else', { run: folder }, failure('CIRCLET_PREDICTION_PROFILE', invalid, 'version', 'name')],
-  ])('says what is wrong in one sentence and ends with 2: %s', async (_what, changed, says) => {
+  ])('gives a clear error and exit code 2: %s', async (_what, changed, says) => {
     const attempt = async () => predict({ ...flags, ...changed });
     const error: unknown = await attempt().then(
       () => undefined,
@@ -127,7 +127,7 @@ describe('circlet predict', () => {
     expect(text).toMatch(/^ +8 +(.*, )?(bf16 on the wire|accumulating \d+ micro-batches) ×\d/m);
   });
 
-  it('takes what the flags say', () => {
+  it('applies the flags', () => {
     const { scenarios } = scenariosOf({
       ...flags,
       workers: '16',

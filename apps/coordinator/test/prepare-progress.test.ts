@@ -22,7 +22,7 @@ function written(isTTY: boolean, columns?: number): string[] {
 }
 
 describe('progress of prepare', () => {
-  it('is a line now and then where the output is no terminal', () => {
+  it('prints a line at intervals without a terminal', () => {
     expect(written(false)).toEqual([
       'Resuming after 100 images.\n',
       '500 of 1,000 images  40 images/s  13 s left  3 corrupt\n',

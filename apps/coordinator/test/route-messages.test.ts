@@ -4,7 +4,7 @@ import { type MessageReceivers, messageRouter } from '../src/job/route-messages.
 import { initialState, type MembershipEvent } from '../src/membership/state.ts';
 import { settingsOf } from './support/scenario.ts';
 
-it('tells a worker that was taken for lost, and goes on talking, from a stranger', () => {
+it('distinguishes a worker that was declared lost from an unauthorized peer', () => {
   const heard: string[] = [];
   const hear = messageRouter({
     incarnation: 1,

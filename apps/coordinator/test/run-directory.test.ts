@@ -23,7 +23,7 @@ const now = () => new Date('2026-01-02T03:04:05Z');
 const create = (root = join(base, 'runs')) => createRunDirectory({ root, recipeName: 'my recipe', now });
 
 describe('createRunDirectory', () => {
-  it('names the folder by time and recipe, and two of one second apart', () => {
+  it('names the folder by time and recipe, and separates two runs of the same second', () => {
     expect(create().path).toBe(join(base, 'runs/20260102-030405-my-recipe'));
     expect(create().path).toBe(join(base, 'runs/20260102-030405-my-recipe-1'));
   });
@@ -41,7 +41,7 @@ describe('createRunDirectory', () => {
     ]);
   });
 
-  it('leaves nothing when nothing worth keeping was written, not even the folder of runs it made', () => {
+  it('removes a folder without results, and the runs folder if it created that', () => {
     const run = create();
     run.write('recipe.yaml', 'name: x');
     run.write('run.json', '{}');
@@ -51,13 +51,13 @@ describe('createRunDirectory', () => {
     expect(readdirSync(base)).toEqual([]);
   });
 
-  it('says so where no folder can be made, and makes none of those above it', () => {
+  it('reports a folder that cannot be created, and creates no parents', () => {
     writeFileSync(join(base, 'file'), '');
     expect(() => create(join(base, 'file/runs'))).toThrow(usageError(join(base, 'file/runs'), '--runs'));
     expect(readdirSync(base)).toEqual(['file']);
   });
 
-  it.runIf(existsSync('/proc/self'))('does so in /proc, too, where Node’s own way of making folders never ends', () => {
+  it.runIf(existsSync('/proc/self'))("reports it in /proc too, where Node's recursive mkdir never returns", () => {
     expect(() => create('/proc/no/runs')).toThrow(usageError('/proc/no/runs', 'ENOENT'));
   });
 
@@ -95,7 +95,7 @@ describe('createRunDirectory', () => {
     ]);
   });
 
-  it('says in one sentence why a file cannot be written, and leaves no part of it', () => {
+  it('reports a file that cannot be written, and leaves no partial file', () => {
     const run = create();
     mkdirSync(join(run.path, 'report.json'));
     expect(() => run.write('report.json', '{}')).toThrow(UsageError);
@@ -107,7 +107,7 @@ describe('createRunDirectory', () => {
     expect(() => createRunDirectory({ root: '', path: base, recipeName: 'x', now })).toThrow(UsageError);
   });
 
-  it('says in one sentence why a folder cannot be made', () => {
+  it('gives the reason why a folder cannot be created', () => {
     writeFileSync(join(base, 'file'), '');
     expect(() => create(join(base, 'file'))).toThrow(usageError(join(base, 'file'), '--runs'));
   });

@@ -63,14 +63,14 @@ function auditOf(name: string) {
 const kindsOf = (name: string): string[] => auditOf(name).findings.map(({ kind }) => kind);
 
 describe('runLedger', () => {
-  it('takes the ledger of the run that is gone on with along', () => {
+  it('continues the ledger of the resumed run', () => {
     expect(live('one', { to: 5 })).toEqual([]);
     expect(kindsOf('one')).toEqual(['unfinished']);
     expect(live('two', { resumed: 'one', from: 3, to: 6 })).toEqual([]);
     expect(auditOf('two')).toMatchObject({ isProven: true, steps: 6, abandonedPositions: 8 });
   });
 
-  it('leaves a torn record behind', () => {
+  it('drops a partly written record', () => {
     live('one', { to: 5 });
     const path = join(root, 'one/ledger.jsonl');
     writeFileSync(path, readFileSync(path, 'utf8').slice(0, -20));
@@ -78,13 +78,13 @@ describe('runLedger', () => {
     expect(auditOf('two').isProven).toBe(true);
   });
 
-  it('warns where the run before has no ledger, and its steps are missing in the audit', () => {
+  it('warns when the resumed run has no ledger, whose steps the audit then lacks', () => {
     mkdirSync(join(root, 'one'));
     expect(live('two', { resumed: 'one', from: 3, to: 6 })).toEqual([naming(join(root, 'one'))]);
     expect(kindsOf('two')).toContain('gap');
   });
 
-  it('warns where it is damaged, and believes what stands before the damage', () => {
+  it('warns when the ledger is corrupt, and keeps the records before the damage', () => {
     live('one', { to: 5 });
     const path = join(root, 'one/ledger.jsonl');
     const [first = '', second = '', third = '', ...rest] = readFileSync(path, 'utf8').split(/(?<=\n)/);

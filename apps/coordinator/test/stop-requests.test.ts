@@ -19,16 +19,16 @@ const throughNpx = {
   50: { parent: 40, began: '5', command: '/bin/sh -c node apps/coordinator/dist/main.js launch' },
 };
 
-describe('startersOf', () => {
+describe('ancestorsOf', () => {
   it('finds Nx and npx, and the shells between, but not the user’s shell', () => {
     expect(ancestorsOf(treeOf(throughNpx), 50).map(({ pid }) => pid)).toEqual([50, 40, 30, 20]);
   });
 
-  it('finds nobody when the program was started from a shell: a run may outlive its terminal', () => {
+  it('finds none when the program was started from a shell, which a run may outlive', () => {
     expect(ancestorsOf(treeOf(throughNpx), 10)).toEqual([]);
   });
 
-  it('finds nobody when a script of the user started the program through a shell', () => {
+  it("finds none when a user's script started the program through a shell", () => {
     const tree = treeOf({
       60: { parent: 10, began: '6', command: 'sh -c node apps/coordinator/dist/main.js' },
       ...throughNpx,
@@ -56,7 +56,7 @@ describe('onStopRequests', () => {
     return { emitter, heard, stop };
   }
 
-  it('takes one press of Ctrl-C as one request, however often it is passed on', () => {
+  it('counts one Ctrl-C once, however often it is forwarded', () => {
     const { emitter, heard } = listen();
     emitter.emit('SIGINT', 'SIGINT');
     vi.advanceTimersByTime(100);
@@ -84,7 +84,7 @@ describe('onStopRequests', () => {
     expect(heard).toEqual([naming(/^first: /, 'npm')]);
   });
 
-  it('takes what npx, Nx and the terminal pass on as they end for no second request, however late it comes', () => {
+  it('does not count late signals from an exiting npx, Nx or terminal as a second request', () => {
     const processes: Record<number, ProcessInfo> = { ...throughNpx };
     const { emitter, heard } = listen(processes, 50);
     delete processes[20];
@@ -99,7 +99,7 @@ describe('onStopRequests', () => {
     expect(heard).toEqual([naming(/^first: /, 'npm'), 'second']);
   });
 
-  it('takes the SIGTERM that Nx passes on when the terminal closes for no second request', () => {
+  it("does not count Nx's SIGTERM after the terminal closes as a second request", () => {
     const { emitter, heard } = listen(throughNpx, 50);
     emitter.emit('SIGHUP', 'SIGHUP');
     vi.advanceTimersByTime(2_000);
@@ -107,7 +107,7 @@ describe('onStopRequests', () => {
     expect(heard).toEqual([naming(/^first: /, 'SIGHUP')]);
   });
 
-  it('does not take the end of Nx after a Ctrl-C as a second one', () => {
+  it('does not count the exit of Nx after a Ctrl-C as a second request', () => {
     const processes: Record<number, ProcessInfo> = { ...throughNpx };
     const { emitter, heard } = listen(processes, 50);
     emitter.emit('SIGINT', 'SIGINT');
@@ -116,7 +116,7 @@ describe('onStopRequests', () => {
     expect(heard).toEqual(['first: interrupted']);
   });
 
-  it('listens no longer once it was stopped', () => {
+  it('stops listening when it is disposed of', () => {
     const { emitter, heard, stop } = listen(throughNpx, 50);
     stop();
     emitter.emit('SIGINT', 'SIGINT');

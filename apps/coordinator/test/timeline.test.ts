@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { MemberState } from '../src/membership/state.ts';
-import { runTimeline } from '../src/telemetry/timeline/run-timeline.ts';
-import { stepWindow } from '../src/telemetry/timeline/step-window.ts';
+import { runTimeline, stepWindow } from '../src/telemetry/timeline/run-timeline.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-timeline-'))));
@@ -85,7 +84,7 @@ describe('the timeline of a run', () => {
     expect(window.of('c')).toEqual([]);
   });
 
-  it('is left out where no worker came to a step, and leaves out a worker whose clock was never read', () => {
+  it('is not written if no worker reached a step, and omits a worker without clock readings', () => {
     const timeline = runTimeline({ path: undefined, numSteps: 10 });
     const forming = traceOf(0, 0).spans.filter(({ track }) => track !== 'step');
     timeline.add('a', { step: 0, spans: forming, readings: traceOf(0, 0).readings });

@@ -42,12 +42,17 @@ it.each([
 ])('a %s rank is reported exactly at a hang timeout of %i s', (kind, timeoutSeconds) => {
   const hangs: Hang[] = [];
   const ignore = (): void => undefined;
-  const listeners = { began: (hang: Hang) => void hangs.push(hang), inVain: ignore, lasts: ignore, ended: ignore };
+  const listeners = {
+    began: (hang: Hang) => void hangs.push(hang),
+    becamePermanent: ignore,
+    lasts: ignore,
+    ended: ignore,
+  };
   const watch = hangWatch(1, listeners, timeoutSeconds);
   watch.applied({ seconds: [{ phase: 'data', seconds: 0.01 }] } as unknown as Parameters<typeof watch.applied>[0]);
   for (let second = 0; second < 300; second++) {
     const status = { generation: 1, step: 2, phase: 'data', idleSeconds: second, waiting: [] };
-    if (kind === 'busy' || second === 0) watch.heard('w0', status, 1000 * second);
+    if (kind === 'busy' || second === 0) watch.receive('w0', status, 1000 * second);
     watch.tick([{ id: 'w0', rank: 0 }], 1000 * second);
   }
   expect(hangs).toMatchObject([{ cause: { kind }, seconds: timeoutSeconds }]);

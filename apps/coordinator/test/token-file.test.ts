@@ -28,7 +28,7 @@ function keep(path: string) {
 }
 
 describe('the file with the join token', () => {
-  it('is its owner’s alone, has the newest token, and is gone with the run', () => {
+  it('is private, holds the newest token, and is removed with the run', () => {
     const path = join(folder, 'below', 'join.token');
     const { file, renew } = keep(path);
     expect(readFileSync(path, 'utf8')).toBe('first\n');
@@ -41,14 +41,14 @@ describe('the file with the join token', () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it('is asked for elsewhere when it cannot be written', () => {
+  it('suggests --token-file when it cannot be written', () => {
     writeFileSync(join(folder, 'no-folder'), '');
     expect(() => keep(join(folder, 'no-folder', 'join.token'))).toThrow(
       usageError(join(folder, 'no-folder', 'join.token'), '--token-file'),
     );
   });
 
-  it('is warned of when a newer token cannot be written, and tried again', () => {
+  it('warns and retries when a renewed token cannot be written', () => {
     const path = join(folder, 'below', 'join.token');
     const { file, warnings, renew } = keep(path);
     rmSync(join(folder, 'below'), { recursive: true });

@@ -44,7 +44,7 @@ beforeAll(async () => {
 const flags = { weights, recipe: recipeFile, names: 'auto' };
 
 describe('import and export', () => {
-  it('make a model of weights, and the same weights of it again', async () => {
+  it('round-trip the weights', async () => {
     expect(await importWeights({ ...flags, out: place('model') })).toBe(0);
     expect(parseRecipe(readFileSync(place('model/recipe.yaml'), 'utf8'))).toEqual(parseRecipe(RECIPE));
     const out = place('again.safetensors');
@@ -71,7 +71,7 @@ describe('import and export', () => {
     expect(model.format).toBe('graph-model');
   });
 
-  it('write a SavedModel, and beside it how images become its input', async () => {
+  it('write a SavedModel with a description of its preprocessing', async () => {
     expect(await exportModel({ model: place('model'), format: 'savedmodel', out: place('saved') })).toBe(0);
     expect(readFileSync(place('saved/saved_model.pb')).includes('serving_default')).toBe(true);
     const about = JSON.parse(readFileSync(place('saved/assets.extra/circlet.json'), 'utf8')) as object;

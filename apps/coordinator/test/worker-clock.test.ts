@@ -46,7 +46,7 @@ function simulate(behindMs: number, exchanges: readonly Exchange[]) {
 }
 
 describe('a worker’s clock', () => {
-  it('is never further off than it says, whatever the network does to the questions', () => {
+  it('stays within its stated uncertainty for any network delays', () => {
     fc.assert(
       fc.property(
         fc.double({ min: -1e7, max: 1e7, noNaN: true }),
@@ -66,7 +66,7 @@ describe('a worker’s clock', () => {
     );
   });
 
-  it('takes the smallest round trip, and another only where drift has made that one the worse', () => {
+  it('prefers the shortest round trip, until drift makes another reading more precise', () => {
     const reading = (workerMs: number, offsetMs: number, uncertaintyMs: number): ClockReading => ({
       workerMs,
       coordinatorMs: workerMs + offsetMs,
@@ -82,7 +82,7 @@ describe('a worker’s clock', () => {
     expect(later?.toCoordinatorMs(50_000)).toBe(50_102.5);
   });
 
-  it('runs on: later for the worker is never earlier on the common clock, but for what drift may be', () => {
+  it('is monotonic, apart from drift', () => {
     fc.assert(
       fc.property(fc.array(exchange, { minLength: 2, maxLength: 30 }), (exchanges) => {
         const { readings, endMs } = simulate(0, exchanges);
@@ -95,7 +95,7 @@ describe('a worker’s clock', () => {
     );
   });
 
-  it('is unknown where it was never read', () => {
+  it('is null without readings', () => {
     expect(workerClock([])).toBeNull();
   });
 });

@@ -8,7 +8,7 @@ import { startWorkers } from '../src/processes/worker-processes.ts';
 const tree = hostProcessTree(process.platform);
 
 describe('a worker of a coordinator that was killed', () => {
-  it('is watched and ended by the next one, with all that it has started', async () => {
+  it('is monitored by the next coordinator, and killed with its children', async () => {
     const code = 'setInterval(() => undefined, 1000)';
     const children = [0, 1].map(() => spawn(process.execPath, ['-e', code], { detached: true, stdio: 'ignore' }));
     const adopted = children.map(({ pid = 0 }, slot) => ({ slot, pid, began: tree.info(pid)?.began ?? '' }));
@@ -32,10 +32,10 @@ describe('a worker of a coordinator that was killed', () => {
   });
 });
 
-describe('a worker that ends by itself', () => {
+describe('a worker that exits', () => {
   const each = { numWorkers: 1, threads: 1, gpus: [], verbose: false, joinToken: () => null, patienceMs: 1_000 };
 
-  it('and has run out of memory is told of with what to do, without the stack that V8 prints', async () => {
+  it("is reported with advice and without V8's stack when it ran out of memory", async () => {
     const ends: unknown[] = [];
     const environment = { ...process.env, NODE_OPTIONS: '--max-old-space-size=2' };
     const workers = startWorkers(
@@ -47,7 +47,7 @@ describe('a worker that ends by itself', () => {
     expect(ends).toEqual([[0, naming('memory'), true, lines]]);
   });
 
-  it('may have been ended by the kernel, which is said where memory has run out meanwhile', async () => {
+  it('is reported as a possible OOM kill when the kernel has killed processes', async () => {
     const ends: unknown[][] = [];
     // A coordinator that never answers.
     const silent = new Router({ linger: 0 });
@@ -72,7 +72,7 @@ describe('a worker that ends by itself', () => {
     expect(ends).toEqual([[0, naming('SIGKILL'), true, lines]]);
   });
 
-  it('is told of with the exit code and all it has printed', async () => {
+  it('is reported with its exit code and its output', async () => {
     const ends: unknown[] = [];
     const workers = startWorkers(
       {

@@ -12,10 +12,10 @@ async function lines(registry: Registry): Promise<string[]> {
 }
 
 describe('totals over workers', () => {
-  it('add up what is counted and what is used, and take mean and maximum where those make sense', async () => {
+  it('sum counters and gauges, and take the mean or maximum where specified', async () => {
     const registry = new Registry();
     const totals = workerTotals(registry);
-    totals.heard('a 1', {
+    totals.receive('a 1', {
       totals: [
         of('circlet_workers_waiting_seconds_total', 1, 'data'),
         of('circlet_workers_resident_bytes', 100),
@@ -25,7 +25,7 @@ describe('totals over workers', () => {
         of('circlet_workers_edge_waiting_seconds_total', 3, '1', '0'),
       ],
     });
-    totals.heard('b 2', {
+    totals.receive('b 2', {
       totals: [
         of('circlet_workers_waiting_seconds_total', 2, 'data'),
         of('circlet_workers_resident_bytes', 50),
@@ -47,7 +47,7 @@ describe('totals over workers', () => {
     ]);
   });
 
-  it('keep what one that is gone has counted, once, even if it comes back on another connection', async () => {
+  it("count a departed worker's counters once, even if it reconnects", async () => {
     const registry = new Registry();
     const totals = workerTotals(registry);
     const seconds = async () =>
@@ -55,7 +55,7 @@ describe('totals over workers', () => {
     const memory = async () =>
       (await lines(registry)).find((line) => line.startsWith('circlet_workers_resident_bytes'));
     const tell = (process: string, value: number): void =>
-      totals.heard(process, {
+      totals.receive(process, {
         totals: [of('circlet_workers_cpu_seconds_total', value), of('circlet_workers_resident_bytes', value)],
       });
     tell('a 1', 5);
@@ -78,13 +78,13 @@ describe('totals over workers', () => {
     expect(await seconds()).toBe(`circlet_workers_cpu_seconds_total ${13 + 998}`);
   });
 
-  it('pass over what is no total: other metrics, other labels, no numbers, more series than there can be', async () => {
+  it('ignore unknown metrics and labels, invalid values and excess series', async () => {
     const registry = new Registry();
     const totals = workerTotals(registry);
     const edges = Array.from({ length: 5_000 }, (_, rank) =>
       of('circlet_workers_edge_waiting_seconds_total', 1, String(rank), '0'),
     );
-    totals.heard('a 1', {
+    totals.receive('a 1', {
       totals: [
         of('constructor', 1),
         of('circlet_steps_total', 1),
@@ -105,12 +105,12 @@ describe('totals over workers', () => {
 describe('scrape targets', () => {
   const member = (id: string, host = 'host'): MemberState => ({ id, join: { host } }) as MemberState;
 
-  it('are the workers that are there, at the address that others reach them by', () => {
+  it('list the current workers at reachable addresses', () => {
     const targets = scrapeTargets();
     expect(targets.list([member('a')])).toEqual([]);
-    targets.heard('a', 'http://127.0.0.1:1234/metrics');
-    targets.heard('b', 'https://0.0.0.0:9/metrics');
-    targets.heard('c', 'nonsense');
+    targets.register('a', 'http://127.0.0.1:1234/metrics');
+    targets.register('b', 'https://0.0.0.0:9/metrics');
+    targets.register('c', 'nonsense');
     const group = (target: string, scheme: string, host: string) => ({
       targets: [target],
       labels: { __scheme__: scheme, __metrics_path__: '/metrics', host },
@@ -126,7 +126,7 @@ describe('scrape targets', () => {
 
   it('are relayed by the coordinator where the reader cannot reach the loopback of a worker', async () => {
     const targets = scrapeTargets();
-    ['near', 'far'].forEach((id) => targets.heard(id, 'http://127.0.0.1:1234/metrics'));
+    ['near', 'far'].forEach((id) => targets.register(id, 'http://127.0.0.1:1234/metrics'));
     const members = [member('near', hostname()), member('far', 'far')];
     const listed = (origin: string) => targets.list(members, new URL(origin)).map((group) => group.targets[0]);
     expect(listed('http://127.0.0.1:9464')).toEqual(['127.0.0.1:1234', '127.0.0.1:9464']);

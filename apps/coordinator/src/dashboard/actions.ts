@@ -14,14 +14,16 @@ export interface ActionDependencies {
   readonly state: () => MembershipState;
   readonly dispatch: (event: MembershipEvent) => void;
   readonly send: <K extends keyof ControlBodies>(to: string, kind: K, body: ControlBodies[K]) => void;
-  /** Who did what on the page, for the run's log. */
+  /** Records a dashboard user's action in events.jsonl. */
   readonly log: (event: string, fields: Readonly<Record<string, unknown>>) => void;
   readonly nowMs: () => number;
 }
 
 const REASON = 'a dashboard user asked for it';
 
-/** The buttons of the live page. What follows is decided where it is for signals and workers' own requests. */
+/**
+ * Returns the routes of the dashboard's buttons. They dispatch the same events as signals and workers' own requests.
+ */
 export function actionRoutes({ token, state, dispatch, send, log, nowMs }: ActionDependencies): PageRoutes {
   const action = (act: PageAction['act']): PageAction => ({ token, act });
   const refused = (text: string): ReturnType<PageAction['act']> => ({ status: 409, text });

@@ -3,34 +3,34 @@ import type { ObservedRun } from '../failover/durable-state.ts';
 import { type LoggedEvent, readEvents } from '../run-folder/run-events.ts';
 import type { RunHistory } from '../telemetry/history/history-format.ts';
 import { earlierHistory } from '../telemetry/history/keep-history.ts';
-import { keptPictures } from './keep-pictures.ts';
-import type { PagePictures } from './pictures-format.ts';
+import { loadPlots } from './plot-saver.ts';
+import type { DashboardPlots } from './plots-format.ts';
 
-/** What the live page shows from before this coordinator. */
+/** The curves, events and plots from before this coordinator started, which the dashboard continues. */
 export interface EarlierRun {
-  /** Null: of another run, which this one resumes from a checkpoint. */
+  /** The previous coordinator's observations after a failover. It is null when another run is resumed. */
   readonly observed: ObservedRun | null;
   readonly curves: Pick<RunHistory, 'steps' | 'validations'> | null;
   readonly events: readonly LoggedEvent[];
-  readonly pictures: PagePictures;
+  readonly pictures: DashboardPlots;
 }
 
-/** The run in a folder, whose weights another one goes on with. */
+/** Loads the curves and plots of the run that this one resumes. */
 export function resumedRun(folder: string, warn: (text: string) => void): EarlierRun {
-  return { observed: null, curves: earlierHistory(folder, warn), events: [], pictures: keptPictures(folder, warn) };
+  return { observed: null, curves: earlierHistory(folder, warn), events: [], pictures: loadPlots(folder, warn) };
 }
 
-/** A run whose coordinator was killed. */
+/** Loads the events and plots of a run whose coordinator was killed. */
 export function takenOverRun(
   folder: string,
   observed: ObservedRun,
   curves: EarlierRun['curves'],
   warn: (text: string) => void,
 ): EarlierRun {
-  return { observed, curves, events: earlierEvents(folder, warn), pictures: keptPictures(folder, warn) };
+  return { observed, curves, events: earlierEvents(folder, warn), pictures: loadPlots(folder, warn) };
 }
 
-/** The milestones in a run's folder. None where they cannot be read: the page begins anew then, the run goes on. */
+/** Reads the run's events. An unreadable file only gives a warning, because training must continue. */
 function earlierEvents(folder: string, warn: (text: string) => void): readonly LoggedEvent[] {
   try {
     return readEvents(join(folder, 'events.jsonl'));
@@ -41,10 +41,10 @@ function earlierEvents(folder: string, warn: (text: string) => void): readonly L
 }
 
 /**
- * With how many steps were trained by then. Not every event says it: one that does not was shortly before the next that does, as a lost
- * worker before the generation that follows.
+ * Adds the training step to each event. One without a step gets that of the next event that has one, as a lost worker
+ * gets that of the following generation.
  *
- * @param step how many are trained now
+ * @param step - The current step.
  */
 export function withSteps(events: readonly LoggedEvent[], step: number): (LoggedEvent & { readonly step: number })[] {
   let next = step;

@@ -1,52 +1,57 @@
 import type { EdgeFacts } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
-import { bytesOnEdge, edgeName } from '../health/stragglers/judge.ts';
-import { hearPace, type Member, QUIET } from '../health/stragglers/watch.ts';
+import { bytesOnEdge, edgeName } from '../health/stragglers/find-straggler.ts';
+import { addTimings, type Member, NO_STRAGGLER } from '../health/stragglers/watch.ts';
 
-/** What the edges of the ring carry, who waits at them and which one is slow, as the ranks tell once a second. */
+/**
+ * Tracks each link (edge) of the all-reduce ring for the dashboard: its throughput, its waits and whether it is slow.
+ */
 export interface RingWatch {
-  /** @param ring the members of the generation */
+  /** Adds a rank's step timings. `ring` lists the generation's members. */
   pace(ring: readonly Member[], rank: number, pace: ControlBodies['pace']): void;
+  /** Adds a rank's status, which lists the peers that it is waiting for. */
   whereabouts(numRanks: number, rank: number, whereabouts: ControlBodies['whereabouts']): void;
-  /** Another generation: its ranks are others. */
+  /** Forgets everything, because a new generation has other ranks. */
   reset(): void;
   edges(numRanks: number): readonly EdgeFacts[];
 }
 
-/** Weight of the newest of the looks, which come once a second: those of the last ten seconds count. */
-const NEWEST = 0.2;
+/**
+ * The weight of the newest sample in the moving averages. Ranks report once a second, so they span about ten seconds.
+ */
+const EMA_WEIGHT = 0.2;
 
 export function ringWatch(): RingWatch {
-  /** By the rank that sends. */
+  /** The throughput and the busy fraction of each link, by sending rank. */
   const rates = new Map<number, number>();
   const busy = new Map<number, number>();
-  /** By the rank that receives. */
+  /** The fraction of time spent waiting on each link, by receiving rank. */
   const waits = new Map<number, number>();
-  /** As the run's log hears of stragglers: all ranks wait alike for a slow edge, so waiting does not tell which it is. */
-  let watched = QUIET;
-  const look = (shares: Map<number, number>, rank: number, now: number): void =>
-    void shares.set(rank, (1 - NEWEST) * (shares.get(rank) ?? 0) + NEWEST * now);
+  /** All ranks wait equally for a slow link, so the straggler detector has to identify it. */
+  let detector = NO_STRAGGLER;
+  const updateEma = (averages: Map<number, number>, rank: number, sample: number): void =>
+    void averages.set(rank, (1 - EMA_WEIGHT) * (averages.get(rank) ?? 0) + EMA_WEIGHT * sample);
   return {
     pace(ring, rank, pace) {
       const { seconds, exchangedBytes, edges } = pace;
       const member = ring.find((one) => one.rank === rank);
       if (member === undefined) return;
       if (seconds > 0) rates.set(rank, exchangedBytes / seconds);
-      look(busy, rank, edges.find(({ to }) => to === (rank + 1) % ring.length)?.share ?? 0);
-      watched = hearPace(watched, ring, member.id, pace).state;
+      updateEma(busy, rank, edges.find(({ to }) => to === (rank + 1) % ring.length)?.share ?? 0);
+      detector = addTimings(detector, ring, member.id, pace).state;
     },
     whereabouts(numRanks, rank, { waiting }) {
-      const before = (rank + numRanks - 1) % numRanks;
-      // An edge is waited at by its receiver; a sender that waits for room is waited for by nobody.
-      look(waits, rank, Number(waiting.some(({ kind, peer }) => kind === 'receive' && peer === before)));
+      const previousRank = (rank + numRanks - 1) % numRanks;
+      // Only the receiver's waits count for a link, because a sender that waits for buffer space blocks no other rank.
+      updateEma(waits, rank, Number(waiting.some(({ kind, peer }) => kind === 'receive' && peer === previousRank)));
     },
     reset() {
       [rates, busy, waits].forEach((values) => values.clear());
-      watched = QUIET;
+      detector = NO_STRAGGLER;
     },
     edges(numRanks) {
       if (numRanks < 2) return [];
-      const slow = watched.standing?.straggler;
+      const slow = detector.announced?.straggler;
       return Array.from({ length: numRanks }, (_, from) => {
         const to = (from + 1) % numRanks;
         const bytes = rates.get(from);

@@ -15,31 +15,37 @@ import {
   withDensity,
 } from '@circlet/dashboard';
 
-/** Tells all readers of the live page what has changed, and keeps what late ones have missed: bounded, however long the run. */
+/**
+ * Streams a run's updates to the open dashboard tabs. It batches changes, and keeps a bounded history, from which a tab
+ * that opens later gets a full snapshot.
+ */
 export interface LiveFeed extends Disposable {
-  /** Parts of the state have changed. */
+  /** Marks parts of the state as changed, so that the next flush sends them. */
   touch(...parts: readonly (keyof LiveState)[]): void;
+  /** Adds one training step to the curves. */
   step(row: StepRow): void;
+  /** Adds an entry to the event list. */
   event(event: Omit<RunEvent, 'id'>): void;
+  /** Adds a 2D histogram of positive and negative similarities, one frame of the dashboard's animated plot. */
   density(density: PairDensity): void;
-  /** @param send one message as JSON; the first comes at once and has everything */
+  /** Adds a subscriber. `send` gets each message as JSON, starting at once with a full snapshot. */
   subscribe(send: (json: string) => void): Disposable;
-  /** Those that are kept: another list once one has come. */
+  /** The retained histograms. Adding one replaces the array, so callers can detect changes by identity. */
   readonly densities: readonly PairDensity[];
   readonly numReaders: number;
-  /** Tells now what would be told soon. */
+  /** Sends the pending changes now. */
   flush(): void;
 }
 
 export interface LiveFeedDependencies {
-  /** As it is whenever it is read. */
+  /** The current state. Its properties are getters, which are read at each flush. */
   readonly state: LiveState;
-  /** From before; null: there are none. */
+  /** The curves and histograms from before a resume or failover. `steps` is null for a new run. */
   readonly steps: SeriesData<typeof STEP_COLUMNS> | null;
   readonly densities: readonly PairDensity[];
-  /** Now. */
+  /** When this feed was created. */
   readonly sinceMs: number;
-  /** Changes within so long are told together. */
+  /** Changes within this time are sent together. */
   readonly intervalMs: number;
 }
 
@@ -48,96 +54,98 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
   let events: readonly RunEvent[] = [];
   let { densities } = earlier;
   let numEvents = 0;
-  const readers = new Set<(json: string) => void>();
-  const touched = new Set<keyof LiveState>();
-  let rows: StepRow[] = [];
-  let news: RunEvent[] = [];
-  let frames: PairDensity[] = [];
+  const subscribers = new Set<(json: string) => void>();
+  const dirtyParts = new Set<keyof LiveState>();
+  let pendingSteps: StepRow[] = [];
+  let pendingEvents: RunEvent[] = [];
+  let pendingDensities: PairDensity[] = [];
   let timer: NodeJS.Timeout | null = null;
-  let told: LongParts = { workers: [], edges: [] };
+  /** The worker and link tables as last sent, against which only the changed rows are found. */
+  let lastSent: LongParts = { workers: [], edges: [] };
 
-  const tell = (message: FeedMessage): void => {
+  const broadcast = (message: FeedMessage): void => {
     const json = JSON.stringify(message);
-    readers.forEach((send) => send(json));
+    subscribers.forEach((send) => send(json));
   };
-  const changes = (): FeedMessage => {
+  const stateDelta = (): FeedMessage => {
     const { workers, edges, ...others } = Object.fromEntries(
-      [...touched].map((part) => [part, state[part]]),
+      [...dirtyParts].map((part) => [part, state[part]]),
     ) as Partial<LiveState>;
-    const rows = {
-      ...(workers === undefined ? {} : { workers: changedRows(told.workers, workers) }),
-      ...(edges === undefined ? {} : { edges: changedRows(told.edges, edges) }),
+    const changed = {
+      ...(workers === undefined ? {} : { workers: changedRows(lastSent.workers, workers) }),
+      ...(edges === undefined ? {} : { edges: changedRows(lastSent.edges, edges) }),
     };
-    told = { workers: workers ?? told.workers, edges: edges ?? told.edges };
-    return { type: 'changed', state: others, rows };
+    lastSent = { workers: workers ?? lastSent.workers, edges: edges ?? lastSent.edges };
+    return { type: 'changed', state: others, rows: changed };
   };
   const flush = (): void => {
     if (timer !== null) clearTimeout(timer);
     timer = null;
-    // The long one first: it arrives in pieces, and what was told before it would be drawn on its own.
-    if (touched.size > 0) tell(changes());
-    if (rows.length > 0) tell({ type: 'steps', rows });
-    if (news.length > 0) tell({ type: 'events', events: news });
-    frames.forEach((density) => tell({ type: 'density', density }));
-    [rows, news, frames] = [[], [], []];
-    touched.clear();
+    // The large state message goes first. It arrives in pieces, and earlier messages would be drawn in a separate
+    // frame.
+    if (dirtyParts.size > 0) broadcast(stateDelta());
+    if (pendingSteps.length > 0) broadcast({ type: 'steps', rows: pendingSteps });
+    if (pendingEvents.length > 0) broadcast({ type: 'events', events: pendingEvents });
+    pendingDensities.forEach((density) => broadcast({ type: 'density', density }));
+    [pendingSteps, pendingEvents, pendingDensities] = [[], [], []];
+    dirtyParts.clear();
   };
-  const soon = (): void => {
+  const scheduleFlush = (): void => {
     timer ??= setTimeout(flush, intervalMs).unref();
   };
   return {
     touch(...parts) {
-      // Without readers nothing is made for them.
-      if (readers.size === 0) return;
-      parts.forEach((part) => touched.add(part));
-      soon();
+      // Without subscribers, nothing needs to be queued.
+      if (subscribers.size === 0) return;
+      parts.forEach((part) => dirtyParts.add(part));
+      scheduleFlush();
     },
     step(row) {
       steps.push(row);
-      if (readers.size === 0) return;
-      rows.push(row);
-      soon();
+      if (subscribers.size === 0) return;
+      pendingSteps.push(row);
+      scheduleFlush();
     },
-    event(told) {
-      const event = { ...told, id: ++numEvents };
+    event(fields) {
+      const event = { ...fields, id: ++numEvents };
       events = keptEvents(events, [event]);
-      if (readers.size === 0) return;
-      news.push(event);
-      soon();
+      if (subscribers.size === 0) return;
+      pendingEvents.push(event);
+      scheduleFlush();
     },
     density(density) {
       densities = withDensity(densities, density);
-      if (readers.size === 0) return;
-      frames.push(density);
-      soon();
+      if (subscribers.size === 0) return;
+      pendingDensities.push(density);
+      scheduleFlush();
     },
     subscribe(send) {
-      // What is on its way to the others is in the first message to this one, and what is told next is told to all.
-      touched.add('workers').add('edges');
+      // Flushing first brings all subscribers to the state of the snapshot, so that later deltas apply to all of them.
+      dirtyParts.add('workers').add('edges');
       flush();
       send(
         JSON.stringify({
           type: 'hello',
           sinceMs,
-          state: { ...state, ...told },
+          state: { ...state, ...lastSent },
           steps: shortened(steps.data()),
           events,
           densities,
         } satisfies FeedMessage),
       );
-      readers.add(send);
-      return { [Symbol.dispose]: () => void readers.delete(send) };
+      subscribers.add(send);
+      return { [Symbol.dispose]: () => void subscribers.delete(send) };
     },
     get densities() {
       return densities;
     },
     get numReaders() {
-      return readers.size;
+      return subscribers.size;
     },
     flush,
     [Symbol.dispose]() {
       if (timer !== null) clearTimeout(timer);
-      readers.clear();
+      subscribers.clear();
     },
   };
 }

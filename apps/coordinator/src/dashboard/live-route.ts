@@ -1,17 +1,19 @@
 import type { PageHandler } from '@circlet/security';
 import type { LiveFeed } from './feed.ts';
 
-/** Readers of the live page at once; docs/reference/limits.md. */
+/** The maximum number of dashboard tabs that are connected at once. */
 export const MAX_READERS = 16;
-/** What a reader may be behind before its connection is closed: it comes again and gets the whole state anew. */
+/** A client that lags by more than this is disconnected. It then reconnects and gets a new snapshot. */
 const MAX_BEHIND_BYTES = 4 * 2 ** 20;
-/** Tells the page that the run is still there, and keeps the connection from being closed as idle. */
-const BEAT_MS = 2_000;
+/** A keep-alive at this interval shows that the run is alive, and stops the connection from being closed as idle. */
+const KEEP_ALIVE_MS = 2_000;
 
-/** Server-sent events: a line of JSON each, `FeedMessage`. @param of null: the run is being set up */
-export function liveRoute(of: () => LiveFeed | null): PageHandler {
+/**
+ * Streams the feed as server-sent events, each a `FeedMessage` in JSON. `getFeed` returns null while the run starts.
+ */
+export function liveRoute(getFeed: () => LiveFeed | null): PageHandler {
   return ({ method }, response) => {
-    const feed = of();
+    const feed = getFeed();
     if (feed === null || feed.numReaders >= MAX_READERS) {
       response.writeHead(503, { 'content-type': 'text/plain', 'retry-after': '1' });
       response.end(feed === null ? 'The run is still starting.\n' : 'The dashboard has too many readers.\n');
@@ -31,7 +33,7 @@ export function liveRoute(of: () => LiveFeed | null): PageHandler {
         response.destroy();
         return;
       }
-      // What is told together arrives together, and is drawn in one frame.
+      // Corking sends the messages of one flush together, so that the browser draws them in one frame.
       if (response.writableCorked === 0) {
         response.cork();
         process.nextTick(() => response.uncork());
@@ -39,9 +41,9 @@ export function liveRoute(of: () => LiveFeed | null): PageHandler {
       response.write(text);
     };
     const subscription = feed.subscribe((json) => write(`data: ${json}\n\n`));
-    const beating = setInterval(() => write(':\n\n'), BEAT_MS);
+    const keepAlive = setInterval(() => write(':\n\n'), KEEP_ALIVE_MS);
     response.on('close', () => {
-      clearInterval(beating);
+      clearInterval(keepAlive);
       subscription[Symbol.dispose]();
     });
   };

@@ -1,4 +1,5 @@
 import {
+  type Boundary,
   type LiveState,
   MAX_SCORE_ROWS,
   type RunFacts,
@@ -20,29 +21,28 @@ import {
 } from '../membership/state.ts';
 import { rateMeter } from '../output/reporter.ts';
 import { stepRate } from '../output/step-rate.ts';
-import { decisionBoundary } from './boundary.ts';
 import { type EarlierRun, withSteps } from './earlier-run.ts';
 import { ringWatch } from './edges.ts';
 import { liveFeed, type LiveFeed } from './feed.ts';
 import { milestones } from './milestones.ts';
-import { NO_PICTURES, type PagePictures } from './pictures-format.ts';
+import { NO_PLOTS, type DashboardPlots } from './plots-format.ts';
 import { stepTimelines } from './step-timelines.ts';
 import { workerList } from './worker-list.ts';
 
-/** What the live page shows of a run; decides nothing. */
+/** Builds the dashboard's view of a run from worker messages and membership changes, and publishes it on `feed`. */
 export interface LiveRun extends Disposable {
   readonly feed: LiveFeed;
-  /** What a member has said. */
+  /** Handles a worker's message. */
   message(from: string, message: ControlMessage): void;
   changed(before: MembershipState, after: MembershipState): void;
-  /** Who takes part, by rank; whoever was lost a moment ago is among them. */
+  /** Lists the workers by rank, including those that were lost recently. */
   workers(): readonly WorkerFacts[];
-  /** A milestone, as in events.jsonl. */
+  /** Handles an event of events.jsonl. */
   event(event: string, fields: Readonly<Record<string, unknown>>): void;
   tick(): void;
   ended(outcome: Outcome): void;
-  /** What whoever goes on with the run would else not have to show. */
-  readonly pictures: PagePictures;
+  /** The plots to save for a resume or failover. */
+  readonly pictures: DashboardPlots;
 }
 
 export interface LiveRunOptions {
@@ -52,19 +52,19 @@ export interface LiveRunOptions {
   readonly tokenFile: string;
   readonly state: () => MembershipState;
   readonly nowMs: () => number;
-  /** Asks a worker to tell what it does in a step. */
+  /** Asks a worker for the trace of one step. */
   readonly wantTimeline: (id: string, step: number) => void;
-  /** Whether workers send the timeline of every step anyway. */
+  /** Whether workers already send the trace of every step. */
   readonly isTraced: boolean;
-  /** Null: the run begins. */
+  /** The data from before a resume or failover, or null for a new run. */
   readonly earlier: EarlierRun | null;
 }
 
-/** Often enough to look live; a page that shows more often costs more than anybody sees. */
-const TELL_MS = 250;
+/** This interval looks live. More frequent updates would cost time without a visible gain. */
+const FLUSH_INTERVAL_MS = 250;
 
-/** Weight of the newest step in images a second: those of the last five count. */
-const NEWEST_STEP = 0.3;
+/** The weight of the newest step in the moving average of images per second, which spans about five steps. */
+const EMA_WEIGHT = 0.3;
 
 export function liveRun(options: LiveRunOptions): LiveRun {
   const { recipe, folder, metrics, tokenFile, state, nowMs, earlier } = options;
@@ -78,31 +78,31 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     onStep: () => feed.touch('timeline'),
   });
   const rateOf = rateMeter();
-  const past = milestones();
+  const eventLog = milestones();
   let run: RunFacts | null = null;
   let imagesPerSecond = NaN;
   let remainingSeconds = 0;
   let epoch = 0;
   let rawPixels: number | null = null;
-  let { retrievals } = earlier?.pictures ?? NO_PICTURES;
+  let { retrievals } = earlier?.pictures ?? NO_PLOTS;
   let ending: Pick<RunStatus, 'phase' | 'text'> | null = null;
 
   const status = (): RunStatus => {
     const { phase, generation, stopping, step, members, settings, tooFewSinceMs } = state();
-    const here = members.length;
-    const waits =
-      tooFewSinceMs !== null || (phase === 'forming' && here < settings.numWorkers)
-        ? `${here} of ${settings.numWorkers} workers are here`
+    const numJoined = members.length;
+    const waitingText =
+      tooFewSinceMs !== null || (phase === 'forming' && numJoined < settings.numWorkers)
+        ? `${numJoined} of ${settings.numWorkers} workers are here`
         : '';
     return {
       phase: ending?.phase ?? PHASES[phase],
-      text: ending?.text ?? waits,
+      text: ending?.text ?? waitingText,
       generation,
       stopping,
       steps: step,
       epoch,
       remainingSeconds,
-      lastCheckpointStep: past.lastCheckpointStep,
+      lastCheckpointStep: eventLog.lastCheckpointStep,
     };
   };
   const generation = (): readonly MemberState[] => state().members.filter(isInGeneration);
@@ -122,7 +122,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       return ring.edges(worldSize());
     },
     get markers() {
-      return past.markers;
+      return eventLog.markers;
     },
     get scores() {
       return scores.data();
@@ -142,54 +142,54 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   };
   const feed = liveFeed({
     ...{ state: shown, steps: earlier?.curves?.steps ?? null },
-    densities: (earlier?.pictures ?? NO_PICTURES).densities,
-    ...{ sinceMs: nowMs(), intervalMs: TELL_MS },
+    densities: (earlier?.pictures ?? NO_PLOTS).densities,
+    ...{ sinceMs: nowMs(), intervalMs: FLUSH_INTERVAL_MS },
   });
 
-  const begins = (agreed: ControlBodies['ready'], startedAtMs: number): void => {
+  const onTrainingStart = (agreed: ControlBodies['ready'], startedAtMs: number): void => {
     const { totalSteps, stepsPerEpoch, firstStep, numParameters, engine } = agreed;
-    const facts = { totalSteps, stepsPerEpoch, numParameters, engine, images: recipe.batch.global };
+    const plan = { totalSteps, stepsPerEpoch, numParameters, engine, images: recipe.batch.global };
     const { name, description } = recipe;
-    run = { name, description: description ?? '', folder, metrics, tokenFile, startedAtMs, firstStep, ...facts };
+    run = { name, description: description ?? '', folder, metrics, tokenFile, startedAtMs, firstStep, ...plan };
     epoch = firstStep / stepsPerEpoch;
     feed.touch('run');
   };
-  const applied = (progress: ControlBodies['progress'], atMs: number): void => {
+  const onStep = (progress: ControlBodies['progress'], atMs: number): void => {
     const { step, loss, learningRate, meanPositive, meanNegative } = progress;
     epoch = progress.epoch;
     if (run !== null) ({ remainingSeconds } = rateOf(progress, { ...run, worldSize: worldSize() }, atMs));
     const now = stepRate(progress);
-    imagesPerSecond = Number.isNaN(imagesPerSecond) ? now : imagesPerSecond + NEWEST_STEP * (now - imagesPerSecond);
+    imagesPerSecond = Number.isNaN(imagesPerSecond) ? now : imagesPerSecond + EMA_WEIGHT * (now - imagesPerSecond);
     const row = { learningRate, meanPositive, meanNegative, imagesPerSecond };
     feed.step({ step: step + 1, loss, lossLeast: loss, lossMost: loss, ...row });
     feed.touch('status');
   };
-  const evaluated = ({ what, step, scores: values }: ControlBodies['evaluation']): void => {
-    const of = (name: string): number => values.find((score) => score.name === name)?.value ?? NaN;
-    if (what === 'raw-pixels') rawPixels = of('recallAt1');
+  const onEvaluation = ({ what, step, scores: values }: ControlBodies['evaluation']): void => {
+    const metric = (name: string): number => values.find((score) => score.name === name)?.value ?? NaN;
+    if (what === 'raw-pixels') rawPixels = metric('recallAt1');
     else if (what !== 'pretrained')
-      scores.push({ step, recallAt1: of('recallAt1'), recallAt8: of('recallAt8'), mapAtR: of('mapAtR') });
+      scores.push({ step, recallAt1: metric('recallAt1'), recallAt8: metric('recallAt8'), mapAtR: metric('mapAtR') });
     feed.touch('scores', 'rawPixels');
   };
-  const happened = (event: string, fields: Readonly<Record<string, unknown>>, step: number, timeMs: number): void => {
-    const words = past.happened(event, fields, step);
-    if (words !== null) feed.event({ ...words, timeMs });
+  const onEvent = (event: string, fields: Readonly<Record<string, unknown>>, step: number, timeMs: number): void => {
+    const description = eventLog.record(event, fields, step);
+    if (description !== null) feed.event({ ...description, timeMs });
     feed.touch('markers', 'status');
   };
-  /** A run goes on from a checkpoint of another one, which may have trained on after it. */
-  const resumesAt = (step: number): void => {
+  /** Drops the metrics after `step`, because the resumed run may have trained beyond its checkpoint. */
+  const rewindTo = (step: number): void => {
     scores.backTo(step);
     if (retrievals !== null && retrievals.step > step) retrievals = null;
     feed.touch('scores', 'gallery');
   };
-  const goOnFrom = (observed: ObservedRun, events: EarlierRun['events']): void => {
+  const restore = (observed: ObservedRun, events: EarlierRun['events']): void => {
     const { first, shape, last, lastMs, evaluations } = observed;
-    if (first !== null && shape !== null) begins(first, shape.startedAtMs);
-    if (last !== null) applied(last, lastMs);
-    Object.values(evaluations).forEach(evaluated);
-    withSteps(events, state().step).forEach(({ event, fields, step, timeMs }) => happened(event, fields, step, timeMs));
+    if (first !== null && shape !== null) onTrainingStart(first, shape.startedAtMs);
+    if (last !== null) onStep(last, lastMs);
+    Object.values(evaluations).forEach(onEvaluation);
+    withSteps(events, state().step).forEach(({ event, fields, step, timeMs }) => onEvent(event, fields, step, timeMs));
   };
-  if (earlier !== null && earlier.observed !== null) goOnFrom(earlier.observed, earlier.events);
+  if (earlier !== null && earlier.observed !== null) restore(earlier.observed, earlier.events);
   return {
     workers: () => workers.list(state()),
     feed,
@@ -200,12 +200,12 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       const { rank = -1 } = state().members.find(({ id }) => id === from) ?? {};
       switch (kind) {
         case 'progress':
-          applied(body, nowMs());
+          onStep(body, nowMs());
           return timelines.applied(body.step);
         case 'evaluation':
-          return evaluated(body);
+          return onEvaluation(body);
         case 'heartbeat':
-          workers.heard(from, body);
+          workers.receive(from, body);
           return feed.touch('workers');
         case 'pace':
           ring.pace(
@@ -226,7 +226,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
           retrievals = body;
           return feed.touch('gallery');
         case 'trace':
-          return timelines.heard(rank, body);
+          return timelines.receive(rank, body);
         default:
           return;
       }
@@ -236,16 +236,17 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       if (hasCommitted(before, after)) {
         const agreed = agreedPlan(after);
         if (run === null && agreed !== null) {
-          begins(agreed, nowMs());
-          resumesAt(agreed.firstStep);
+          onTrainingStart(agreed, nowMs());
+          rewindTo(agreed.firstStep);
         }
         ring.reset();
       }
       if (before.members !== after.members) feed.touch('workers');
-      const isOther = before.phase !== after.phase || before.step !== after.step || before.stopping !== after.stopping;
-      if (isOther || before.members.length !== after.members.length) feed.touch('status', 'workers', 'edges');
+      const hasChanged =
+        before.phase !== after.phase || before.step !== after.step || before.stopping !== after.stopping;
+      if (hasChanged || before.members.length !== after.members.length) feed.touch('status', 'workers', 'edges');
     },
-    event: (event, fields) => happened(event, fields, state().step, nowMs()),
+    event: (event, fields) => onEvent(event, fields, state().step, nowMs()),
     tick() {
       timelines.tick();
     },
@@ -266,3 +267,28 @@ const PHASES: Readonly<Record<MembershipState['phase'], RunStatus['phase']>> = {
   draining: 'draining',
   ended: 'stopped',
 };
+
+/**
+ * Returns Circle loss's decision boundary, or null for a recipe without that loss. It follows from
+ * α_n (s_n − Δ_n) = α_p (s_p − Δ_p), with α_n = s_n − O_n and α_p = O_p − s_p:
+ *
+ *     (s_n − (O_n + Δ_n)/2)² + (s_p − (O_p + Δ_p)/2)² = ((O_n − Δ_n)² + (O_p − Δ_p)²)/4
+ *
+ * With the paper's optima and margins, this is s_n² + (1 − s_p)² = 2m² (Eq. 8 of Sun et al., CVPR 2020).
+ */
+function decisionBoundary(losses: Recipe['losses']): Boundary | null {
+  const loss = losses.find(({ kind }) => kind === 'pair-circle' || kind === 'class-circle');
+  if (loss?.kind !== 'pair-circle' && loss?.kind !== 'class-circle') return null;
+  const { margin } = loss;
+  const optimumPositive = loss.optimumPositive ?? 1 + margin;
+  const optimumNegative = loss.optimumNegative ?? -margin;
+  const deltaPositive = loss.deltaPositive ?? 1 - margin;
+  const deltaNegative = loss.deltaNegative ?? margin;
+  return {
+    centreNegative: (optimumNegative + deltaNegative) / 2,
+    centrePositive: (optimumPositive + deltaPositive) / 2,
+    radius: Math.hypot(optimumNegative - deltaNegative, optimumPositive - deltaPositive) / 2,
+    optimumNegative,
+    optimumPositive,
+  };
+}

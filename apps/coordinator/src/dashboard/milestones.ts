@@ -1,19 +1,16 @@
 import type { Marker } from '@circlet/dashboard';
-import { eventWords, type EventWords } from '../output/event-text.ts';
+import { describeEvent, type EventDescription } from '../output/event-text.ts';
 
-/** What has happened in a run so far, as the page has it: sentences, and marks on the curves. */
+/** Turns a run's events into the dashboard's sentences and the markers on its curves. */
 export interface Milestones {
-  /**
-   * @param step how many steps were trained by then
-   * @returns null for what others tell better
-   */
-  happened(event: string, fields: Readonly<Record<string, unknown>>, step: number): EventWords | null;
+  /** Records an event that happened after `step` steps. Returns its description, or null if it is not shown. */
+  record(event: string, fields: Readonly<Record<string, unknown>>, step: number): EventDescription | null;
   readonly markers: readonly Marker[];
-  /** That the last checkpoint has; null: there is none. */
+  /** The step of the last checkpoint, or null. */
   readonly lastCheckpointStep: number | null;
 }
 
-const MOST_MARKERS = 100;
+const MAX_MARKERS = 100;
 
 const MARKED: Readonly<Record<string, Marker['kind']>> = {
   'worker joined': 'joined',
@@ -24,19 +21,19 @@ const MARKED: Readonly<Record<string, Marker['kind']>> = {
 export function milestones(): Milestones {
   let markers: readonly Marker[] = [];
   let lastCheckpointStep: number | null = null;
-  /** A generation was abandoned, and none has followed yet. */
-  let isBroken = false;
+  /** Whether a generation was abandoned and no new one has started yet. */
+  let isRecovering = false;
   return {
-    happened(event, fields, step) {
-      const words = eventWords(event, { ...fields, isHealed: isBroken });
-      if (event === 'generation abandoned') isBroken = true;
-      if (event === 'generation committed') isBroken = false;
+    record(event, fields, step) {
+      const description = describeEvent(event, { ...fields, isHealed: isRecovering });
+      if (event === 'generation abandoned') isRecovering = true;
+      if (event === 'generation committed') isRecovering = false;
       if (event === 'checkpoint saved') lastCheckpointStep = Number(fields['step']);
       const kind = MARKED[event];
       if (kind !== undefined && step > 0) {
-        markers = [...markers, { step, kind, text: words?.text ?? event }].slice(-MOST_MARKERS);
+        markers = [...markers, { step, kind, text: description?.text ?? event }].slice(-MAX_MARKERS);
       }
-      return words;
+      return description;
     },
     get markers() {
       return markers;

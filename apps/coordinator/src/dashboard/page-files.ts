@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { pageFiles } from '@circlet/dashboard';
 import type { PageHandler } from '@circlet/security';
 
-/** By path: a file of the page, and its type. */
+/** The dashboard's static files and their content types, by URL path. */
 const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
   '/': ['index.html', 'text/html; charset=utf-8'],
   '/page.js': ['page.js', 'text/javascript; charset=utf-8'],
@@ -12,7 +12,7 @@ const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
   '/icon.svg': ['icon.svg', 'image/svg+xml'],
 };
 
-/** Nothing from elsewhere, nothing inline, no frames around it: what the page shows cannot become a program. */
+/** Forbids external resources, inline code and framing, so that displayed data can never run as a script. */
 const CONTENT_POLICY: string = [
   "default-src 'none'",
   "script-src 'self'",
@@ -35,13 +35,13 @@ const HEADERS = {
   'cache-control': 'no-store',
 };
 
-/** The page's own files, which tell nothing of the run. Read once, when they are first asked for. */
+/** Returns the routes of the static files, which hold no data of the run. Each is read on its first request. */
 export function pageFileRoutes(): Readonly<Record<string, PageHandler>> {
   return Object.fromEntries(Object.entries(FILES).map(([path, [name, type]]) => [path, fileRoute(name, type)]));
 }
 
 function fileRoute(name: string, type: string): PageHandler {
-  let packed: Buffer | null = null;
+  let gzipped: Buffer | null = null;
   let plain: Buffer | null = null;
   return ({ method, headers }, response) => {
     const url = new URL(name, pageFiles);
@@ -51,15 +51,15 @@ function fileRoute(name: string, type: string): PageHandler {
       return;
     }
     plain ??= readFileSync(url);
-    packed ??= name.endsWith('.woff2') ? plain : gzipSync(plain, { level: 9 });
-    const isPacked = packed !== plain && String(headers['accept-encoding'] ?? '').includes('gzip');
-    const body = isPacked ? packed : plain;
+    gzipped ??= name.endsWith('.woff2') ? plain : gzipSync(plain, { level: 9 });
+    const isGzipped = gzipped !== plain && String(headers['accept-encoding'] ?? '').includes('gzip');
+    const body = isGzipped ? gzipped : plain;
     response.writeHead(200, {
       ...HEADERS,
       'content-type': type,
       'content-length': body.length,
       vary: 'accept-encoding',
-      ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
+      ...(isGzipped ? { 'content-encoding': 'gzip' } : {}),
     });
     response.end(method === 'HEAD' ? undefined : body);
   };

@@ -3,7 +3,7 @@ import { liveRoute } from './live-route.ts';
 import type { LiveRun } from './live-run.ts';
 import { pageFileRoutes } from './page-files.ts';
 
-/** The live page, what it reads, and its buttons. */
+/** Returns all routes of the dashboard: its static files, its event stream, its gallery and its buttons. */
 export function livePageRoutes(live: () => Pick<LiveRun, 'feed' | 'pictures'> | null, actions: PageRoutes): PageRoutes {
   const files = Object.entries(pageFileRoutes()).map(([path, open]) => [path, { open }] as const);
   return {
@@ -14,7 +14,7 @@ export function livePageRoutes(live: () => Pick<LiveRun, 'feed' | 'pictures'> | 
   };
 }
 
-/** @param sheet base64 of a JPEG */
+/** Serves the latest retrieval gallery. `sheet` returns it as a JPEG in base64. */
 function galleryRoute(sheet: () => string | null): PageHandler {
   return ({ method }, response) => {
     const latest = sheet();

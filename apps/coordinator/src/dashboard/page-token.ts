@@ -5,35 +5,35 @@ import { join } from 'node:path';
 import { type PageAccess, writePrivateFile } from '@circlet/security';
 import { hostProcessTree } from '../processes/process-tree.ts';
 
-/** What the buttons of the live page ask for. */
+/** The token that authorizes the dashboard's buttons. */
 export interface PageToken extends Disposable {
   readonly token: string;
-  /** Where the user of the run finds it; empty where readers have it anyway, or where it could not be written. */
+  /** The file that holds the token. It is empty if viewers already have the token, or if writing failed. */
   readonly file: string;
 }
 
 /**
- * The token that readers have; on a page without one, a new one in a file that its owner alone can read, for as long as the run lasts:
- * everybody on this host may look, and the user of the run alone may change something.
+ * Returns the dashboard's access token if it has one. Otherwise it generates a token, in a file that only its owner can
+ * read and that lasts as long as the run. Every user of this host can then watch, but only the run's owner can act.
  */
 export function pageToken({ token }: Pick<PageAccess, 'token'>, warn: (text: string) => void): PageToken {
   if (token !== null) return { token, file: '', [Symbol.dispose]: () => undefined };
-  const made = randomBytes(32).toString('hex');
+  const generated = randomBytes(32).toString('hex');
   const folder = join(homedir(), '.circlet');
-  const prefix = `page-${hostname()}-${processNumbers()}-`;
+  const prefix = `page-${hostname()}-${pidNamespace()}-`;
   removeAbandoned(folder, prefix);
   const path = join(folder, `${prefix}${process.pid}.token`);
   const remove = (): void => rmSync(path, { force: true });
   try {
-    writePrivateFile(path, `${made}\n`);
+    writePrivateFile(path, `${generated}\n`);
   } catch (error) {
     warn(`cannot write the dashboard's token to ${path}: ${(error as Error).message}. Its buttons stay locked.`);
-    return { token: made, file: '', [Symbol.dispose]: () => undefined };
+    return { token: generated, file: '', [Symbol.dispose]: () => undefined };
   }
-  // A run that is stopped at once disposes of nothing.
+  // A forced stop calls process.exit, which skips disposal.
   process.on('exit', remove);
   return {
-    token: made,
+    token: generated,
     file: path,
     [Symbol.dispose]() {
       process.off('exit', remove);
@@ -42,8 +42,8 @@ export function pageToken({ token }: Pick<PageAccess, 'token'>, warn: (text: str
   };
 }
 
-/** Whose numbers of processes these are: containers have their own, also where they share the host's name and a home. */
-function processNumbers(): string {
+/** Identifies the PID namespace. Containers have their own, even when they share a host name and a home folder. */
+function pidNamespace(): string {
   try {
     return readlinkSync('/proc/self/ns/pid').replaceAll(/\D/g, '');
   } catch {
@@ -51,7 +51,9 @@ function processNumbers(): string {
   }
 }
 
-/** Coordinators that were killed leave their tokens behind. Of other hosts, which may share this home, nobody here can tell. */
+/**
+ * Removes the tokens of killed coordinators. Those of other hosts, which may share this home folder, cannot be checked.
+ */
 function removeAbandoned(folder: string, prefix: string): void {
   const { info: facts } = hostProcessTree(process.platform);
   try {

@@ -5,11 +5,11 @@ import { type ClockReading, workerClock } from '../telemetry/timeline/worker-clo
 
 type Trace = ControlBodies['trace'];
 
-/** One step of all workers on one clock, every few seconds while somebody watches. */
+/** Collects one step's trace from all workers, on a common clock, every few seconds while the dashboard is open. */
 export interface StepTimelines {
   /** A step was applied. */
   applied(step: number): void;
-  heard(rank: number, trace: Trace): void;
+  receive(rank: number, trace: Trace): void;
   tick(): void;
   readonly latest: StepTimelineFacts | null;
 }
@@ -24,12 +24,12 @@ export interface StepTimelinesDependencies {
 }
 
 const INTERVAL_MS = 3_000;
-/** A step that was asked for may never come: its generation was abandoned. */
-const MOST_WAIT_MS = 60_000;
-/** Of a worker's clock: enough for two minutes. */
-const MOST_READINGS = 64;
+/** A requested step may never come, because its generation may be abandoned. */
+const MAX_WAIT_MS = 60_000;
+/** This many readings of a worker's clock cover two minutes. */
+const MAX_CLOCK_READINGS = 64;
 
-/** Asks for the step after the next: by then all ranks have heard. */
+/** It requests the step after the next, so that the request reaches all ranks in time. */
 export function stepTimelines(dependencies: StepTimelinesDependencies): StepTimelines {
   const { state, nowMs, wantTimeline, isTraced, isWatched, onStep } = dependencies;
   const readings = new Map<number, ClockReading[]>();
@@ -37,12 +37,12 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
   let traces = new Map<number, Trace>();
   let lastStep = 0;
   let latest: StepTimelineFacts | null = null;
-  const ask = (): void => {
+  const requestTraces = (): void => {
     if (!isWatched()) return;
     const now = nowMs();
     const { generation, members, phase } = state();
-    const isOnItsWay = generation === wanted.generation && lastStep < wanted.step && now - wanted.atMs < MOST_WAIT_MS;
-    if (phase !== 'running' || now - wanted.atMs < INTERVAL_MS || isOnItsWay) return;
+    const isPending = generation === wanted.generation && lastStep < wanted.step && now - wanted.atMs < MAX_WAIT_MS;
+    if (phase !== 'running' || now - wanted.atMs < INTERVAL_MS || isPending) return;
     if (generation !== wanted.generation) readings.clear();
     wanted = { step: lastStep + 2, atMs: now, generation };
     traces = new Map();
@@ -51,27 +51,27 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
   return {
     applied(step) {
       lastStep = step;
-      ask();
+      requestTraces();
     },
-    heard(rank, trace) {
+    receive(rank, trace) {
       if (rank < 0) return;
-      // One that was asked for has all of its worker's readings, one of every step those since the last.
+      // A requested trace has all of its worker's clock readings. With `--trace`, each has only the new ones.
       const before = isTraced ? (readings.get(rank) ?? []) : [];
-      readings.set(rank, [...before, ...trace.readings].slice(-MOST_READINGS));
+      readings.set(rank, [...before, ...trace.readings].slice(-MAX_CLOCK_READINGS));
       if (trace.step !== wanted.step) return;
       traces.set(rank, trace);
       if (traces.size < state().members.filter(isInGeneration).length) return;
-      latest = drawn(traces, readings) ?? latest;
+      latest = buildTimeline(traces, readings) ?? latest;
       onStep();
     },
-    tick: ask,
+    tick: requestTraces,
     get latest() {
       return latest;
     },
   };
 }
 
-function drawn(
+function buildTimeline(
   traces: ReadonlyMap<number, Trace>,
   readings: ReadonlyMap<number, readonly ClockReading[]>,
 ): StepTimelineFacts | null {
@@ -79,16 +79,16 @@ function drawn(
   const rows = [...traces].flatMap(([rank, { spans }]) => {
     const clock = workerClock(readings.get(rank) ?? []);
     if (clock === null) return [];
-    const own = spans.flatMap(({ track, name, beginMs, endMs }): TimelineSpan[] => {
+    const converted = spans.flatMap(({ track, name, beginMs, endMs }): TimelineSpan[] => {
       const kind = kindOf(track, name);
       if (kind === null) return [];
       return [{ kind, name, beginMs: clock.toCoordinatorMs(beginMs), endMs: clock.toCoordinatorMs(endMs) }];
     });
     const uncertaintyMs = Math.max(0, ...spans.map(({ endMs }) => clock.uncertaintyMs(endMs)));
-    return [{ rank, uncertaintyMs, spans: own }];
+    return [{ rank, uncertaintyMs, spans: converted }];
   });
   const begins = rows.flatMap(({ spans }) => spans.map(({ beginMs }) => beginMs));
-  const firstMs = begins.reduce((least, beginMs) => Math.min(least, beginMs), Infinity);
+  const firstMs = begins.reduce((min, beginMs) => Math.min(min, beginMs), Infinity);
   if (!Number.isFinite(firstMs)) return null;
   const since = (ms: number): number => Math.round(1_000 * (ms - firstMs)) / 1_000;
   const shifted = rows
@@ -103,11 +103,13 @@ function drawn(
         endMs: since(endMs),
       })),
     }));
-  const lengthMs = shifted.reduce((most, { spans }) => Math.max(most, ...spans.map(({ endMs }) => endMs)), 0);
+  const lengthMs = shifted.reduce((max, { spans }) => Math.max(max, ...spans.map(({ endMs }) => endMs)), 0);
   return { step: step + 1, lengthMs, rows: shifted };
 }
 
-/** Null for what the page does not draw: the step as a whole, waits inside collectives, ports beside their lane. */
+/**
+ * Classifies a span. Returns null for those that are not drawn, such as the whole step or waits inside collective ops.
+ */
 function kindOf(track: string, name: string): TimelineSpan['kind'] | null {
   if (track === 'ports') return name.startsWith('bucket') ? 'bucket' : 'other';
   return track === 'step' ? (KINDS[name] ?? null) : null;

@@ -6,31 +6,31 @@ import type { Report } from '../output/report.ts';
 import type { Progress, RunShape } from '../output/reporter.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 
-/** All that a coordinator's successor has to know. Keys are in a file of their own, what was trained is in the ledger. */
+/** The state that a new coordinator needs to take over a run. The keys and the ledger are in separate files. */
 export interface DurableState {
   readonly job: DurableJob;
-  /** Of the workers that the coordinator started itself, by slot. */
+  /** The worker processes that the coordinator started itself. */
   readonly processes: readonly StartedProcess[];
   readonly membership: MembershipState;
-  /** For the report. */
+  /** The data collected for the final report. */
   readonly observed: ObservedRun;
 }
 
-/** What was asked for when the run began, as far as the membership's settings do not have it. */
+/** The job's options that the membership settings do not hold. */
 export interface DurableJob {
-  /** That its workers know, with the port. */
+  /** The address that the workers connect to, with its port. */
   readonly address: string;
-  /** Where runs are kept; null: the run has a folder of its own. */
+  /** The value of `--runs`, or null if `--run-dir` named the folder. */
   readonly runsRoot: string | null;
-  /** Folder of the run that it goes on with; null: none. */
+  /** The folder of the run that is resumed, or null. */
   readonly resumedRun: string | null;
   readonly local: LocalWorkers | null;
   readonly access: AccessOptions;
-  /** Of its live page and /metrics. */
+  /** The port of the dashboard and of /metrics. */
   readonly pagePort: number;
 }
 
-/** What was seen of a run. Plain data. */
+/** The progress, evaluations and checkpoints that the coordinator has recorded so far, as plain data. */
 export interface ObservedRun {
   readonly shape: RunShape | null;
   readonly first: ControlBodies['ready'] | null;

@@ -8,11 +8,11 @@ import { KEYS_FILE } from '../run-folder/file-names.ts';
 
 export interface KeptKeys {
   readonly keys: JobKeys;
-  /** Tokens that were handed out, without their secrets: their owners may still be on their way. */
+  /** The issued tokens, without their secrets. Workers that hold them may not have joined yet. */
   readonly minted: readonly MintedToken[];
 }
 
-/** Readable by its owner alone. @throws the system's own error */
+/** Saves the run's keys for a failover, in a file that only its owner can read. */
 export function writeKeys(folder: string, kept: KeptKeys): void {
   writeDurably(join(folder, KEYS_FILE), Buffer.from(`${JSON.stringify(kept)}\n`), 0o600);
 }
@@ -21,8 +21,8 @@ export function writeKeys(folder: string, kept: KeptKeys): void {
 export function readKeys(folder: string): KeptKeys {
   const path = join(folder, KEYS_FILE);
   if (!existsSync(path)) throw new StateDamagedError(path, 'expected the keys of the run, found no such file');
-  const result = keptKeys.safeParse(parsed(readFileSync(path, 'utf8')));
-  // What is wrong with it might show some of it.
+  const result = keptKeys.safeParse(tryParseJson(readFileSync(path, 'utf8')));
+  // The schema's message could reveal part of a key, so it is left out.
   if (!result.success) throw new StateDamagedError(path, 'expected the keys of the run, found something else');
   return result.data;
 }
@@ -38,7 +38,7 @@ const keptKeys: z.ZodType<KeptKeys> = z.strictObject({
   minted: z.array(z.strictObject({ publicKey, expiresAtMs: z.number() })),
 });
 
-function parsed(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

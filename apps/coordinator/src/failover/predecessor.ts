@@ -2,11 +2,12 @@ import type { DurableState } from './durable-state.ts';
 import { type KeptKeys, readKeys } from './keys-file.ts';
 import { readState } from './state-file.ts';
 
-/** A coordinator that was killed, as far as another needs it. */
+/** The saved state and keys of a dead coordinator, from which a new one takes over its run. */
 export interface Predecessor {
+  /** The coordinator's number, which starts at 1 and rises with each failover. */
   readonly incarnation: number;
   readonly state: DurableState;
-  /** Null: its workers need none. */
+  /** The run's keys, or null in plain mode. */
   readonly kept: KeptKeys | null;
 }
 
@@ -17,7 +18,7 @@ export function readPredecessor(folder: string, circlet: string): Predecessor {
   return { incarnation, state, kept: isPlain ? null : readKeys(folder) };
 }
 
-/** Of its workers of this host. */
+/** Returns the slots whose local worker processes still run. */
 export function aliveSlots(
   { state }: Predecessor,
   isAlive: (process: DurableState['processes'][number]) => boolean,

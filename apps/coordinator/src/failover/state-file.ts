@@ -7,28 +7,25 @@ import type { DurableState } from './durable-state.ts';
 import { MAX_COORDINATOR_STATE_BYTES } from './limits.ts';
 import { decodeState, encodeState } from './state-format.ts';
 
-/** What a coordinator keeps on the disk for whoever takes its place when it is killed. */
+/** The file in which a coordinator saves its state, so that another can take over if it is killed. */
 export interface StateFile {
   /** How many coordinators the run has had, this one included. */
   readonly incarnation: number;
   /**
-   * @returns whether it is on the disk; when not, that was warned of: training goes on without
+   * Saves the state. If that fails, it warns and returns false, and training continues without failover.
+   *
    * @throws SupersededError
    */
   write(state: DurableState): boolean;
-  /** The run has ended: there is nothing to be taken over. */
+  /** Removes the state files of a run that has ended. */
   remove(): void;
 }
 
-/**
- * The first coordinator's, or that of one which has taken over.
- *
- * @param warn told once when writing begins to fail
- */
+/** Returns the state file of the coordinator with this number. `warn` is called once when writing starts to fail. */
 export function stateFile(
   folder: string,
   incarnation: number,
-  circlet: string,
+  circletVersion: string,
   warn: (text: string) => void,
 ): StateFile {
   const path = pathOf(folder, incarnation);
@@ -38,15 +35,15 @@ export function stateFile(
     incarnation,
     write(state) {
       if (isRemoved) return false;
-      // The next one may have had a successor of its own, which removed its file.
-      const newest = Math.max(0, ...numbersIn(folder));
+      // Any higher number counts, because the next coordinator's file may have been removed by its own successor.
+      const newest = Math.max(0, ...incarnationsIn(folder));
       if (newest > incarnation) throw new SupersededError(incarnation, newest);
       try {
-        writeDurably(path, encodeState(state, circlet));
+        writeDurably(path, encodeState(state, circletVersion));
         isFailing = false;
         return true;
       } catch (error) {
-        // An old state would be worse than none: others have been told what it does not know.
+        // A stale state would be worse than none, because workers have been sent messages that it lacks.
         rmSync(path, { force: true });
         if (!isFailing) {
           warn(
@@ -61,17 +58,20 @@ export function stateFile(
     },
     remove() {
       isRemoved = true;
-      numbersIn(folder).forEach((number) => rmSync(pathOf(folder, number), { force: true }));
+      incarnationsIn(folder).forEach((number) => rmSync(pathOf(folder, number), { force: true }));
     },
   };
 }
 
-/** What the last coordinator of a run left. @throws UsageError where there is nothing; StateVersionError, StateDamagedError */
+/**
+ * Reads the state of a run's last coordinator. @throws UsageError when there is none; StateVersionError,
+ * StateDamagedError
+ */
 export function readState(
   folder: string,
-  circlet: string,
+  circletVersion: string,
 ): { readonly incarnation: number; readonly state: DurableState } {
-  const incarnation = Math.max(0, ...numbersIn(folder));
+  const incarnation = Math.max(0, ...incarnationsIn(folder));
   if (incarnation === 0) {
     throw new UsageError(
       `there is nothing to take over in ${folder}. Name the folder of a run whose coordinator was killed. ` +
@@ -83,15 +83,20 @@ export function readState(
   if (size > MAX_COORDINATOR_STATE_BYTES) {
     throw new StateDamagedError(path, `expected at most ${MAX_COORDINATOR_STATE_BYTES} bytes, got ${size}`);
   }
-  return { incarnation, state: decodeState(path, readFileSync(path), circlet) };
+  return { incarnation, state: decodeState(path, readFileSync(path), circletVersion) };
 }
 
-/** Makes this the next coordinator of a run: of several that try, one. @throws UsageError when another was faster */
-export function claimIncarnation(folder: string, incarnation: number, state: DurableState, circlet: string): void {
+/** Atomically makes this process the run's next coordinator. @throws UsageError when another was faster */
+export function claimIncarnation(
+  folder: string,
+  incarnation: number,
+  state: DurableState,
+  circletVersion: string,
+): void {
   const path = pathOf(folder, incarnation);
-  const partial = writePartial(path, encodeState(state, circlet));
+  const partial = writePartial(path, encodeState(state, circletVersion));
   try {
-    // Unlike a rename, this fails when the name is there.
+    // Unlike a rename, a link fails when the name exists.
     linkSync(partial, path);
   } catch (cause) {
     const isTaken = (cause as NodeJS.ErrnoException).code === 'EEXIST';
@@ -101,7 +106,7 @@ export function claimIncarnation(folder: string, incarnation: number, state: Dur
     rmSync(partial, { force: true });
   }
   syncFolder(dirname(path));
-  numbersIn(folder)
+  incarnationsIn(folder)
     .filter((number) => number < incarnation)
     .forEach((number) => rmSync(pathOf(folder, number), { force: true }));
 }
@@ -110,7 +115,7 @@ function pathOf(folder: string, incarnation: number): string {
   return join(folder, `coordinator-${incarnation}.state`);
 }
 
-function numbersIn(folder: string): number[] {
+function incarnationsIn(folder: string): number[] {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
   return readdirSync(folder).flatMap((name) => {
     const [, number] = STATE_FILE_NAME.exec(name) ?? [];

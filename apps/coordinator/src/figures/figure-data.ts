@@ -1,13 +1,13 @@
 import type { BalancePanel, FigureFacts, GradientFacts, RunFacts, Sweep } from '@circlet/report';
 import type { FigurePlan, PlannedRun, PlannedSweep } from './plan.ts';
 
-/** Facts of which runs differ by design, or that each has for itself: not told of all together. */
-const OF_SINGLE_RUNS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Corrupt images']);
+/** These settings differ between the runs, so the figures' common summary omits them. */
+const PER_RUN_SETTINGS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Corrupt images']);
 
 /**
- * What the figures are drawn from: pure.
+ * Collects the data that the paper's figures are drawn from.
  *
- * @param runs by their planned names, those that have come to their end
+ * @param runs - The finished runs, by their planned names.
  */
 export function figureFacts(
   plan: FigurePlan,
@@ -17,7 +17,7 @@ export function figureFacts(
   const planned = new Map(plan.runs.map((run) => [run.name, run]));
   const [first] = runs.values();
   return {
-    facts: (first?.facts ?? []).filter(({ name }) => !OF_SINGLE_RUNS.has(name)),
+    facts: (first?.facts ?? []).filter(({ name }) => !PER_RUN_SETTINGS.has(name)),
     gradients,
     robustness: plan.sweeps.map((sweep) => sweepOf(sweep, runs)),
     balance: plan.panels.map(({ level, runs: names }) => ({

@@ -3,10 +3,12 @@ import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_GRADIENTS_BYTES } from './limits.ts';
 
-/** In the folder of the figures. A worker process writes it: this program never loads TensorFlow. */
+/**
+ * Holds the losses' gradients in the figures' folder. A worker writes it, because the coordinator has no TensorFlow.
+ */
 export const GRADIENTS_FILE = 'gradients.json';
 
-/** @throws UsageError where it is not what a worker has written */
+/** Reads and validates that file. @throws UsageError */
 export function readGradients(path: string): GradientFacts {
   return readJsonFile(path, {
     what: "the losses' gradients",

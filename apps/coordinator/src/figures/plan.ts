@@ -1,17 +1,17 @@
 import { applyOverrides, type LossRecipe, type OverrideValue, type Recipe } from '@circlet/recipe';
 
-/** A training that figures need. */
+/** One training run that `circlet figures` needs to reproduce the Circle loss paper's figures. */
 export interface PlannedRun {
-  /** Of its folder: the loss and its numbers. */
+  /** The run's folder name, made of the loss and its hyperparameters. */
   readonly name: string;
-  /** `Circle, γ 80, m 0.4`. */
+  /** The run's label, such as `Circle, γ 80, m 0.4`. */
   readonly title: string;
   readonly recipe: Recipe;
 }
 
-/** Of the planned runs by name, which figure needs which. */
+/** The runs to train, and the names of those that each figure uses. */
 export interface FigurePlan {
-  /** Each once, those of Fig. 4 first: most is seen of few. */
+  /** Every run once. Those of Fig. 4 come first, because few runs complete that figure. */
   readonly runs: readonly PlannedRun[];
   readonly sweeps: readonly PlannedSweep[];
   readonly panels: readonly { readonly level: Level; readonly runs: readonly string[] }[];
@@ -28,64 +28,65 @@ export interface PlannedLine {
   readonly points: readonly { readonly value: number; readonly run: string }[];
 }
 
-/** What s_p and s_n are: cosines to class weights, or between images. */
+/** Whether s_p and s_n are cosines to class weights or between pairs of images. */
 export type Level = 'class' | 'pair';
 
 export interface PlanOptions {
-  /** As it is trained, with whatever losses. */
+  /** The effective recipe. Its losses are replaced in each run. */
   readonly recipe: Recipe;
-  /** Of the losses whose γ and m are varied. */
+  /** The level of the losses whose γ and m are swept. */
   readonly level: Level;
   readonly gammas: readonly number[];
-  /** Of Circle loss. */
+  /** The margins of Circle loss. */
   readonly margins: readonly number[];
 }
 
 type Numbers = Readonly<Record<string, number>>;
 
-interface PlainLoss {
+interface LossVariant {
   readonly kind: LossRecipe['kind'];
   readonly title: string;
-  /** γ and m as the paper has them for this kind, under the names of the recipe. */
+  /** The paper's γ and m for this loss, under their recipe keys. */
   readonly numbers: Numbers;
 }
 
 /** Circle loss with the paper's γ and m for faces and for retrieval (section 4.1). */
-const CIRCLE: Readonly<Record<Level, PlainLoss>> = {
+const CIRCLE: Readonly<Record<Level, LossVariant>> = {
   class: { kind: 'class-circle', title: 'Circle', numbers: { gamma: 256, margin: 0.25 } },
   pair: { kind: 'pair-circle', title: 'Circle', numbers: { gamma: 80, margin: 0.4 } },
 };
 
-/** What the paper compares it with: AM-Softmax, which between images is the unified loss (Eq. 1 and 2), and triplet loss (Eq. 3). */
-const PLAIN: Readonly<Record<Level, PlainLoss>> = {
+/** The paper's baseline: AM-Softmax, whose pair-level form is the unified loss (Eq. 1 and 2). */
+const BASELINE: Readonly<Record<Level, LossVariant>> = {
   class: { kind: 'am-softmax', title: 'AM-Softmax', numbers: { scale: 64, margin: 0.35 } },
   pair: { kind: 'unified', title: 'Unified', numbers: { gamma: 80, margin: 0.35 } },
 };
 
-const TRIPLET: PlainLoss = { kind: 'triplet', title: 'Triplet', numbers: { margin: 0.3 } };
+const TRIPLET: LossVariant = { kind: 'triplet', title: 'Triplet', numbers: { margin: 0.3 } };
 
 /**
- * Which runs the figures need, each with one loss in the place of all the recipe's own. Pure.
- * @throws RecipeInvalidError where the recipe does not fit one of them
+ * Plans the figures' runs. Each uses the recipe with a single loss in place of its losses.
+ *
+ * @throws RecipeInvalidError when the recipe does not suit one of these losses
  */
 export function planFigures({ recipe, level, gammas, margins }: PlanOptions): FigurePlan {
   const runs = new Map<string, PlannedRun>();
-  /** What else the recipe says of such a loss holds for that one. */
-  const runOf = ({ kind, title, numbers }: PlainLoss): string => {
+  /** Adds a run and returns its name. The recipe's other options for that loss are kept. */
+  const runOf = ({ kind, title, numbers }: LossVariant): string => {
     const name = [kind, ...Object.entries(numbers).map(([key, value]) => `${key}${value}`)].join('-');
-    const loss = { ...(recipe.losses.find((own) => own.kind === kind) ?? { kind }), ...numbers };
-    const told = Object.entries(numbers).map(([key, value]) => `${key === 'margin' ? 'm' : 'γ'} ${value}`);
+    const loss = { ...(recipe.losses.find((configured) => configured.kind === kind) ?? { kind }), ...numbers };
+    const labels = Object.entries(numbers).map(([key, value]) => `${key === 'margin' ? 'm' : 'γ'} ${value}`);
     runs.set(name, {
       name,
-      title: [title, ...told].join(', '),
+      title: [title, ...labels].join(', '),
       recipe: applyOverrides(recipe, { losses: [loss as OverrideValue] }),
     });
     return name;
   };
-  const circle = withOwnNumbers(CIRCLE[level], recipe);
-  const plain = withOwnNumbers(PLAIN[level], recipe);
+  const circle = withRecipeNumbers(CIRCLE[level], recipe);
+  const baseline = withRecipeNumbers(BASELINE[level], recipe);
   const scale = level === 'class' ? 'scale' : 'gamma';
-  const over = (loss: PlainLoss, key: string, values: readonly number[]): PlannedLine => ({
+  const sweep = (loss: LossVariant, key: string, values: readonly number[]): PlannedLine => ({
     name: loss.title,
     points: sorted(values).map((value) => ({
       value,
@@ -93,31 +94,33 @@ export function planFigures({ recipe, level, gammas, margins }: PlanOptions): Fi
     })),
   });
   const panels = [
-    { level: 'pair', runs: [TRIPLET, PLAIN.pair, CIRCLE.pair] },
-    { level: 'class', runs: [PLAIN.class, CIRCLE.class] },
+    { level: 'pair', runs: [TRIPLET, BASELINE.pair, CIRCLE.pair] },
+    { level: 'class', runs: [BASELINE.class, CIRCLE.class] },
   ] as const;
   return {
     panels: panels.map((panel) => ({
       level: panel.level,
-      runs: panel.runs.map((loss) => runOf(withOwnNumbers(loss, recipe))),
+      runs: panel.runs.map((loss) => runOf(withRecipeNumbers(loss, recipe))),
     })),
     sweeps: [
-      { parameter: 'gamma', lines: [over(circle, 'gamma', gammas), over(plain, scale, gammas)] },
+      { parameter: 'gamma', lines: [sweep(circle, 'gamma', gammas), sweep(baseline, scale, gammas)] },
       {
         parameter: 'margin',
-        lines: [over(circle, 'margin', margins), over(plain, 'margin', [plain.numbers['margin'] ?? NaN])],
+        lines: [sweep(circle, 'margin', margins), sweep(baseline, 'margin', [baseline.numbers['margin'] ?? NaN])],
       },
     ],
     runs: [...runs.values()],
   };
 }
 
-/** The recipe's own γ and m where it has that loss. */
-function withOwnNumbers(loss: PlainLoss, { losses }: Recipe): PlainLoss {
-  const own = losses.find(({ kind }) => kind === loss.kind);
-  if (own === undefined) return loss;
-  const said = own as unknown as Numbers;
-  const numbers = Object.fromEntries(Object.entries(loss.numbers).map(([key, value]) => [key, said[key] ?? value]));
+/** Uses the recipe's γ and m if it has this loss. */
+function withRecipeNumbers(loss: LossVariant, { losses }: Recipe): LossVariant {
+  const configured = losses.find(({ kind }) => kind === loss.kind);
+  if (configured === undefined) return loss;
+  const recipeNumbers = configured as unknown as Numbers;
+  const numbers = Object.fromEntries(
+    Object.entries(loss.numbers).map(([key, value]) => [key, recipeNumbers[key] ?? value]),
+  );
   return { ...loss, numbers };
 }
 

@@ -8,13 +8,15 @@ import { hostProcessTree } from '../processes/process-tree.ts';
 import { readStoredReport } from '../report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 
-/** `kept`: it has been trained to its end. `begun`: it was not. `training`: it still is, by a command that was killed say. */
+/**
+ * `kept` is a finished run and `begun` an unfinished one. `training` still has workers, perhaps of a killed command.
+ */
 export type Standing = 'absent' | 'begun' | 'training' | 'kept';
 
 /**
- * What there is of a run already.
+ * Returns how far the run in a folder has got.
  *
- * @throws UsageError where the folder holds a run of another recipe, or something else, of which nothing is overwritten
+ * @throws UsageError when the folder holds other files or a run of another recipe, which are never overwritten
  */
 export function standingOf(folder: string, recipe: Recipe): Standing {
   if (!existsSync(folder) || readdirSync(folder).length === 0) return 'absent';
@@ -35,7 +37,7 @@ export function standingOf(folder: string, recipe: Recipe): Standing {
   return isTraining(folder) ? 'training' : 'begun';
 }
 
-/** Whether workers of it are there: its coordinator's state is kept until it ends. */
+/** Returns whether the run's workers are alive, using the state file that its coordinator keeps until the end. */
 function isTraining(folder: string): boolean {
   if (!readdirSync(folder).some((name) => STATE_FILE_NAME.test(name))) return false;
   const { state } = readState(folder, CIRCLET_VERSION);
@@ -43,7 +45,7 @@ function isTraining(folder: string): boolean {
   return state.processes.some((worker) => tree.isAlive({ ...worker, name: 'worker' }));
 }
 
-/** Makes room for a training of that run. */
+/** Deletes a run's folder, so that it can be trained again. */
 export function clear(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
 }

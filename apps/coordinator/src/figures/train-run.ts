@@ -9,25 +9,26 @@ import { onStopRequests } from '../processes/stop-requests.ts';
 import type { PlannedRun } from './plan.ts';
 
 export interface TrainRunOptions {
-  /** Where its recipe and its folder are to be. */
+  /** The folder that gets the run's recipe and its run folder. */
   readonly out: string;
   readonly numWorkers: number;
   /** The value of `--device`. Default: auto. */
   readonly device?: string;
-  /** Now and then, with the steps done and those there will be. */
+  /** Receives the number of finished steps and the total. */
   readonly onStep: (done: number, total: number) => void;
 }
 
-/** `failed`: for the reason given; the others may be trained still. */
+/** How a run ended. After a failure, the other runs can still be trained. */
 export type TrainingEnd =
   { readonly kind: 'trained' } | { readonly kind: 'stopped' } | { readonly kind: 'failed'; readonly reason: string };
 
 const WATCH_MS = 1_000;
 
 /**
- * Trains one run by `launch`, in a process of its own: a signal has it finish the step and leave, a second one ends it at once.
+ * Trains one run with `circlet launch` in a child process. The first signal stops it after the current step, and a
+ * second one at once.
  *
- * @throws UsageError where its recipe cannot be written
+ * @throws UsageError when its recipe cannot be written
  */
 export function trainRun(
   run: PlannedRun,
@@ -52,9 +53,9 @@ export function trainRun(
     '--standalone',
   ];
   const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...flags], {
-    // By its channel it notices that this process has ended, however it did.
+    // The IPC channel lets the child notice when this process dies.
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    // The user's Ctrl-C is for this program, which passes it on once.
+    // Ctrl-C must reach only this process, which forwards it once.
     detached: true,
   });
   let errors = '';
@@ -65,7 +66,7 @@ export function trainRun(
         isStopped = true;
         child.kill('SIGTERM');
       },
-      // It ends its workers.
+      // On a second signal, the child kills its workers.
       second: () => void child.kill('SIGINT'),
     },
     { process, tree: hostProcessTree(process.platform), nowMs: () => performance.now(), intervalMs: WATCH_MS },
@@ -86,7 +87,7 @@ export function trainRun(
   }).finally(stopListening);
 }
 
-/** Of a line that `launch --log-format=json` prints; null: it says something else, or is cut off. */
+/** Parses the step from a line of `launch --log-format=json`. Returns null for other or truncated lines. */
 function stepOf(line: string): { readonly done: number; readonly total: number } | null {
   try {
     const { event, step, totalSteps } = JSON.parse(line) as Readonly<Record<string, unknown>>;
@@ -100,7 +101,7 @@ function stepOf(line: string): { readonly done: number; readonly total: number }
 
 function reasonOf(errors: string, code: number | null, signal: NodeJS.Signals | null): string {
   const lines = errors.trim().split('\n');
-  // Of what nobody expected Node prints a stack, and its own version last.
+  // For an uncaught error Node prints a stack and then its own version, so the last line is not the reason.
   const last = lines.find((line) => /^\w*Error\b/.test(line)) ?? lines.at(-1) ?? '';
   if (last !== '') return last;
   return signal === null

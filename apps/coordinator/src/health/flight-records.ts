@@ -1,6 +1,6 @@
 import { type ControlBodies, formatFlightRecordFile, tellsOfTraining, type WorkerFlight } from '@circlet/protocol';
 
-/** A worker that takes part, or did. */
+/** A current or former member of the run. */
 export interface FlightMember {
   readonly id: string;
   readonly rank: number;
@@ -8,44 +8,44 @@ export interface FlightMember {
   readonly pid: number;
 }
 
-/** What all workers did last, written into the run's folder whenever something went wrong. */
+/** Writes each worker's last operations to the run folder after a failure or hang, like PyTorch's flight recorder. */
 export interface FlightRecords {
-  heard(id: string, record: ControlBodies['flightRecord']): void;
+  receive(id: string, record: ControlBodies['flightRecord']): void;
   /**
-   * Asks, waits for the answers for a while, and writes.
-   * @param cause in a sentence
-   * @param present who of them can answer; default: all
+   * Requests the records, waits a while for them, and writes the file.
+   *
+   * @param cause - A sentence that says what went wrong.
+   * @param present - The members that can still answer. The default is all.
    */
-  ask(cause: string, members: readonly FlightMember[], present?: readonly FlightMember[]): Promise<void>;
-  /** Writes what was heard without asking: workers that leave tell by themselves. Nothing where nobody has trained. */
+  collect(cause: string, members: readonly FlightMember[], present?: readonly FlightMember[]): Promise<void>;
+  /** Writes the records that exiting workers have sent unasked. It writes nothing if no worker has trained. */
   write(cause: string, members: readonly FlightMember[]): void;
 }
 
 export interface FlightRecordsDependencies {
-  readonly want: (id: string) => void;
+  readonly request: (id: string) => void;
   readonly nowMs: () => number;
   readonly date: () => Date;
-  /** What a worker has last said of where it is. */
+  /** Returns a worker's last reported status and its age. */
   readonly latest: (
     id: string,
   ) => { readonly whereabouts: ControlBodies['whereabouts']; readonly secondsAgo: number } | null;
   /** Writes a file of the run's folder. */
   readonly store: (name: string, text: string) => void;
-  readonly told: (text: string) => void;
+  readonly onWritten: (text: string) => void;
   readonly failed: (text: string) => void;
-  /** Of the first one; default: 1. */
+  /** The number of the first file. The default is 1. */
   readonly firstNumber?: number;
-  /** For whoever does not answer. Default: enough for a worker on a busy host. */
-  readonly patienceMs?: number;
+  /** How long to wait for answers. The default is enough for a worker on a busy host. */
+  readonly timeoutMs?: number;
 }
 
-/** In a run's folder. */
 export function flightRecordName(number: number): string {
   return `flight-record-${number}.json`;
 }
 
 export function flightRecords(dependencies: FlightRecordsDependencies): FlightRecords {
-  const { want, nowMs, date, latest, store, told, failed, patienceMs = 10_000 } = dependencies;
+  const { request: want, nowMs, date, latest, store, onWritten: told, failed, timeoutMs = 10_000 } = dependencies;
   const records = new Map<string, { readonly record: ControlBodies['flightRecord']; readonly atMs: number }>();
   const listeners = new Set<() => void>();
   let number = (dependencies.firstNumber ?? 1) - 1;
@@ -77,22 +77,22 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
       });
 
   return {
-    heard(id, record) {
+    receive(id, record) {
       records.set(id, { record, atMs: nowMs() });
       listeners.forEach((listener) => listener());
     },
-    async ask(cause, members, present = members) {
+    async collect(cause, members, present = members) {
       const askedMs = nowMs();
       present.forEach(({ id }) => want(id));
       await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, patienceMs);
-        const look = (): void => {
+        const timer = setTimeout(resolve, timeoutMs);
+        const checkAnswers = (): void => {
           if (!present.every(({ id }) => (records.get(id)?.atMs ?? -Infinity) >= askedMs)) return;
           clearTimeout(timer);
-          listeners.delete(look);
+          listeners.delete(checkAnswers);
           resolve();
         };
-        listeners.add(look);
+        listeners.add(checkAnswers);
       });
       write(cause, members);
     },

@@ -4,20 +4,20 @@ import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { isInGeneration, isTraining, type MembershipState, type MemberState } from '../membership/state.ts';
 import { DEFAULT_TIMEOUTS } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { LOSSES } from '../telemetry/cluster-metrics.ts';
+import { WORKER_LOSS_CODES } from '../telemetry/cluster-metrics.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { type FlightMember, flightRecordName, flightRecords } from './flight-records.ts';
 import { hangText } from './hang/hang-text.ts';
 import { hangWatch } from './hang/hang-watch.ts';
 
-/** Sees when a run hangs and who is to blame, and keeps what all workers did last when it ends badly. */
+/** Detects hangs and their cause, and writes a flight record of the workers' last operations when something fails. */
 export interface HealthMonitor {
-  /** @returns whether the message was meant for nobody else */
+  /** Handles a worker's message, and returns whether no other part of the job needs it. */
   message(from: string, message: ControlMessage): boolean;
   tick(): void;
-  /** Of the membership. Where a worker is lost and the others go on, they tell what they were doing with it. */
+  /** Handles a membership event. When a worker is lost, the survivors are asked for their flight records. */
   event(event: string, fields: Readonly<Record<string, unknown>>): void;
-  /** The run has failed; its workers have left. */
+  /** Writes the flight record of a failed run, after its workers have exited. */
   failed(cause: string): void;
 }
 
@@ -26,21 +26,23 @@ export interface HealthMonitorDependencies {
   readonly metrics: CoordinatorMetrics;
   readonly directory: RunDirectory;
   readonly requestFlightRecord: (id: string) => void;
-  /** What the workers of the generation wait for will never come. `late`: the rank that holds them up; null: none does. */
+  /** Reports a hang that will not resolve itself. `late` is the rank that blocks the others, or null. */
   readonly onPermanentHang: (reason: string, late: number | null) => void;
   readonly state: () => MembershipState;
   readonly nowMs: () => number;
 }
 
-/** Of lost workers: a long run on hosts that come and go must not fill its disk. */
-const MOST_LOSSES = 16;
+/**
+ * At most this many lost workers get a flight record, so that a long run on preemptible hosts does not fill its disk.
+ */
+const MAX_LOSS_RECORDS = 16;
 
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
   const { reporter, metrics, directory, requestFlightRecord, onPermanentHang: inVain, state, nowMs } = dependencies;
-  const listed = (members: readonly MemberState[]): FlightMember[] =>
+  const toFlightMembers = (members: readonly MemberState[]): FlightMember[] =>
     members.map(({ id, rank, join: { host, pid } }) => ({ id, rank, host, pid }));
-  /** Those of the last generation that trained, whoever of them is lost. */
-  let trained: readonly FlightMember[] | null = null;
+  /** The members of the last generation that trained, including lost ones. */
+  let lastTrained: readonly FlightMember[] | null = null;
   let numLosses = 0;
   const { numShards, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
   const watch = hangWatch(
@@ -51,9 +53,9 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
         metrics.hang(hang.cause.kind);
         directory.log('hang', { text, ...hang });
         reporter.warn(text);
-        void flights.ask(text, listed(state().members));
+        void flights.collect(text, toFlightMembers(state().members));
       },
-      inVain: (hang) => inVain(hangText(hang), hang.cause.kind === 'busy' ? hang.cause.rank : null),
+      becamePermanent: (hang) => inVain(hangText(hang), hang.cause.kind === 'busy' ? hang.cause.rank : null),
       lasts: (seconds) => metrics.hangLasts(seconds),
       ended(hang) {
         directory.log('hang is over', { seconds: hang.seconds });
@@ -63,29 +65,29 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
     hangTimeoutMs / 1000,
   );
   const flights = flightRecords({
-    want: requestFlightRecord,
+    request: requestFlightRecord,
     nowMs,
     date: () => new Date(),
     latest: (id) => watch.latest(id, nowMs()),
     store: (name, text) => directory.write(name, text),
-    told(name) {
+    onWritten(name) {
       directory.log('flight record', { file: name });
       reporter.note(`The workers' last operations are recorded in ${directory.path}/${name}`);
     },
     failed: (text) => reporter.warn(text),
     firstNumber: nextNumber(directory.path, flightRecordName),
   });
-  /** The members that train now; none between two generations, where those before stay the last that did. */
-  const noteTraining = (): readonly MemberState[] => {
+  /** Returns the members that are training now, and remembers them unless there are none. */
+  const updateTrainingMembers = (): readonly MemberState[] => {
     const now = state();
     const training = isTraining(now) ? now.members.filter(isInGeneration) : [];
-    if (training.length > 0) trained = listed(training);
+    if (training.length > 0) lastTrained = toFlightMembers(training);
     return training;
   };
   return {
     message(from, message) {
-      if (message.kind === 'whereabouts') watch.heard(from, message.body, nowMs());
-      else if (message.kind === 'flightRecord') flights.heard(from, message.body);
+      if (message.kind === 'whereabouts') watch.receive(from, message.body, nowMs());
+      else if (message.kind === 'flightRecord') flights.receive(from, message.body);
       else {
         if (message.kind === 'progress') watch.applied(message.body);
         return false;
@@ -93,24 +95,25 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       return true;
     },
     tick() {
-      watch.tick(noteTraining(), nowMs());
+      watch.tick(updateTrainingMembers(), nowMs());
     },
     event(event, { host, pid, code, reason }) {
-      // Whoever is lost before the next tick took part too.
-      if (event === 'training started' || event === 'generation committed') noteTraining();
-      // One that failed has said why itself: a broken image, say.
-      if (event !== 'worker lost' || !LOSSES.includes(String(code)) || trained === null) return;
-      // One that did not train is missed by nobody.
-      if (!trained.some((member) => member.host === host && member.pid === pid) || ++numLosses > MOST_LOSSES) return;
+      // A worker may be lost before the next tick, so the members are recorded at once.
+      if (event === 'training started' || event === 'generation committed') updateTrainingMembers();
+      // A worker that failed has reported its own reason, such as a corrupt image.
+      if (event !== 'worker lost' || !WORKER_LOSS_CODES.includes(String(code)) || lastTrained === null) return;
+      // Losing a worker that did not train affects no other.
+      if (!lastTrained.some((member) => member.host === host && member.pid === pid) || ++numLosses > MAX_LOSS_RECORDS)
+        return;
       const { members } = state();
-      const survivors = trained.filter(({ id }) => members.some((member) => member.id === id));
-      void flights.ask(String(reason), trained, survivors);
+      const survivors = lastTrained.filter(({ id }) => members.some((member) => member.id === id));
+      void flights.collect(String(reason), lastTrained, survivors);
     },
-    failed: (cause) => flights.write(cause, trained ?? listed(state().members)),
+    failed: (cause) => flights.write(cause, lastTrained ?? toFlightMembers(state().members)),
   };
 }
 
-/** Of an adopted folder: so many files of this kind are there, and the next number is free. */
+/** Returns the first number that no file has. After a failover the folder may already hold some. */
 function nextNumber(folder: string, nameOf: (number: number) => string): number {
   for (let number = 1; ; number++) if (!existsSync(`${folder}/${nameOf(number)}`)) return number;
 }

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { runFolderServer } from '@circlet/checkpoint';
 import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-run.ts';
-import { keepPictures } from '../dashboard/keep-pictures.ts';
+import { plotSaver } from '../dashboard/plot-saver.ts';
 import { liveRun } from '../dashboard/live-run.ts';
 import { stateFile } from '../failover/state-file.ts';
 import { failoverWriter } from './failover-writer.ts';
@@ -37,7 +37,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
       context.job?.live.event(event, fields);
     },
   };
-  metrics.belongTo(basename(folder));
+  metrics.setRunLabel(basename(folder));
   const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);
   const stragglers = observeStragglers(reporter, metrics, directory.log);
   const ledger = runLedger({
@@ -92,7 +92,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
     wantTimeline: (id, step) => control.send(id, 'timelineWanted', { step }),
     isTraced: context.timeline !== null,
   });
-  const pictures = keepPictures({ folder, pictures: () => live.pictures, nowMs: Date.now, warn });
+  const pictures = plotSaver({ folder, pictures: () => live.pictures, nowMs: Date.now, warn });
   const health = healthMonitor({
     // This clock stops while the coordinator is suspended, so no worker is blamed for that.
     ...{ reporter, metrics, directory, state, nowMs: timeMs },

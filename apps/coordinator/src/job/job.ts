@@ -1,6 +1,6 @@
 import { ledgerOf } from '@circlet/ledger';
 import { countStrangers, type OnStranger } from '@circlet/security';
-import type { PictureKeeper } from '../dashboard/keep-pictures.ts';
+import type { PlotSaver } from '../dashboard/plot-saver.ts';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import type { StateFile } from '../failover/state-file.ts';
@@ -74,7 +74,7 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly history: HistoryKeeper;
   readonly tensorboard: TensorboardLog;
   readonly live: LiveRun;
-  readonly pictures: PictureKeeper;
+  readonly pictures: PlotSaver;
   readonly health: HealthMonitor;
   /** Passes a worker's message to the parts that use it. */
   readonly receive: ControlHandlers['message'];
@@ -88,7 +88,7 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
   const metrics = coordinatorMetrics();
   const targets = scrapeTargets();
   predecessor?.state.membership.members.forEach(({ id, ready }) => {
-    if (ready !== null) targets.heard(id, ready.metricsAddress);
+    if (ready !== null) targets.register(id, ready.metricsAddress);
   });
   let superseded: (error: Error) => void = () => undefined;
   const whenSuperseded = new Promise<never>((_resolve, reject) => (superseded = reject));

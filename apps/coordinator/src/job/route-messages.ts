@@ -70,7 +70,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
       case 'trace':
         return void timeline?.add(from, message.body);
       case 'totals':
-        if (member !== undefined) metrics.totals.heard(member.join.instance, message.body);
+        if (member !== undefined) metrics.totals.receive(member.join.instance, message.body);
         return;
       case 'metricsText':
         return targets.receivedMetrics(from, message.body.text);
@@ -84,7 +84,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
           message.body,
         );
       case 'available':
-        targets.heard(from, message.body.metricsAddress);
+        targets.register(from, message.body.metricsAddress);
         break;
       default:
         break;

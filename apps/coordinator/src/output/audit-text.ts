@@ -8,8 +8,8 @@ import {
 } from '@circlet/ledger';
 import { readable } from '@circlet/protocol';
 
-/** Of findings and of images each; the JSON form has all. */
-const MOST_LINES = 20;
+/** Each list shows at most this many lines. `--json` has all entries. */
+const MAX_LINES = 20;
 
 /** Formats an audit: the verdict first, then the details. */
 export function formatAudit(audit: Audit, style: Style): string {
@@ -19,7 +19,7 @@ export function formatAudit(audit: Audit, style: Style): string {
     ...shortened(findings.map(({ text }) => `  ${style.warning(text)}`)),
     '',
     ...(plan === null ? [] : planLines(plan)),
-    ...generations.map((own, index, all) => generationLine(own, all[index + 1])),
+    ...generations.map((history, index, all) => generationLine(history, all[index + 1])),
     row('trained', `${audit.steps} steps and ${audit.trainedPositions} samples are in the weights`),
     ...(audit.abandonedPositions === 0
       ? []
@@ -70,8 +70,8 @@ function planLines(plan: PositionPlan): string[] {
   ];
 }
 
-function generationLine(own: GenerationHistory, next: GenerationHistory | undefined): string {
-  const { run, generation, folder, workers, step, endStep, ended, abandoned } = own;
+function generationLine(history: GenerationHistory, next: GenerationHistory | undefined): string {
+  const { run, generation, folder, workers, step, endStep, ended, abandoned } = history;
   const from = step === endStep ? `no step after ${step}` : `steps ${step} to ${endStep - 1}`;
   const left = abandoned === null ? '' : `; positions ${abandoned[0]} to ${abandoned[1] - 1} were discarded`;
   const name = generation === 1 ? `run ${run}` : `run ${run}.${generation}`;
@@ -80,15 +80,15 @@ function generationLine(own: GenerationHistory, next: GenerationHistory | undefi
   return row(name, `${folder}, ${workersText}: ${from}${left}; ${end}`);
 }
 
-/** One line for each broken image, wherever it was replaced. */
+/** Formats one line for each corrupt image, however often it was replaced. */
 function imageLines(replaced: readonly RecordOf<'replaced'>[]): string[] {
-  const places = new Map<string, RecordOf<'replaced'>[]>();
+  const byImage = new Map<string, RecordOf<'replaced'>[]>();
   for (const record of replaced) {
-    const ofImage = places.get(record.image);
-    if (ofImage === undefined) places.set(record.image, [record]);
-    else ofImage.push(record);
+    const records = byImage.get(record.image);
+    if (records === undefined) byImage.set(record.image, [record]);
+    else records.push(record);
   }
-  return [...places].map(([image, [first, ...others]]) => {
+  return [...byImage].map(([image, [first, ...others]]) => {
     const more = others.length === 0 ? '' : `, and at ${others.length} more`;
     return row(
       'skipped',
@@ -98,11 +98,11 @@ function imageLines(replaced: readonly RecordOf<'replaced'>[]): string[] {
 }
 
 function shortened(lines: readonly string[]): string[] {
-  const left = lines.length - MOST_LINES;
-  return left > 0 ? [...lines.slice(0, MOST_LINES), `  There are ${left} more; --json lists all.`] : [...lines];
+  const left = lines.length - MAX_LINES;
+  return left > 0 ? [...lines.slice(0, MAX_LINES), `  There are ${left} more; --json lists all.`] : [...lines];
 }
 
 function row(title: string, text: string): string {
-  // What a ledger calls things is whatever stands in the file.
+  // The text comes from the ledger file, so control characters are escaped.
   return `${title.padEnd(11)}${readable(text, 800)}`;
 }

@@ -5,141 +5,145 @@ import { workers } from '../membership/describe.ts';
 export const COLLAPSE_ADVICE =
   'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
 
-export type EventWords = Omit<RunEvent, 'id' | 'timeMs'>;
+export type EventDescription = Omit<RunEvent, 'id' | 'timeMs'>;
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Describes a milestone of events.jsonl in a sentence, with its reason and advice. It returns null for one that is not shown. */
-export function eventWords(event: string, fields: Fields): EventWords | null {
-  const words = Object.hasOwn(WORDS, event) ? WORDS[event] : undefined;
-  if (words === undefined) return null;
-  const { kind = 'info', text, reason = '', advice = '' } = words(fields);
+export function describeEvent(event: string, fields: Fields): EventDescription | null {
+  const describe = Object.hasOwn(DESCRIBERS, event) ? DESCRIBERS[event] : undefined;
+  if (describe === undefined) return null;
+  const { kind = 'info', text, reason = '', advice = '' } = describe(fields);
   return { kind, text, reason, advice };
 }
 
-type Some = Partial<EventWords> & Pick<EventWords, 'text'>;
+type PartialDescription = Partial<EventDescription> & Pick<EventDescription, 'text'>;
 
-const WORDS: Readonly<Record<string, (fields: Fields) => Some>> = {
+const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription>> = {
   'worker joined': ({ host, pid, joined, expected }) => ({
     kind: 'good',
-    text: `A worker joined from ${said(host)} (pid ${said(pid)}), so ${said(joined)} of ${said(expected)} are here.`,
+    text: `A worker joined from ${asText(host)} (pid ${asText(pid)}), so ${asText(joined)} of ${asText(expected)} are here.`,
   }),
   'precision chosen': ({ precision, host }) => ({
-    text: `The run uses ${said(precision)} precision because of the hardware on ${said(host)}.`,
+    text: `The run uses ${asText(precision)} precision because of the hardware on ${asText(host)}.`,
   }),
   'head sharded': ({ workers }) => ({
-    text: `The head is large, so it is sharded over ${said(workers)} workers.`,
+    text: `The head is large, so it is sharded over ${asText(workers)} workers.`,
   }),
   'head resharded': ({ workers, reason }) => ({
     kind: 'warning',
     text: 'The head is re-sharded over the remaining workers, which resume from the last checkpoint.',
-    reason: workers === undefined ? said(reason) : `${said(reason)}, and the number of workers is now ${said(workers)}`,
+    reason:
+      workers === undefined ? asText(reason) : `${asText(reason)}, and the number of workers is now ${asText(workers)}`,
   }),
   'worker came back': ({ rank, host }) => ({
     kind: 'good',
-    text: `${who(rank)} on ${said(host)} reconnected to this coordinator.`,
+    text: `${rankName(rank)} on ${asText(host)} reconnected to this coordinator.`,
   }),
-  'worker left': ({ rank, host, reason }) => ({ text: `${who(rank)} on ${said(host)} left.`, reason: said(reason) }),
+  'worker left': ({ rank, host, reason }) => ({
+    text: `${rankName(rank)} on ${asText(host)} left.`,
+    reason: asText(reason),
+  }),
   'worker lost': ({ rank, host, reason, code }) => ({
     kind: 'failure',
-    text: `${who(rank)}${host === undefined ? '' : ` on ${said(host)}`} was lost.`,
-    reason: said(reason),
+    text: `${rankName(rank)}${host === undefined ? '' : ` on ${asText(host)}`} was lost.`,
+    reason: asText(reason),
     advice:
       code === undefined || code === ''
         ? 'The other workers continue without it, and at most one step is repeated. If it is lost again, ' +
           'read the end of its log.'
-        : `Look up ${said(code)} in docs/reference/errors.md.`,
+        : `Look up ${asText(code)} in docs/reference/errors.md.`,
   }),
   'worker refused': ({ host, reason }) => ({
     kind: 'warning',
-    text: `A worker on ${said(host)} was refused.`,
-    reason: said(reason),
+    text: `A worker on ${asText(host)} was refused.`,
+    reason: asText(reason),
     advice: 'Fix the cause, then start the worker again.',
   }),
   'worker asked to leave': ({ rank, host, reason }) => ({
-    text: `${who(rank)} on ${said(host)} is about to leave.`,
-    reason: said(reason),
+    text: `${rankName(rank)} on ${asText(host)} is about to leave.`,
+    reason: asText(reason),
   }),
   'worker started again': ({ slot, reason }) => ({
-    text: `Worker ${said(slot)} of this host was restarted.`,
-    reason: said(reason),
+    text: `Worker ${asText(slot)} of this host was restarted.`,
+    reason: asText(reason),
   }),
   'worker kept as spare': ({ host, reason }) => ({
-    text: `A worker on ${said(host)} is waiting as a spare, to replace one that is lost.`,
-    reason: said(reason),
+    text: `A worker on ${asText(host)} is waiting as a spare, to replace one that is lost.`,
+    reason: asText(reason),
   }),
   'waiting for workers': ({ alive, required, seconds }) => ({
     kind: 'warning',
-    text: `The run is waiting for workers${seconds === undefined ? '' : ` for at most ${said(seconds)} s`}.`,
-    reason: required === undefined ? '' : `${said(alive)} of at least ${said(required)} are here`,
+    text: `The run is waiting for workers${seconds === undefined ? '' : ` for at most ${asText(seconds)} s`}.`,
+    reason: required === undefined ? '' : `${asText(alive)} of at least ${asText(required)} are here`,
     advice:
       'Start more workers. After the timeout, a sharded head is re-sharded if at least --min-workers remain; ' +
       'any other run ends.',
   }),
   'set aside': ({ place, seconds, reason }) => ({
     kind: 'warning',
-    text: `The coordinator quarantined ${said(place)} for ${said(seconds)} s.`,
-    reason: said(reason),
+    text: `The coordinator quarantined ${asText(place)} for ${asText(seconds)} s.`,
+    reason: asText(reason),
     advice: `Run the doctor on that host: ${commandLine('doctor')}.`,
   }),
   'generation abandoned': ({ generation, reason }) => ({
     kind: 'warning',
-    text: `Generation ${said(generation)} was abandoned, and its current step will be repeated.`,
-    reason: said(reason),
+    text: `Generation ${asText(generation)} was abandoned, and its current step will be repeated.`,
+    reason: asText(reason),
   }),
   'generation drained': ({ generation, reason }) => ({
-    text: `Generation ${said(generation)} ends after this step; nothing is lost.`,
-    reason: said(reason),
+    text: `Generation ${asText(generation)} ends after this step; nothing is lost.`,
+    reason: asText(reason),
   }),
   'generation committed': ({ generation, workers, step, isHealed }) => ({
     kind: 'good',
-    text: `${isHealed === true ? 'The run has recovered. Training' : 'Training'} continues${typeof step === 'number' ? ` from step ${step}` : ''} as generation ${said(generation)}${withWorkers(workers)}.`,
+    text: `${isHealed === true ? 'The run has recovered. Training' : 'Training'} continues${typeof step === 'number' ? ` from step ${step}` : ''} as generation ${asText(generation)}${withWorkers(workers)}.`,
   }),
   'coordinator took over': ({ generation }) => ({
     kind: 'warning',
-    text: `A new coordinator took over generation ${said(generation)}, whose workers had kept training.`,
+    text: `A new coordinator took over generation ${asText(generation)}, whose workers had kept training.`,
     reason: 'the previous coordinator was killed or its host was lost',
   }),
   'training started': () => ({ kind: 'good', text: 'Training started.' }),
-  'checkpoint saved': ({ step }) => ({ kind: 'good', text: `A checkpoint was saved after step ${said(step)}.` }),
+  'checkpoint saved': ({ step }) => ({ kind: 'good', text: `A checkpoint was saved after step ${asText(step)}.` }),
   'checkpoint failed': ({ step, reason }) => ({
     kind: 'failure',
-    text: `The checkpoint after step ${said(step)} could not be saved.`,
-    reason: said(reason),
+    text: `The checkpoint after step ${asText(step)} could not be saved.`,
+    reason: asText(reason),
     advice: "Training continues. Free some space or fix the folder's permissions before the next checkpoint.",
   }),
   'checkpoint left out': ({ step, reason }) => ({
     kind: 'warning',
-    text: `The checkpoint after step ${said(step)} was skipped.`,
-    reason: said(reason),
+    text: `The checkpoint after step ${asText(step)} was skipped.`,
+    reason: asText(reason),
     advice: 'Save less often (checkpoints.everySteps) or to a faster disk.',
   }),
   'batch refused': ({ step }) => ({
     kind: 'warning',
-    text: `Step ${said(step)} was skipped, because its loss or gradient was not finite.`,
+    text: `Step ${asText(step)} was skipped, because its loss or gradient was not finite.`,
     advice:
       "refused.jsonl lists the batch's images. If this keeps happening, lower the learning rate or clip the gradient.",
   }),
   'embeddings collapsed': ({ step, reason }) => ({
     kind: 'failure',
-    text: `The embeddings have collapsed at step ${said(step)}: the model no longer tells classes apart.`,
-    reason: said(reason),
+    text: `The embeddings have collapsed at step ${asText(step)}: the model no longer tells classes apart.`,
+    reason: asText(reason),
     advice: COLLAPSE_ADVICE,
   }),
   'embeddings recovered': ({ step, reason }) => ({
     kind: 'good',
-    text: `The embeddings have recovered at step ${said(step)}.`,
-    reason: said(reason),
+    text: `The embeddings have recovered at step ${asText(step)}.`,
+    reason: asText(reason),
   }),
   'replicas differed': ({ step, outcome, ranks }) => ({
     kind: 'warning',
-    text: `The workers' weights diverged before step ${said(step)}${listOf(ranks)}.`,
-    reason: REPLICA_OUTCOMES[said(outcome)] ?? said(outcome),
+    text: `The workers' weights diverged before step ${asText(step)}${listOf(ranks)}.`,
+    reason: REPLICA_OUTCOMES[asText(outcome)] ?? asText(outcome),
     advice: 'Memory or a CPU or GPU may be failing on that host. Run circlet doctor there.',
   }),
   hang: ({ text }) => ({
     kind: 'failure',
     text: 'Training hangs.',
-    reason: said(text),
+    reason: asText(text),
     advice: 'Check the host of the rank that blocks the others. If you kill that worker, the others continue.',
   }),
   'hang is over': ({ seconds }) => ({
@@ -148,31 +152,31 @@ const WORDS: Readonly<Record<string, (fields: Fields) => Some>> = {
   }),
   straggler: ({ rank, text }) => ({
     kind: 'warning',
-    text: `Rank ${said(rank)} is a straggler: the other workers wait for it.`,
-    reason: said(text),
+    text: `Rank ${asText(rank)} is a straggler: the other workers wait for it.`,
+    reason: asText(text),
     advice: 'docs/troubleshooting.md lists a fix for each cause. If you drain that worker, the others run faster.',
   }),
-  'straggler is over': ({ rank }) => ({ kind: 'good', text: `Rank ${said(rank)} is no longer a straggler.` }),
+  'straggler is over': ({ rank }) => ({ kind: 'good', text: `Rank ${asText(rank)} is no longer a straggler.` }),
   stranger: ({ text }) => ({
     kind: 'warning',
-    text: said(text),
+    text: asText(text),
     advice: 'The peer was rejected. docs/security.md explains the reasons.',
   }),
   'asked on the page': ({ what, rank }) => ({
-    text: `A dashboard user requested: ${said(what)}${rank === undefined || what !== 'drain' ? '' : ` rank ${said(rank)}`}.`,
+    text: `A dashboard user requested: ${asText(what)}${rank === undefined || what !== 'drain' ? '' : ` rank ${asText(rank)}`}.`,
   }),
   'stopping after this step': ({ reason }) => ({
     text: 'The run stops after this step and saves a checkpoint.',
-    reason: said(reason),
+    reason: asText(reason),
   }),
   ended: ({ complete, steps }) => ({
     kind: 'good',
-    text: `The run has ended after ${said(steps)} steps${complete === false ? ', before its last step' : ''}.`,
+    text: `The run has ended after ${asText(steps)} steps${complete === false ? ', before its last step' : ''}.`,
   }),
   failed: ({ message }) => ({
     kind: 'failure',
     text: 'The run has failed.',
-    reason: said(message),
+    reason: asText(message),
     advice: 'Fix the cause, then resume from the last checkpoint with --resume.',
   }),
 };
@@ -183,7 +187,7 @@ const REPLICA_OUTCOMES: Readonly<Record<string, string>> = {
   undecided: 'no majority agrees',
 };
 
-function who(rank: unknown): string {
+function rankName(rank: unknown): string {
   return typeof rank === 'number' && rank >= 0 ? `Rank ${rank}` : 'A worker';
 }
 
@@ -191,7 +195,7 @@ function withWorkers(count: unknown): string {
   return typeof count === 'number' ? ` with ${workers(count)}` : '';
 }
 
-function said(value: unknown): string {
+function asText(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
 }
 

@@ -2,9 +2,9 @@ import type { Style } from '@circlet/common';
 import type { Help, Prediction, Scenario } from '@circlet/prediction';
 
 /** How many changes are shown for each number of workers. */
-const MOST_HELPS = 3;
+const MAX_SUGGESTIONS = 3;
 
-/** A row for each number of workers, and below it what would help. */
+/** Formats the predicted step times, with a row for each number of workers, followed by suggested changes. */
 export function formatPredictions(
   scenarios: readonly Scenario[],
   predictions: readonly Prediction[],
@@ -15,10 +15,10 @@ export function formatPredictions(
     ...(scenario === undefined ? [] : introduction(scenario)),
     '',
     style.dim(row(['workers', 'step', 'images/s', 'efficiency', 'all-reduce', 'overlapped'], 'bottleneck')),
-    ...predictions.map((each) => style.accent(predictionRow(each))),
+    ...predictions.map((prediction) => style.accent(predictionRow(prediction))),
     '',
     style.bold('What would help'),
-    ...predictions.map(({ workers, helps }) => `${String(workers).padStart(9)}  ${helpsOf(helps)}`),
+    ...predictions.map(({ workers, helps }) => `${String(workers).padStart(9)}  ${formatSuggestions(helps)}`),
   ].join('\n');
 }
 
@@ -40,17 +40,17 @@ function introduction({ profile, cluster, strategy, spread }: Scenario): string[
   ];
 }
 
-function predictionRow(each: Prediction): string {
+function predictionRow(prediction: Prediction): string {
   return row(
     [
-      String(each.workers),
-      seconds(each.stepSeconds),
-      each.imagesPerSecond.toPrecision(3),
-      percent(each.efficiency),
-      seconds(each.reduceSeconds),
-      percent(each.hiddenShare),
+      String(prediction.workers),
+      seconds(prediction.stepSeconds),
+      prediction.imagesPerSecond.toPrecision(3),
+      percent(prediction.efficiency),
+      seconds(prediction.reduceSeconds),
+      percent(prediction.hiddenShare),
     ],
-    each.bottleneck.what,
+    prediction.bottleneck.what,
   );
 }
 
@@ -58,10 +58,10 @@ function row(cells: readonly string[], last: string): string {
   return `${cells.map((cell, index) => cell.padStart(index === 0 ? 9 : 12)).join('')}  ${last}`;
 }
 
-function helpsOf(helps: readonly Help[]): string {
+function formatSuggestions(helps: readonly Help[]): string {
   if (helps.length === 0) return 'nothing: the step is compute-bound';
   return helps
-    .slice(0, MOST_HELPS)
+    .slice(0, MAX_SUGGESTIONS)
     .map((help) => `${nameOf(help)} ×${help.speedUp.toFixed(2)} (${percent(help.efficiency)})`)
     .join(', ');
 }

@@ -3,14 +3,14 @@ import { type Threshold, thresholdLines } from '@circlet/common/threshold';
 import { type ControlBodies, hasTrainedClasses, REFUSED_FILE, SELECTION } from '@circlet/protocol';
 import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';
 
-/** What report.json holds. Scores are shares from 0 to 1. */
+/** The content of report.json. Metrics are fractions from 0 to 1. */
 export interface Report {
   readonly recipe: string;
   /** The plugin files of the run, if it has any. */
   readonly plugins?: readonly string[];
   /** False when the run was stopped before its last step. */
   readonly complete: boolean;
-  /** Since the start of training, those before a resume included. */
+  /** The number of trained steps, including those before a resume. */
   readonly steps: number;
   readonly epochs: number;
   readonly workers: number;
@@ -18,11 +18,11 @@ export interface Report {
   readonly precision: string;
   /** What each worker computed on, as it reported. */
   readonly devices?: readonly WorkerDevice[];
-  /** Of this run alone, first step to last, with validations and checkpoints. */
+  /** This run's time from its first step to its last, including validations and checkpoints. */
   readonly trainSeconds: number;
   readonly imagesPerSecond: number;
   readonly loss: number | null;
-  /** On the images that were not trained; null when there are none or the run was stopped. */
+  /** The metrics on held-out images. It is null if there are none or the run was stopped. */
   readonly scores: Readonly<Record<string, number>> | null;
   /** The untouched initial weights on the same images. It is present if `validation.keepPretrained` had them evaluated. */
   readonly pretrained?: Readonly<Record<string, number>> | null;
@@ -31,36 +31,36 @@ export interface Report {
   /** The similarity from which two images count as the same, with its error rates. Null without held-out pairs. */
   readonly threshold: Threshold | null;
   readonly conventions: readonly string[];
-  /** Times that the weights of the workers were not the same, and what followed. */
+  /** Each divergence between the workers' weights, and how it was handled. */
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
-  /** Path of the weights. */
+  /** The path of the model file. */
   readonly model: string;
-  /** After how many steps they were so: earlier than the last where the best validation is kept. */
+  /** The step of the saved weights. It is earlier than the last if the best validation was kept. */
   readonly modelStep: number;
-  /** Of this run: how many were written, left out because the one before was being written, and which could not be written. */
+  /** This run's checkpoints. `leftOut` counts those skipped because the previous one was still being written. */
   readonly checkpoints: {
     readonly saved: number;
     readonly leftOut: number;
     readonly failed: readonly { readonly step: number; readonly reason: string }[];
   };
-  /** Of this run: batches that no worker applied because loss or gradient was not finite. */
+  /** The number of this run's batches that were skipped because the loss or gradient was not finite. */
   readonly refusedBatches: number;
   readonly parameters: number;
   readonly engine: string;
-  /** Ranks that the others had to wait for, with the reason; of this run alone. */
+  /** The ranks that the others had to wait for in this run, with the cause. */
   readonly stragglers: readonly ReportedStraggler[];
   readonly versions: Readonly<Record<'circlet' | 'node', string>>;
   readonly data: {
     readonly classes: number;
     readonly images: number;
     readonly notes: readonly string[];
-    /** Broken images, with the reason. */
+    /** The corrupt images, each with the reason. */
     readonly skipped: readonly string[];
   };
 }
 
-/** What is known when a run has ended. */
-export interface ReportFacts {
+/** The data that a finished run's report is built from. */
+export interface ReportInputs {
   readonly recipe: {
     readonly name: string;
     readonly plugins?: readonly string[] | undefined;
@@ -84,8 +84,8 @@ export interface ReportFacts {
   readonly versions: Report['versions'];
 }
 
-export function buildReport(facts: ReportFacts): Report {
-  const { recipe, finished, agreed, unseen, rawPixels } = facts;
+export function buildReport(inputs: ReportInputs): Report {
+  const { recipe, finished, agreed, unseen, rawPixels } = inputs;
   const images = (finished.step - agreed.firstStep) * recipe.batch.global;
   return {
     recipe: recipe.name,
@@ -93,27 +93,27 @@ export function buildReport(facts: ReportFacts): Report {
     complete: finished.complete,
     steps: finished.step,
     epochs: finished.step / agreed.stepsPerEpoch,
-    workers: facts.numWorkers,
-    threadsPerWorker: facts.threads,
+    workers: inputs.numWorkers,
+    threadsPerWorker: inputs.threads,
     precision: recipe.precision,
-    devices: facts.devices ?? [],
+    devices: inputs.devices ?? [],
     trainSeconds: finished.trainSeconds,
     imagesPerSecond: finished.trainSeconds > 0 ? images / finished.trainSeconds : 0,
-    loss: facts.lastLoss,
+    loss: inputs.lastLoss,
     scores: scoresOf(unseen),
-    ...(facts.pretrained == null ? {} : { pretrained: scoresOf(facts.pretrained) }),
+    ...(inputs.pretrained == null ? {} : { pretrained: scoresOf(inputs.pretrained) }),
     rawPixels: scoresOf(rawPixels),
-    threshold: facts.threshold ?? null,
+    threshold: inputs.threshold ?? null,
     conventions: unseen?.conventions ?? [],
-    replicaDifferences: facts.replicaDifferences,
+    replicaDifferences: inputs.replicaDifferences,
     model: finished.modelPath,
     modelStep: unseen?.step ?? finished.step,
-    checkpoints: facts.checkpoints,
-    refusedBatches: facts.refusedBatches,
+    checkpoints: inputs.checkpoints,
+    refusedBatches: inputs.refusedBatches,
     parameters: agreed.numParameters,
     engine: agreed.engine,
-    stragglers: facts.stragglers,
-    versions: facts.versions,
+    stragglers: inputs.stragglers,
+    versions: inputs.versions,
     data: {
       classes: agreed.numClasses,
       images: agreed.numImages,
@@ -146,9 +146,9 @@ export function formatReport(report: Report, directory: string, style: Style, pa
         ),
       ),
     );
-    lines.push(style.accent(row('  this model', figures(scores))));
-    if (pretrained !== null) lines.push(row('  pretrained', figures(pretrained)));
-    if (rawPixels !== null) lines.push(row('  raw pixels', figures(rawPixels)));
+    lines.push(style.accent(row('  this model', metricCells(scores))));
+    if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained)));
+    if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels)));
     const selection = report.conventions.find((line) => line.startsWith(`${SELECTION}: `));
     if (selection !== undefined) lines.push('', `${selection.slice(SELECTION.length + 2)}.`);
     if (report.modelStep === 0) lines.push('Training did not improve on the pretrained model, so that one was kept.');
@@ -176,7 +176,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
       `${numSkipped} corrupt image${numSkipped === 1 ? ' was' : 's were'} skipped; report.json lists them.`,
     );
   }
-  lines.push(...troubleLines(report, style));
+  lines.push(...warningLines(report, style));
   lines.push(
     '',
     `${style.bold('Model ')}  ${report.model}${best}`,
@@ -202,7 +202,7 @@ function stragglerLine({ text, firstStep, lastStep }: ReportedStraggler): string
   return `  from step ${firstStep} to ${lastStep === null ? 'the end' : lastStep}: ${text}`;
 }
 
-function troubleLines({ checkpoints, refusedBatches }: Report, style: Style): string[] {
+function warningLines({ checkpoints, refusedBatches }: Report, style: Style): string[] {
   const last = checkpoints.failed.at(-1);
   const { length } = checkpoints.failed;
   return [
@@ -233,7 +233,7 @@ const COLUMNS = [
   ['mapAtR', 'mAP@R'],
 ] as const;
 
-function figures(scores: Readonly<Record<string, number>>): string[] {
+function metricCells(scores: Readonly<Record<string, number>>): string[] {
   return COLUMNS.map(([key]) => scores[key]?.toFixed(3) ?? '–');
 }
 
@@ -245,14 +245,15 @@ function scoresOf(evaluation: ControlBodies['evaluation'] | null): Readonly<Reco
   return evaluation === null ? null : Object.fromEntries(evaluation.scores.map(({ name, value }) => [name, value]));
 }
 
-/** A straggler as the report has it. */
+/** A straggler's entry in report.json. */
 export interface ReportedStraggler {
   readonly rank: number;
   readonly cause: Cause;
   readonly text: string;
   readonly firstStep: number;
-  /** Null: until the end. */
+  /** It is null if the rank was slow until the end. */
   readonly lastStep: number | null;
 }
 
+/** What makes a straggler slow. */
 export type Cause = 'compute' | 'host' | 'input' | 'network';

@@ -2,27 +2,27 @@ import type { WorkerFacts } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import type { Report } from './report.ts';
 
-/** What a user sees of a run, in one of several forms. */
+/** Shows a run's progress to the user, as terminal text, JSON lines or library events. */
 export interface Reporter extends Disposable {
-  /** A milestone: event and fields. */
+  /** Reports an event of events.jsonl. */
   event(event: string, fields?: Readonly<Record<string, unknown>>): void;
-  /** A sentence for the user. */
+  /** Prints an informational sentence. */
   note(text: string): void;
   warn(text: string): void;
-  /** One applied step. */
+  /** Reports an applied step. */
   progress(progress: Progress, run: RunShape): void;
-  /** Who takes part, by rank, and what each does. */
+  /** Updates the list of workers and their current phases. */
   workers(workers: readonly WorkerFacts[]): void;
   evaluation(evaluation: ControlBodies['evaluation']): void;
-  /** @param page the same to look at; null: it could not be made */
+  /** Prints the final report. `page` is the path of the HTML report, or null if there is none. */
   report(report: Report, directory: string, page: string | null): void;
-  /** The run ends with this error, which the program says on standard error as well. */
+  /** Reports the error that ends the run. The program also prints it on standard error. */
   failed(error: Error): void;
 }
 
 export type Progress = ControlBodies['progress'];
 
-/** What progress is measured against. */
+/** The length and size of a run, against which its progress is measured. */
 export interface RunShape {
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
@@ -38,8 +38,8 @@ export interface Rate {
 }
 
 /**
- * Over all steps but the first that this coordinator heard of, which includes compilation and would make the rest seem longer; up to
- * that one, over all from the run's beginning.
+ * Returns a function that estimates throughput and remaining time. It averages over all steps after the first, which
+ * includes compilation. Until there is a second step, it uses the time since the run started.
  */
 export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) => Rate {
   let first: { readonly step: number; readonly atMs: number } | null = null;
@@ -49,8 +49,8 @@ export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) 
     const numSteps = Math.max(1, isLater ? step - first.step : step - firstStep + 1);
     const elapsed = (nowMs - (isLater ? first.atMs : startedAtMs)) / 1000;
     // What precedes the first step, such as computing a linear probe's features, does not recur.
-    const own = !isLater && numSteps === 1 ? phases.reduce((sum, { seconds }) => sum + seconds, 0) : 0;
-    const seconds = Math.max(1e-3, own > 0 ? Math.min(own, elapsed) : elapsed);
+    const stepSeconds = !isLater && numSteps === 1 ? phases.reduce((sum, { seconds }) => sum + seconds, 0) : 0;
+    const seconds = Math.max(1e-3, stepSeconds > 0 ? Math.min(stepSeconds, elapsed) : elapsed);
     const stepsPerSecond = numSteps / seconds;
     return {
       imagesPerSecond: stepsPerSecond * images,

@@ -1,12 +1,12 @@
 import type { Style } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
-import { eventWords } from './event-text.ts';
+import { describeEvent } from './event-text.ts';
 import { liveRegion } from './live-region.ts';
 import { liveProgress, plainProgress } from './progress-line.ts';
 import { formatReport } from './report.ts';
 import { type Progress, type Rate, rateMeter, type Reporter, type RunShape } from './reporter.ts';
-import { doingLine, workerLines } from './worker-lines.ts';
+import { phaseSummary, workerLines } from './worker-lines.ts';
 
 export interface TextReporterOptions {
   readonly stream: Pick<NodeJS.WriteStream, 'write'> & {
@@ -15,21 +15,21 @@ export interface TextReporterOptions {
     readonly rows?: number;
   };
   readonly style: Style;
-  /** Nothing but warnings and the closing report. */
+  /** Whether only warnings and the final report are printed. */
   readonly quiet: boolean;
   readonly nowMs: () => number;
-  /** Without a terminal: at most one progress line in this time. Default 5,000. */
+  /** Without a terminal, progress is printed at most once in this time. The default is 5,000. */
   readonly plainIntervalMs?: number;
 }
 
 const LIVE_INTERVAL_MS = 100;
-/** Without a terminal, until the first step: a data set of millions takes minutes to open. */
+/** Without a terminal, the workers' phase is printed at this interval until the first step, which may take minutes. */
 const STARTING_INTERVAL_MS = 15_000;
 /** Of a terminal that does not tell its own. */
 const USUAL_COLUMNS = 80;
 const USUAL_ROWS = 24;
 /** These milestones are not printed, because other lines already report them. */
-const TOLD_OTHERWISE = new Set([
+const UNPRINTED_EVENTS = new Set([
   'generation formed',
   'training started',
   'evaluation',
@@ -63,29 +63,29 @@ export function textReporter(options: TextReporterOptions): Reporter {
     lastMs = now;
     return true;
   };
-  const sayHowItStarts = (): void => {
+  const logSlowStart = (): void => {
     startingMs ??= nowMs();
     if (nowMs() - startingMs < STARTING_INTERVAL_MS) return;
     startingMs = nowMs();
-    info(`Training has not started yet: ${doingLine(workers)}`);
+    info(`Training has not started yet: ${phaseSummary(workers)}`);
   };
   const draw = (): void => {
-    // Workers that leave are no progress: nothing moves behind the report.
+    // Nothing is drawn below the final report.
     if (isOver) return;
     // The last column stays free: some terminals go to the next line once it is written.
     const width = (stream.columns || USUAL_COLUMNS) - 1;
     const below = workerLines(workers, { rows: stream.rows || USUAL_ROWS, width }).map((text) => style.dim(text));
-    const doing = below.length > 0 ? '' : doingLine(workers);
+    const doing = below.length > 0 ? '' : phaseSummary(workers);
     const first =
       latest === null
-        ? doingLine(workers).slice(0, width)
+        ? phaseSummary(workers).slice(0, width)
         : liveProgress(latest.progress, latest.run, latest.rate, doing, width);
     region.show([first, ...below]);
   };
 
   return {
     event(event, fields = {}) {
-      if (!TOLD_OTHERWISE.has(event)) info(eventLine(event, fields, style));
+      if (!UNPRINTED_EVENTS.has(event)) info(eventLine(event, fields, style));
     },
     note: info,
     warn: (text) => line(`${style.warning('warning:')} ${text}`),
@@ -104,7 +104,7 @@ export function textReporter(options: TextReporterOptions): Reporter {
       if (isLive) {
         if (isDue(LIVE_INTERVAL_MS)) draw();
       } else if (latest === null && workers.length > 0) {
-        sayHowItStarts();
+        logSlowStart();
       }
     },
     evaluation: (evaluation) => info(evaluationLine(evaluation)),
@@ -122,14 +122,14 @@ export function textReporter(options: TextReporterOptions): Reporter {
 
 /** Formats a milestone as the dashboard's sentence, followed by its reason, error code and path if it has them. */
 function eventLine(event: string, fields: Readonly<Record<string, unknown>>, style: Style): string {
-  const words = eventWords(event, fields);
+  const description = describeEvent(event, fields);
   const details =
-    words === null
+    description === null
       ? Object.entries(fields).map(([name, value]) => `${name} ${String(value)}`)
-      : [words.reason || fields['reason'], fields['code'], fields['path']].filter(
+      : [description.reason || fields['reason'], fields['code'], fields['path']].filter(
           (detail): detail is string => typeof detail === 'string' && detail !== '',
         );
-  const text = words?.text ?? event;
+  const text = description?.text ?? event;
   return details.length === 0 ? text : `${text} ${style.dim(`(${details.join('; ')})`)}`;
 }
 
@@ -143,8 +143,9 @@ function evaluationLine({
 }: ControlBodies['evaluation']): string {
   const heldOut = hasTrainedClasses(conventions) ? 'classes, which are not held out' : 'held-out classes';
   const classes = what === 'validation' ? 'validation classes' : heldOut;
-  const of = (metric: string): string => (scores.find(({ name }) => name === metric)?.value ?? Number.NaN).toFixed(3);
+  const format = (metric: string): string =>
+    (scores.find(({ name }) => name === metric)?.value ?? Number.NaN).toFixed(3);
   const model = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
   const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : model;
-  return `${subject} reaches Recall@1 ${of('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${of('mapAtR')}).`;
+  return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).`;
 }

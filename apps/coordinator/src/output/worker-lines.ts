@@ -3,10 +3,10 @@ import { phaseWords, type WorkerFacts } from '@circlet/dashboard';
 import { workers as countOf } from '../membership/describe.ts';
 import { bar } from './bar.ts';
 
-/** Of a terminal with fewer rows the moving lines would be most. */
-const LEAST_ROWS = 12;
-/** More are summed up in one. */
-const MOST_LINES = 8;
+/** In a smaller terminal, the workers' lines would fill most of the screen. */
+const MIN_TERMINAL_ROWS = 12;
+/** Workers beyond this many lines are summarized in the last one. */
+const MAX_LINES = 8;
 const HOST_WIDTH = 24;
 const BAR_CELLS = 10;
 
@@ -18,25 +18,28 @@ export function workerLines(
   workers: readonly WorkerFacts[],
   { rows, width }: { readonly rows: number; readonly width: number },
 ): string[] {
-  if (workers.length < 2 || rows < LEAST_ROWS) return [];
-  const isAll = workers.length <= MOST_LINES;
-  // Whoever is lost is what somebody looks for.
+  if (workers.length < 2 || rows < MIN_TERMINAL_ROWS) return [];
+  const isAll = workers.length <= MAX_LINES;
+  // Lost workers come first, because the user looks for those.
   const first = isAll ? workers : workers.toSorted((a, b) => Number(isLost(b)) - Number(isLost(a)));
-  const shown = first.slice(0, isAll ? MOST_LINES : MOST_LINES - 1);
+  const shown = first.slice(0, isAll ? MAX_LINES : MAX_LINES - 1);
   const table = shown.map(cellsOf);
-  const widths = table.reduce<number[]>((so, row) => row.map((cell, at) => Math.max(so[at] ?? 0, cell.length)), []);
+  const widths = table.reduce<number[]>(
+    (widest, row) => row.map((cell, at) => Math.max(widest[at] ?? 0, cell.length)),
+    [],
+  );
   const lines = table.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join('  ')}`.trimEnd());
   const others = first.slice(shown.length);
-  if (others.length > 0) lines.push(`  and ${others.length} more: ${doingLine(others)}`);
+  if (others.length > 0) lines.push(`  and ${others.length} more: ${phaseSummary(others)}`);
   return lines.map((line) => line.slice(0, Math.max(0, width)));
 }
 
 /** Counts the workers by activity, the most common first. For a single worker it adds how much of the activity is done. */
-export function doingLine(workers: readonly WorkerFacts[]): string {
+export function phaseSummary(workers: readonly WorkerFacts[]): string {
   const [only, ...more] = workers;
-  if (only !== undefined && more.length === 0) return `1 worker ${doingOf(only)}${doneOf(only)}`;
+  if (only !== undefined && more.length === 0) return `1 worker ${phaseOf(only)}${phaseProgress(only)}`;
   const counts = new Map<string, number>();
-  for (const worker of workers) counts.set(doingOf(worker), (counts.get(doingOf(worker)) ?? 0) + 1);
+  for (const worker of workers) counts.set(phaseOf(worker), (counts.get(phaseOf(worker)) ?? 0) + 1);
   return [...counts]
     .sort((a, b) => b[1] - a[1])
     .map(([what, count]) => `${countOf(count)} ${what}`)
@@ -48,18 +51,18 @@ function cellsOf(worker: WorkerFacts): string[] {
   return [
     rank < 0 ? 'no rank' : `rank ${rank}`,
     host.length <= HOST_WIDTH ? host : `${host.slice(0, HOST_WIDTH - 1)}…`,
-    `${doingOf(worker)}${doneOf(worker)}`,
+    `${phaseOf(worker)}${phaseProgress(worker)}`,
     step > 0 ? `step ${step}` : '',
     memoryBytes > 0 ? formatBytes(memoryBytes) : '',
   ];
 }
 
-function doingOf(worker: WorkerFacts): string {
+function phaseOf(worker: WorkerFacts): string {
   return isLost(worker) ? 'lost' : phaseWords(worker.phase);
 }
 
-/** `  ████░░░░░░ 40 %`; empty where it is not known. */
-function doneOf({ shareDone }: WorkerFacts): string {
+/** Formats the progress within the phase, such as `████░░░░░░ 40 %`. It is empty if that is unknown. */
+function phaseProgress({ shareDone }: WorkerFacts): string {
   return shareDone > 0 ? `  ${bar(shareDone, BAR_CELLS)} ${Math.round(100 * shareDone)} %` : '';
 }
 

@@ -1,12 +1,12 @@
 import type { ClusterHistory, Fact, HistoryEvent } from '@circlet/report';
-import { eventWords } from '../output/event-text.ts';
+import { describeEvent } from '../output/event-text.ts';
 import type { LoggedEvent } from '../run-folder/run-events.ts';
 
-/** Events in a report, the last ones: how a run ended is what is looked for. More nobody reads. */
-const MOST_EVENTS = 200;
-const MOST_MARKERS = 100;
+/** A report lists only the last events, because readers look for how a run ended. */
+const MAX_EVENTS = 200;
+const MAX_MARKERS = 100;
 
-/** What is counted, by the name of its event. Always said: the first ones; the others where there were some. */
+/** The labels of the counted events. A count of zero is shown only for those in `ALWAYS_SHOWN`. */
 const COUNTED: Readonly<Record<string, string>> = {
   'generation formed': 'Generations',
   'worker joined': 'Workers that joined',
@@ -24,8 +24,15 @@ const COUNTED: Readonly<Record<string, string>> = {
   'coordinator took over': 'Coordinator failovers',
   stranger: 'Warnings about unauthorized peers',
 };
-const ALWAYS = new Set(['generation formed', 'worker joined', 'worker lost', 'checkpoint saved', 'hang', 'straggler']);
-/** Too many to be told one by one. */
+const ALWAYS_SHOWN = new Set([
+  'generation formed',
+  'worker joined',
+  'worker lost',
+  'checkpoint saved',
+  'hang',
+  'straggler',
+]);
+/** These events are too frequent to be listed one by one. */
 const ONLY_COUNTED = new Set(['checkpoint saved']);
 const MARKED = new Set([
   'worker lost',
@@ -36,37 +43,37 @@ const MARKED = new Set([
 ]);
 
 /**
- * A run's events as its report tells them.
+ * Summarizes a run's events for its report: counts, a list, and markers for the training curves.
  *
- * @param startedMs when the run was started
- * @param stepAt how many steps were trained at a time; null: not known
+ * @param startedMs - When the run was started.
+ * @param stepAt - Returns the number of steps trained by a given time, or null if that is unknown.
  */
 export function clusterHistory(
   events: readonly LoggedEvent[],
   startedMs: number,
   stepAt: (timeMs: number) => number | null,
 ): ClusterHistory {
-  const told = events.flatMap(({ timeMs, event, fields }) => {
-    const words = ONLY_COUNTED.has(event) ? null : eventWords(event, fields);
-    if (words === null) return [];
-    const { kind, text, reason } = words;
+  const described = events.flatMap(({ timeMs, event, fields }) => {
+    const description = ONLY_COUNTED.has(event) ? null : describeEvent(event, fields);
+    if (description === null) return [];
+    const { kind, text, reason } = description;
     return [{ seconds: (timeMs - startedMs) / 1000, kind, text, reason } satisfies HistoryEvent];
   });
   const markers = events.flatMap(({ timeMs, event, fields }) => {
     const step = MARKED.has(event) ? stepAt(timeMs) : null;
-    return step === null || step === 0 ? [] : [{ step, text: eventWords(event, fields)?.text ?? event }];
+    return step === null || step === 0 ? [] : [{ step, text: describeEvent(event, fields)?.text ?? event }];
   });
   return {
     counts: countsOf(events),
-    events: told.slice(-MOST_EVENTS),
-    numLeftOut: Math.max(0, told.length - MOST_EVENTS),
-    markers: markers.slice(-MOST_MARKERS),
+    events: described.slice(-MAX_EVENTS),
+    numLeftOut: Math.max(0, described.length - MAX_EVENTS),
+    markers: markers.slice(-MAX_MARKERS),
   };
 }
 
 function countsOf(events: readonly LoggedEvent[]): readonly Fact[] {
   return Object.entries(COUNTED).flatMap(([event, name]) => {
     const count = events.filter((logged) => logged.event === event).length;
-    return count > 0 || ALWAYS.has(event) ? [{ name, value: String(count) }] : [];
+    return count > 0 || ALWAYS_SHOWN.has(event) ? [{ name, value: String(count) }] : [];
   });
 }

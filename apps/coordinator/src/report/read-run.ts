@@ -12,15 +12,14 @@ import { parseHistory, type RunHistory } from '../telemetry/history/history-form
 import { MAX_HISTORY_BYTES } from '../telemetry/history/limits.ts';
 import { clusterHistory } from './cluster-history.ts';
 import { type LoggedEvent, readEvents } from '../run-folder/run-events.ts';
-import { factsOf } from './run-facts.ts';
+import { listSettings } from './run-facts.ts';
 import { readStoredReport, readStoredStart, type StoredReport } from './run-files-format.ts';
 import { readSummary } from './summary-file.ts';
 
 /**
- * What a run has left in its folder, as its report tells it.
+ * Reads everything that the HTML report needs from a run folder.
  *
- * @throws UsageError where there is no run, or none that has trained a step, or a file is not what a run writes; what recipes and
- *   profiles have to object
+ * @throws UsageError when there is no run, it has trained no step, or one of its files is invalid
  */
 export function readRun(run: string): RunFacts {
   const folder = resolve(run);
@@ -50,16 +49,16 @@ export function readRun(run: string): RunFacts {
   }
   const startedAt = start?.startedAt ?? '';
   const startedMs = Date.parse(startedAt);
-  const ofWeights = missingWeights(recipe);
+  const weightsWarning = missingWeights(recipe);
   const training = events.find(({ event }) => event === 'training');
   return {
-    // Of `latest` the folder's own.
+    // `latest` is resolved to the folder's real name.
     name: basename(realpathSync(folder)),
     recipe: { name: recipe.name, description: recipe.description, text, values: recipe },
     outcome: outcomeOf(report, events),
     startedAt,
-    facts: factsOf(recipe, start, report, textOf(training?.fields['engine']), machineOf(file('profile.json'))),
-    notes: [...(ofWeights === null ? [] : [ofWeights]), ...(report?.data.notes ?? [])],
+    facts: listSettings(recipe, start, report, textOf(training?.fields['engine']), machineOf(file('profile.json'))),
+    notes: [...(weightsWarning === null ? [] : [weightsWarning]), ...(report?.data.notes ?? [])],
     steps,
     epochs: report?.epochs ?? epochsOf(steps, recipe.epochs, training),
     curves: curvesOf(history),
@@ -141,12 +140,12 @@ function workOf(report: StoredReport | null, history: RunHistory | null): WorkFa
   };
 }
 
-/** How many steps were trained at a time, by the history. */
-function stepAt(history: RunHistory | null, begunMs: number | null): (timeMs: number) => number | null {
+/** Returns a function that looks up how many steps had been trained by a given time. */
+function stepAt(history: RunHistory | null, trainingStartMs: number | null): (timeMs: number) => number | null {
   const { step, seconds } = history?.steps.columns ?? { step: [], seconds: [] };
   return (timeMs) => {
-    if (begunMs === null || step.length === 0) return null;
-    const row = seconds.findLastIndex((at) => begunMs + 1000 * at <= timeMs);
+    if (trainingStartMs === null || step.length === 0) return null;
+    const row = seconds.findLastIndex((at) => trainingStartMs + 1000 * at <= timeMs);
     return row < 0 ? 0 : (step[row] ?? null);
   };
 }

@@ -4,7 +4,7 @@ import { describeDevices } from '../run-folder/worker-devices.ts';
 import type { StoredReport, StoredStart } from './run-files-format.ts';
 
 /** Lists the training setup for the report. Unknown values are omitted. */
-export function factsOf(
+export function listSettings(
   recipe: Recipe,
   start: StoredStart | null,
   report: StoredReport | null,
@@ -48,7 +48,7 @@ export function factsOf(
   return facts.flatMap(([name, value]) => (value === null || value === '' ? [] : [{ name, value }]));
 }
 
-/** `2026-11-27 15:00 UTC`; what is no time stays as it is. */
+/** Formats a time as `2026-11-27 15:00 UTC`. Text that is not a time is returned unchanged. */
 export function minuteOf(time: string): string {
   const ms = Date.parse(time);
   return Number.isNaN(ms) ? time : `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;

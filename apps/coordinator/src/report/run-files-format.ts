@@ -6,7 +6,7 @@ import type { Report } from '../output/report.ts';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
-/** What a report needs of report.json; earlier releases wrote less of it. */
+/** The fields of report.json that the HTML report uses. Some are absent in files of earlier releases. */
 export type StoredReport = Pick<
   Report,
   | 'complete'
@@ -28,7 +28,7 @@ export type StoredReport = Pick<
   | 'data'
 > & { readonly modelStep: number | null };
 
-/** What a report needs of run.json. */
+/** The fields of run.json that the HTML report uses. */
 export interface StoredStart {
   readonly circlet: string;
   readonly node: string;
@@ -77,12 +77,12 @@ const start: z.ZodType<StoredStart> = z.object({
   resumedFrom: z.string().nullable().default(null),
 });
 
-/** Null where there is none. @throws UsageError where it is not what a run has written */
+/** Reads report.json, or returns null if it does not exist. @throws UsageError when it is invalid */
 export function readStoredReport(path: string): StoredReport | null {
   return read(path, report, 'the report');
 }
 
-/** @throws UsageError */
+/** Reads run.json, or returns null if it does not exist. @throws UsageError when it is invalid */
 export function readStoredStart(path: string): StoredStart | null {
   return read(path, start, 'the run.json');
 }

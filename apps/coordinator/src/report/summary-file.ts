@@ -5,18 +5,18 @@ import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_SUMMARY_BYTES } from '../run-folder/limits.ts';
 
-/** In a run's folder, beside its model. A worker process writes it. */
+/** Holds the ROC curve, embedding map and gallery of a run's held-out images. A worker writes it beside the model. */
 export const SUMMARY_FILE = 'summary.json';
 const MODEL_FILE = 'model.safetensors';
 
-/** Whether a run has a model of which nobody has said what it makes of images, or only before it was trained further. */
+/** Returns whether a run has a model whose summary is missing or older than the model. */
 export function lacksSummary(folder: string): boolean {
   const [model, summary] = [join(folder, MODEL_FILE), join(folder, SUMMARY_FILE)];
   if (!existsSync(model)) return false;
   return !existsSync(summary) || statSync(summary).mtimeMs < statSync(model).mtimeMs;
 }
 
-/** Null where there is none. @throws UsageError where it is not what a worker has written */
+/** Reads a run's summary, or returns null if it has none. @throws UsageError when it is invalid */
 export function readSummary(folder: string): ModelSummary | null {
   const path = join(folder, SUMMARY_FILE);
   if (!existsSync(path)) return null;
@@ -32,7 +32,7 @@ const number = z.number();
 const numbers = z.array(number);
 const count = z.int().nonnegative();
 const sheet = z.object({ jpeg: z.string(), tile: z.int().positive(), columns: z.int().positive() });
-const places = { x: numbers, y: numbers };
+const coordinates = { x: numbers, y: numbers };
 
 const scores: z.ZodType<PairScores> = z.object({
   ...{ rocAuc: number, equalErrorRate: number, numPositive: count, numNegative: count },
@@ -56,8 +56,8 @@ const schema: z.ZodType<ModelSummary> = z.object({
   ...{ images: count, ofImages: count, classes: count },
   ...{ scores, untrained: scores.nullable(), rawPixels: scores.nullable() },
   map: z.object({
-    ...{ classes: z.array(z.string()), sheet, umap: z.object(places) },
-    pca: z.object({ ...places, shares: numbers }),
+    ...{ classes: z.array(z.string()), sheet, umap: z.object(coordinates) },
+    pca: z.object({ ...coordinates, shares: numbers }),
   }),
   gallery: z.object({ sheet, best: rows, worst: rows }).nullable(),
 });

@@ -5,31 +5,26 @@ import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';
 import { minuteOf } from './run-facts.ts';
 
-/** Within the folder of a report. */
+/** The name of the page in a report's folder. */
 const PAGE_FILE = 'index.html';
 
 export interface WriteReportOptions {
-  /** Holds the report alone: what an earlier one has left there goes. */
+  /** The report's folder. An earlier report in it is replaced. */
   readonly folder: string;
   readonly hourlyPrice: number | null;
-  /** Whether pictures are made as PNG too: 0.1 s each, those with hundreds of images in them seconds. */
+  /** Whether plots are also written as PNG, which takes 0.1 s each, or seconds for those with hundreds of images. */
   readonly withPng: boolean;
   readonly now: Date;
 }
 
-/**
- * Writes the page of runs and its pictures.
- *
- * @returns the page's path
- * @throws UsageError as `writePage` does
- */
+/** Writes the HTML report of one or more runs with its plots, and returns the page's path. @throws UsageError */
 export async function writeReport(runs: readonly RunFacts[], options: WriteReportOptions): Promise<string> {
   const { folder, hourlyPrice, withPng, now } = options;
   mustBeReplaceable(folder);
   return await writePage(composeReport(runs, { ...pageStyle(now), hourlyPrice }), { folder, withPng });
 }
 
-/** The colours of pages, and their last line. */
+/** Returns a report's style sheet and footer. */
 export function pageStyle(now: Date): { readonly styleSheet: string; readonly made: string } {
   return {
     styleSheet: readFileSync(colourFile, 'utf8'),
@@ -38,15 +33,15 @@ export function pageStyle(now: Date): { readonly styleSheet: string; readonly ma
 }
 
 export interface WritePageOptions extends Pick<WriteReportOptions, 'folder' | 'withPng'> {
-  /** Further files, by name: JSON. */
+  /** Further JSON files, by name. */
   readonly files?: Readonly<Record<string, string>>;
 }
 
 /**
- * Writes a page and its pictures, all or nothing: into a folder beside, which then takes the place of the one before.
+ * Writes a page and its plots atomically, into a temporary folder that then replaces the old one.
  *
- * @returns the page's path
- * @throws UsageError where the folder holds something else, or cannot be written
+ * @returns The page's path.
+ * @throws UsageError when the folder holds other files or cannot be written
  */
 export async function writePage(
   { page, pictures }: ComposedReport,
@@ -79,16 +74,18 @@ export async function writePage(
   return join(folder, PAGE_FILE);
 }
 
-/** What is wrong with the folder itself is said already. */
+/** Removes the temporary folder. Errors are ignored, because the caller reports the original one. */
 function clean(partial: string): void {
   try {
     rmSync(partial, { recursive: true, force: true });
   } catch {
-    // It was never there.
+    // The folder was never created.
   }
 }
 
-/** Nothing of others is deleted: a folder is replaced only where it looks like a report. */
+/**
+ * Checks that a folder is absent, empty or an earlier report, so that no other files are deleted. @throws UsageError
+ */
 export function mustBeReplaceable(folder: string): void {
   if (!existsSync(folder)) return;
   const names = statSync(folder).isDirectory() ? readdirSync(folder) : null;

@@ -7,13 +7,13 @@ export const LOCK_FILE = '.coordinator-lock';
 /** The tasks of a job that share the run folder read their secret from this file. */
 export const SECRET_FILE = '.job-secret';
 
-/** In a run's folder while the run lasts: whoever has it is the run's coordinator. */
+/** Holds the coordinator's keys while the run lasts. Any process that can read it can take over the run. */
 export const KEYS_FILE = 'coordinator.keys';
 
-/** In a run's folder. */
+/** Holds the training curves. */
 export const HISTORY_FILE = 'history.json';
 
-/** In a run's folder. */
+/** Holds the dashboard's similarity plots and retrieval gallery. */
 export const PICTURES_FILE = 'live-page.json';
 
 /** The event files are in this folder of a run. TensorBoard reads them in the order of their names. */

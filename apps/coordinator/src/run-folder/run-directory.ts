@@ -29,34 +29,33 @@ const JOB_FILES = [LOCK_FILE, SECRET_FILE];
 /** A run's folder. */
 export interface RunDirectory {
   readonly path: string;
-  /** Writes a file so that readers see the whole of it or nothing. @throws UsageError when the disk is full, say */
+  /** Writes a file atomically. @throws UsageError when that fails, for example on a full disk */
   write(name: string, text: string): void;
-  /** One line of events.jsonl. Never fails: a full disk must not hide the error that is being told. */
+  /** Appends a line to events.jsonl. It never throws, because a full disk must not hide the error being logged. */
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
-  /** Points `latest` beside the folder to it, in one step: whoever looks sees the old or the new run. */
+  /** Atomically points the `latest` link beside the folder to this run. */
   publish(): void;
   /**
-   * Removes the folder when nothing worth keeping was written.
-   * @param ofRun `stopped`: by a user who does not want to know why something hangs
+   * Removes the folder if it holds no results. After a forced stop (`stopped`), flight records do not count as results.
    */
-  discardIfEmpty(ofRun?: 'ended' | 'stopped'): void;
+  discardIfEmpty(ending?: 'ended' | 'stopped'): void;
 }
 
 export interface RunDirectoryOptions {
-  /** Where runs are kept; the folder's name is made of time and recipe. */
+  /** The folder that holds all runs. The run's own is named after the time and the recipe. */
   readonly root: string;
-  /** This very folder instead, without a `latest` beside it. */
+  /** The exact folder to use instead, without a `latest` link. */
   readonly path?: string | undefined;
   readonly recipeName: string;
   readonly now: () => Date;
 }
 
-/** `runs/20261123-190755-emoji-quickstart/`. @throws UsageError when it cannot be made or holds something already */
+/** Creates a run folder such as `runs/20261123-190755-emoji-quickstart/`. @throws UsageError */
 export function createRunDirectory({ root, path, recipeName, now }: RunDirectoryOptions): RunDirectory {
   const madeRoot = path === undefined && !existsSync(root);
   let directory: string;
   try {
-    directory = path === undefined ? fresh(root, recipeName, now()) : named(path);
+    directory = path === undefined ? createStampedFolder(root, recipeName, now()) : createNamedFolder(path);
   } catch (error) {
     if (error instanceof UsageError) throw error;
     throw new UsageError(
@@ -68,9 +67,9 @@ export function createRunDirectory({ root, path, recipeName, now }: RunDirectory
 }
 
 /**
- * A folder that is there.
+ * Opens an existing run folder.
  *
- * @param runs where it has a `latest` beside it; null: it has none. `isMade`: together with the run
+ * @param runs - The folder with the `latest` link, and whether this run created it. Null means that there is no link.
  */
 export function runDirectoryAt(
   directory: string,
@@ -95,26 +94,26 @@ export function runDirectoryAt(
       try {
         appendFileSync(join(directory, 'events.jsonl'), line);
       } catch {
-        // The same is on the terminal.
+        // The event is printed on the terminal too.
       }
     },
     publish() {
       if (runs === null) return;
       const latest = join(runs.root, 'latest');
-      const own = `${latest}.${process.pid}`;
-      rmSync(own, { force: true });
-      symlinkSync(basename(directory), own);
-      renameSync(own, latest);
+      const temporary = `${latest}.${process.pid}`;
+      rmSync(temporary, { force: true });
+      symlinkSync(basename(directory), temporary);
+      renameSync(temporary, latest);
     },
-    discardIfEmpty(ofRun = 'ended') {
-      if (holdsResults(directory, ofRun)) return;
+    discardIfEmpty(ending = 'ended') {
+      if (holdsResults(directory, ending)) return;
       rmSync(directory, { recursive: true, force: true });
       if (runs?.isMade === true && readdirSync(runs.root).length === 0) rmdirSync(runs.root);
     },
   };
 }
 
-function fresh(root: string, recipeName: string, now: Date): string {
+function createStampedFolder(root: string, recipeName: string, now: Date): string {
   const stamp = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);
   const slug = recipeName.replaceAll(/[^A-Za-z0-9._-]+/g, '-');
   makeFolder(root);
@@ -130,7 +129,7 @@ function fresh(root: string, recipeName: string, now: Date): string {
   }
 }
 
-function named(path: string): string {
+function createNamedFolder(path: string): string {
   if (existsSync(path) && readdirSync(path).some((name) => !JOB_FILES.includes(name))) {
     throw new UsageError(
       `--run-dir: expected a new or empty folder, but ${path} holds files. To resume a run, use --resume.`,
@@ -140,7 +139,7 @@ function named(path: string): string {
   return path;
 }
 
-/** With the folders above it. Node's own `recursive` never returns where a folder refuses new ones by ENOENT, as /proc does. */
+/** Creates a folder and its parents. Node's `recursive` option loops forever where mkdir gives ENOENT, as in /proc. */
 export function makeFolder(path: string): void {
   if (existsSync(path) && statSync(path).isDirectory()) return;
   if (dirname(path) !== path) makeFolder(dirname(path));
@@ -152,17 +151,17 @@ export function makeFolder(path: string): void {
   }
 }
 
-/** Checkpoints, a report, a model: everything but what every run has. Without weights there is nothing that a ledger could tell of. */
-function holdsResults(directory: string, ofRun: 'ended' | 'stopped'): boolean {
-  const always = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PICTURES_FILE, KEYS_FILE];
+/** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint, model or report. */
+function holdsResults(directory: string, ending: 'ended' | 'stopped'): boolean {
+  const bookkeeping = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PICTURES_FILE, KEYS_FILE];
   return readdirSync(directory, { recursive: true, withFileTypes: true }).some(
     (entry) =>
       entry.isFile() &&
-      !always.includes(entry.name) &&
+      !bookkeeping.includes(entry.name) &&
       !JOB_FILES.includes(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !EVENT_FILE_NAME.test(entry.name) &&
       !entry.parentPath.includes('.partial') &&
-      !(ofRun === 'stopped' && entry.name.startsWith('flight-record-')),
+      !(ending === 'stopped' && entry.name.startsWith('flight-record-')),
   );
 }

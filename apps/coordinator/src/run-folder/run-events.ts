@@ -9,7 +9,7 @@ export interface LoggedEvent {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** All that a run has logged; of a run that was killed the last line may be cut off, and is left out. @throws UsageError */
+/** Reads a run's events.jsonl. A truncated last line, which a killed run may leave, is skipped. @throws UsageError */
 export function readEvents(path: string): readonly LoggedEvent[] {
   if (!existsSync(path)) return [];
   const lines = readTextFile('the events of a run', path, MAX_EVENTS_BYTES).split('\n');

@@ -8,23 +8,23 @@ import {
   tokenMint,
 } from '@circlet/security';
 
-/** Who may join a job. */
+/** The settings that control which workers may join a job. */
 export interface AccessOptions {
   readonly mode: SecurityMode;
-  /** Where workers that come on their own find the join token; undefined: where it is by default. */
+  /** The file from which `circlet join` reads the token, or undefined for the default. */
   readonly tokenFile: string | undefined;
   /** How long a join token is valid. */
   readonly tokenMs: number;
 }
 
-/** Who may talk to the coordinator of one job. */
+/** The keys and tokens that authenticate workers to the coordinator of one job. */
 export interface JobSecurity extends Disposable {
   readonly mode: SecurityMode;
-  /** Of the control socket. */
+  /** The options of the control socket. */
   readonly socketOptions: object;
-  /** What a worker needs in order to join, valid for at least half of its time from now; null where it needs nothing. */
+  /** Returns a join token with at least half of its lifetime left, or null in plain mode. */
   joinToken(): string | null;
-  /** What a worker that has been let in needs in order to come again, however late; empty where it needs nothing. */
+  /** Returns the token with which an admitted worker reconnects. It never expires, and is empty in plain mode. */
   memberToken(): string;
 }
 
@@ -34,15 +34,15 @@ export interface JobSecurityOptions {
   readonly tokenMs: number;
   readonly nowMs: () => number;
   readonly onStranger: OnStranger;
-  /** Default: made for this job, and gone with it. A coordinator that takes the place of another needs that one's. */
+  /** The previous coordinator's keys after a failover. By default new ones are generated. */
   readonly keys?: JobKeys;
-  /** Tokens that the other one has handed out. */
+  /** The tokens that the previous coordinator has issued. */
   readonly minted?: readonly MintedToken[];
-  /** Told of every token before anybody has it: what a successor needs. */
+  /** Is called before a new token is handed out, so that it can be saved for a failover. */
   readonly onMint?: (keys: JobKeys, minted: readonly MintedToken[]) => void;
 }
 
-/** Makes the keys of a job. */
+/** Creates a job's keys, and admits only connections with one of its tokens. */
 export async function jobSecurity(options: JobSecurityOptions): Promise<JobSecurity> {
   const { mode, tokenMs, nowMs, onStranger, keys = newJobKeys(), minted = [], onMint } = options;
   if (mode === 'plain') {

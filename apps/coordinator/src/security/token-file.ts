@@ -4,23 +4,23 @@ import { join } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { writePrivateFile } from '@circlet/security';
 
-/** The file from which workers that come on their own learn the join token, for as long as the run lasts. */
+/** The file from which `circlet join` reads the join token. It exists while the run lasts. */
 export interface TokenFile extends Disposable {
   readonly path: string;
 }
 
 export interface TokenFileOptions {
-  /** Absent: in the user's home, which hosts of a cluster often share. */
+  /** The default is in the user's home folder, which the hosts of a cluster often share. */
   readonly path: string | undefined;
-  /** Of the coordinator. */
+  /** The coordinator's address. */
   readonly address: string;
   readonly token: () => string;
-  /** How often it is looked whether there is a newer token. */
+  /** The interval at which the token is checked for renewal. */
   readonly everyMs: number;
   readonly warn: (text: string) => void;
 }
 
-/** Writes the token where its owner alone can read it, and each newer one in its place. @throws UsageError */
+/** Writes the token to a file that only its owner can read, and replaces it on each renewal. @throws UsageError */
 export function keepTokenFile(options: TokenFileOptions): TokenFile {
   const { address, token, everyMs, warn } = options;
   const path =
@@ -48,7 +48,7 @@ export function keepTokenFile(options: TokenFileOptions): TokenFile {
   }, everyMs);
   renewing.unref();
   const remove = (): void => rmSync(path, { force: true });
-  // A run that is stopped at once disposes of nothing.
+  // A forced stop calls process.exit, which skips disposal.
   process.on('exit', remove);
   return {
     path,

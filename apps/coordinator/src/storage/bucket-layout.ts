@@ -5,7 +5,7 @@ import { TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
 
 export const MODEL = 'model.safetensors';
 export const LATEST = 'checkpoints/latest';
-/** A checkpoint's manifest. It is uploaded last and deleted first, so a checkpoint that has it is whole. */
+/** A checkpoint's manifest. It is uploaded last and deleted first, so a checkpoint that has it is complete. */
 export const MANIFEST = 'state.json';
 export const TENSOR_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors'];
 /** These folders of a run are kept in the bucket with all their files. */
@@ -29,7 +29,7 @@ export interface BucketCheckpoint {
   readonly folder: string;
   /** The names of its files. */
   readonly files: readonly string[];
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 /** Groups a run's objects into checkpoints, by ascending step. */
@@ -44,7 +44,7 @@ export function checkpointsIn(objects: readonly S3Object[]): BucketCheckpoint[] 
       step: Number(folder.slice('checkpoints/step-'.length)),
       folder,
       files,
-      isWhole: [MANIFEST, ...TENSOR_FILES].every((file) => files.includes(file)),
+      isComplete: [MANIFEST, ...TENSOR_FILES].every((file) => files.includes(file)),
     }))
     .sort((a, b) => a.step - b.step);
 }

@@ -46,8 +46,8 @@ export async function withLocalRuns<F extends RunFlags>(
     await openWorkingFolder(s3Folder(runDir), local.runDir, warn);
   }
   if (resume !== undefined && isS3Url(resume)) {
-    const isOwn = parseS3Url(resume).url === local.runUrl;
-    local.resume = isOwn
+    const isSameRun = parseS3Url(resume).url === local.runUrl;
+    local.resume = isSameRun
       ? (local.runDir as string)
       : await downloadToResume(resume, join(resolve(runs), 's3-resumed'), warn);
   }
@@ -119,10 +119,10 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
   const [, url = '', named] = /^(.+?)(?:\/(checkpoints\/step-\d+))?$/.exec(parseS3Url(path).url) ?? [];
   const bucket = s3Folder(url);
   const objects = await bucket.list();
-  const whole = checkpointsIn(objects).filter(({ isWhole }) => isWhole);
+  const complete = checkpointsIn(objects).filter(({ isComplete }) => isComplete);
   if (
     !objects.some(({ name }) => name === 'recipe.yaml') ||
-    !whole.some(({ folder }) => (named ?? folder) === folder)
+    !complete.some(({ folder }) => (named ?? folder) === folder)
   ) {
     throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${path}`);
   }
@@ -144,10 +144,11 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     );
   }
   if (existsSync(folder)) {
-    const here = await historyOf((name) => readFile(join(folder, name)).catch(() => null));
-    const there = await historyOf(async (name) => (has(name) ? await bucket.read(name) : null));
-    if (here.startedAt !== null && here.startedAt === there.startedAt && beginsWith(here.ledger, there.ledger)) return;
-    if (here.ledger.length > 0 && !beginsWith(there.ledger, here.ledger)) {
+    const local = await historyOf((name) => readFile(join(folder, name)).catch(() => null));
+    const remote = await historyOf(async (name) => (has(name) ? await bucket.read(name) : null));
+    if (local.startedAt !== null && local.startedAt === remote.startedAt && beginsWith(local.ledger, remote.ledger))
+      return;
+    if (local.ledger.length > 0 && !beginsWith(remote.ledger, local.ledger)) {
       const aside = `${folder}.superseded-${Date.now()}`;
       await rename(folder, aside);
       warn(
@@ -156,7 +157,7 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     }
   }
   // A run that ended before its first checkpoint has nothing to resume from, so it begins again.
-  const hasResults = has(MODEL) || checkpointsIn(objects).some(({ isWhole }) => isWhole);
+  const hasResults = has(MODEL) || checkpointsIn(objects).some(({ isComplete }) => isComplete);
   if (!hasResults) return await rm(folder, { recursive: true, force: true });
   await replaceFolder(folder, async (draft) => {
     await downloadCheckpoints(bucket, objects, draft, warn);
@@ -202,7 +203,7 @@ async function downloadCheckpoints(
   warn: Warn,
   named?: string,
 ): Promise<void> {
-  const whole = checkpointsIn(objects).filter(({ isWhole }) => isWhole);
+  const complete = checkpointsIn(objects).filter(({ isComplete }) => isComplete);
   const problems: CheckpointDamagedError[] = [];
   const download = async (checkpoint: BucketCheckpoint): ReturnType<typeof verifyCheckpoint> => {
     const path = join(folder, checkpoint.folder);
@@ -223,13 +224,13 @@ async function downloadCheckpoints(
   };
   const hasPointer = named === undefined && objects.some(({ name }) => name === LATEST);
   const first = hasPointer ? `checkpoints/${(await bucket.read(LATEST)).toString('utf8').trim()}` : named;
-  const others = named === undefined ? whole.filter((other) => other.folder !== first).toReversed() : [];
-  for (const checkpoint of [...whole.filter((other) => other.folder === first), ...others]) {
+  const others = named === undefined ? complete.filter((other) => other.folder !== first).toReversed() : [];
+  for (const checkpoint of [...complete.filter((other) => other.folder === first), ...others]) {
     const state = await download(checkpoint).catch(skipIfDamaged(checkpoint));
     if (state === null) continue;
     await writeFile(join(folder, LATEST), `${basename(checkpoint.folder)}\n`);
     const progress = state.metadata['progress'] as { best?: { step?: unknown } | null } | undefined;
-    const best = whole.find(({ step }) => step === progress?.best?.step);
+    const best = complete.find(({ step }) => step === progress?.best?.step);
     if (best !== undefined && best !== checkpoint) await download(best).catch(skipIfDamaged(best));
     return;
   }

@@ -51,12 +51,13 @@ export function runMirror(runDirectory: string, url: string): RunMirror {
 
   async function saveCheckpoint(
     { name, path }: CheckpointReference,
-    there: BucketCheckpoint | undefined,
+    remote: BucketCheckpoint | undefined,
   ): Promise<void> {
     const manifest = `checkpoints/${name}/${MANIFEST}`;
-    // A run that stops where it has just saved writes the same tensors again. The bucket's copy then stays whole throughout.
+    // A run that stops where it has just saved writes the same tensors again. The bucket's copy then stays complete
+    // throughout.
     const isReplaced =
-      there?.files.includes(MANIFEST) === true &&
+      remote?.files.includes(MANIFEST) === true &&
       digestsIn(await bucket.read(manifest)) !== digestsIn(await readFile(join(path, MANIFEST)));
     if (isReplaced) await bucket.remove(manifest);
     for (const file of TENSOR_FILES) await bucket.upload(join(path, file), `checkpoints/${name}/${file}`);
@@ -64,43 +65,43 @@ export function runMirror(runDirectory: string, url: string): RunMirror {
   }
 
   /** The ledger goes first, so that the bucket never has weights that its ledger does not cover. The pointer goes last. */
-  async function save(isWanted: (step: number, isThere: boolean) => boolean): Promise<void> {
+  async function save(isWanted: (step: number, isUploaded: boolean) => boolean): Promise<void> {
     await saveRecords();
     const inBucket = await bucketCheckpoints();
     const local = await localCheckpoints();
     let hasNewest = false;
     for (const checkpoint of local) {
-      const there = inBucket.find(({ step }) => step === checkpoint.step);
-      if (!isWanted(checkpoint.step, there?.isWhole === true)) continue;
-      await saveCheckpoint(checkpoint, there);
+      const remote = inBucket.find(({ step }) => step === checkpoint.step);
+      if (!isWanted(checkpoint.step, remote?.isComplete === true)) continue;
+      await saveCheckpoint(checkpoint, remote);
       hasNewest ||= checkpoint.name === (await readFile(join(runDirectory, LATEST), 'utf8').catch(() => '')).trim();
     }
     if (hasNewest) await bucket.upload(join(runDirectory, LATEST), LATEST);
   }
 
   let queue: Promise<unknown> = Promise.resolve();
-  const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
+  const enqueue = <T>(task: () => Promise<T>): Promise<T> => {
     const result = queue.then(task);
     queue = result.catch(() => undefined);
     return result;
   };
-  const saveMissing = (): Promise<void> => save((_step, isThere) => !isThere);
+  const saveMissing = (): Promise<void> => save((_step, isUploaded) => !isUploaded);
   return {
     url: bucket.url,
-    saveFile: (name) => inTurn(() => bucket.upload(join(runDirectory, name), name)),
-    saveCheckpoint: (wanted) => inTurn(() => save((step) => step === wanted)),
-    saveAll: () => inTurn(saveMissing),
-    steps: () => inTurn(async () => (await bucketCheckpoints()).map(({ step }) => step)),
+    saveFile: (name) => enqueue(() => bucket.upload(join(runDirectory, name), name)),
+    saveCheckpoint: (wanted) => enqueue(() => save((step) => step === wanted)),
+    saveAll: () => enqueue(saveMissing),
+    steps: () => enqueue(async () => (await bucketCheckpoints()).map(({ step }) => step)),
     prune: ({ keepLast, isKept }) =>
-      inTurn(async () => {
+      enqueue(async () => {
         // Checkpoints that were written during an outage, and are still kept, are uploaded now.
         await saveMissing();
         const all = await bucketCheckpoints();
-        const newest = all.filter(({ isWhole }) => isWhole).slice(-Math.max(1, keepLast));
+        const newest = all.filter(({ isComplete }) => isComplete).slice(-Math.max(1, keepLast));
         const local = (await localCheckpoints()).map(({ step }) => step);
         for (const checkpoint of all) {
-          const { step, folder, files, isWhole } = checkpoint;
-          if (newest.includes(checkpoint) || local.includes(step) || (isWhole && isKept?.(step) === true)) continue;
+          const { step, folder, files, isComplete } = checkpoint;
+          if (newest.includes(checkpoint) || local.includes(step) || (isComplete && isKept?.(step) === true)) continue;
           for (const file of [MANIFEST, ...TENSOR_FILES])
             if (files.includes(file)) await bucket.remove(`${folder}/${file}`);
         }

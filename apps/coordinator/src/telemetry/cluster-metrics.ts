@@ -2,36 +2,38 @@ import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import { ERROR_CODES } from '../error-codes.ts';
 import { hasCommitted, isTraining, type MemberState, type MembershipState } from '../membership/state.ts';
 
-/** Who takes part, who was lost, and what that cost. */
+/** The Prometheus metrics of elastic training: members, lost workers and recovery time. */
 export interface ClusterMetrics {
   changed(before: MembershipState, after: MembershipState, nowMs: number): void;
   /** A step was applied. */
   applied(nowMs: number): void;
-  /** By the code of what ended it. */
+  /** Counts a lost worker by its error code. */
   lost(code: string): void;
-  /** Where the ledger is; steps whose effect is in no weights any more since it last told. */
+  /** Sets the ledger's position, and adds the steps that were rolled back since the last call. */
   ledger(position: number, abandonedSteps: number): void;
 }
 
-/** From 0.1 s (a worker is killed, and another has its state) to 100 s (weights come from a checkpoint, on a slow disk), factor 2 or so. */
+/** The buckets span 0.1 s, for copying a peer's weights, to 100 s, for restoring a checkpoint from a slow disk. */
 const RECOVERY_BUCKETS = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100];
 
-/** What a member may be doing. */
 const MEMBER_STATES = ['building', 'waiting', 'preparing', 'training', 'leaving', 'finished'] as const;
-type MemberDoes = (typeof MEMBER_STATES)[number];
+type MemberStateLabel = (typeof MEMBER_STATES)[number];
 
-/** How the coordinator itself comes to lose a worker. */
-export const LOSSES: readonly string[] = ['CIRCLET_COORDINATOR_WORKER_LOST', 'CIRCLET_COORDINATOR_WORKER_SILENT'];
+/** The error codes of losses that the coordinator detects itself, as opposed to errors that a worker reports. */
+export const WORKER_LOSS_CODES: readonly string[] = [
+  'CIRCLET_COORDINATOR_WORKER_LOST',
+  'CIRCLET_COORDINATOR_WORKER_SILENT',
+];
 
-/** What a member sends is any text: as a label, each would be a series for as long as the run lasts. */
-export function knownOf(known: Iterable<string>, name: string): string {
+/** Maps unknown label values to `other`. Workers can send any text, and each value would be a permanent series. */
+export function boundedLabel(known: Iterable<string>, name: string): string {
   for (const one of known) if (one === name) return name;
   return 'other';
 }
 
 export function clusterMetrics(registry: Registry): ClusterMetrics {
   const registers = [registry];
-  // What is there now is counted when it is asked for: every message makes another state.
+  // These gauges are computed at scrape time, because the state changes with every message.
   let latest: MembershipState | null = null;
   new Gauge({
     name: 'circlet_members',
@@ -41,8 +43,8 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
     collect() {
       const now = latest;
       if (now === null) return;
-      const does = now.members.map((member) => doingOf(member, now));
-      for (const state of MEMBER_STATES) this.set({ state }, does.filter((other) => other === state).length);
+      const labels = now.members.map((member) => stateLabelOf(member, now));
+      for (const state of MEMBER_STATES) this.set({ state }, labels.filter((other) => other === state).length);
     },
   });
   new Gauge({
@@ -93,8 +95,8 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
     help: 'Optimizer steps that are trained again because their weights were lost with their workers.',
     registers,
   });
-  // From 0: of a series that begins at 1, Prometheus sees no increase.
-  for (const code of LOSSES) lost.inc({ code }, 0);
+  // The series start at 0, because Prometheus sees no increase in one that first appears as 1.
+  for (const code of WORKER_LOSS_CODES) lost.inc({ code }, 0);
   let abandonedMs: number | null = null;
   let isCommitted = false;
   return {
@@ -102,7 +104,7 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
       latest = after;
       const total = after.members.find(({ ready }) => ready !== null)?.ready?.totalSteps;
       if (total !== undefined) planned.set(total);
-      // A drained generation passes through `draining`, and steps are not thrown away there.
+      // A drained generation discards no step, so it does not count.
       if (isTraining(before) && !isTraining(after) && isAbandoned(before, after)) {
         abandonedGenerations.inc();
         abandonedMs ??= nowMs;
@@ -115,7 +117,7 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
       recovery.observe((nowMs - abandonedMs) / 1000);
       abandonedMs = null;
     },
-    lost: (code) => lost.inc({ code: knownOf(ERROR_CODES, code) }),
+    lost: (code) => lost.inc({ code: boundedLabel(ERROR_CODES, code) }),
     ledger(at, abandoned) {
       position.set(at);
       abandonedSteps.inc(abandoned);
@@ -123,12 +125,15 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
   };
 }
 
-/** Whether some member still had to leave the generation when it ended: after a drain nobody has. */
+/** Returns whether a generation ended in the middle of a step, as opposed to being drained. */
 function isAbandoned(before: MembershipState, after: MembershipState): boolean {
   return after.phase !== 'ended' && (before.phase === 'running' || after.cause !== before.cause);
 }
 
-function doingOf({ isLeaving, finished, standing, rank, hasTrained }: MemberState, state: MembershipState): MemberDoes {
+function stateLabelOf(
+  { isLeaving, finished, standing, rank, hasTrained }: MemberState,
+  state: MembershipState,
+): MemberStateLabel {
   if (finished !== null) return 'finished';
   if (isLeaving) return 'leaving';
   if (standing !== null) return 'waiting';

@@ -1,16 +1,17 @@
 import { PortInUseError } from '@circlet/common';
 import { type Page, type PageAccess, type PageRoutes, SecurityError, servePage } from '@circlet/security';
 
-/** Where a run was served by the coordinator whose place this one takes. */
+/** The port at which the previous coordinator served the dashboard. */
 export interface FormerPage {
   readonly port: number;
   readonly note: (text: string) => void;
 }
 
 /**
- * Serves what a run shows, each at its path.
+ * Starts the HTTP server of a run's dashboard and metrics.
  *
- * @param former its port is taken where no other is asked for: open pages and Prometheus look there; null: the run begins
+ * @param former - After a failover, its port is reused unless another is requested, so that open tabs and Prometheus
+ * reconnect.
  * @throws PortInUseError, PageOptionsError
  */
 export async function serveRun(

@@ -2,16 +2,16 @@ import { type ControlBodies, SCORE_NAMES, SIMILARITY_QUANTILES, STEP_PHASES } fr
 import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ERROR_CODES } from '../error-codes.ts';
-import { type ClusterMetrics, clusterMetrics, knownOf } from './cluster-metrics.ts';
+import { type ClusterMetrics, clusterMetrics, boundedLabel } from './cluster-metrics.ts';
 import { type WorkerTotals, workerTotals } from './worker-totals.ts';
 
-/** The coordinator's view of a run, for Prometheus. Workers have their own, with what only they can see. */
+/** The coordinator's Prometheus metrics. Each worker also serves its own. */
 export interface CoordinatorMetrics {
   readonly registry: Registry;
   readonly cluster: ClusterMetrics;
   readonly totals: WorkerTotals;
-  /** The run, by the name of its folder: a label of everything. */
-  belongTo(run: string): void;
+  /** Labels all metrics with the name of the run folder. */
+  setRunLabel(run: string): void;
   progress(progress: ControlBodies['progress']): void;
   failure(code: string): void;
   stranger(reason: StrangerReason): void;
@@ -21,16 +21,16 @@ export interface CoordinatorMetrics {
   evaluation(evaluation: ControlBodies['evaluation']): void;
   replicasDiffered(difference: ControlBodies['replicasDiffered']): void;
   hang(cause: string): void;
-  /** 0: nothing hangs. */
+  /** Sets the duration of the current hang, or 0 if there is none. */
   hangLasts(seconds: number): void;
-  /** Null: nobody holds the others up. */
+  /** Sets the current straggler, or null if there is none. */
   straggler(straggler: { readonly rank: number; readonly cause: string; readonly ratio: number } | null): void;
 }
 
-/** What followed when replicas differed. */
+/** The possible outcomes of a divergence between the workers' weights. */
 const DIFFERENCE_OUTCOMES = ['healed', 'set aside', 'undecided'];
 
-/** From 10 ms (small nets on a GPU) to 40 s (ResNet100 on few cores), factor 2. */
+/** The buckets double from 10 ms, for small networks on a GPU, to 40 s, for ResNet100 on a few cores. */
 const STEP_BUCKETS = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12, 10.24, 20.48, 40.96];
 
 export function coordinatorMetrics(): CoordinatorMetrics {
@@ -70,7 +70,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     'Rejected workers, messages from other releases and run failures, by error code. Unknown codes count as "other".',
     ['code'],
   );
-  const strangers = counter(
+  const unauthorized = counter(
     'circlet_strangers_total',
     'Connections, control messages and HTTP requests that the coordinator rejected as unauthorized or malformed.',
     ['reason'],
@@ -103,7 +103,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     'Slowdown of the straggling rank relative to the median rank. The series exists only while there is a straggler.',
     ['straggler', 'cause'],
   );
-  const refused = counter(
+  const skippedBatches = counter(
     'circlet_batches_refused_total',
     'Batches that were skipped because the loss or gradient was not finite.',
   );
@@ -112,15 +112,15 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     'Scheduled checkpoints by outcome: "saved", "failed", or "left out" because the previous one was still being written.',
     ['outcome'],
   );
-  // From 0: of a series that begins at 1, Prometheus sees no increase.
+  // The series start at 0, because Prometheus sees no increase in one that first appears as 1.
   for (const outcome of DIFFERENCE_OUTCOMES) differences.inc({ outcome }, 0);
   for (const outcome of ['saved', 'failed', 'left out']) checkpoints.inc({ outcome }, 0);
-  for (const reason of STRANGER_REASONS) strangers.inc({ reason }, 0);
+  for (const reason of STRANGER_REASONS) unauthorized.inc({ reason }, 0);
   return {
     registry,
     cluster: clusterMetrics(registry),
     totals: workerTotals(registry),
-    belongTo: (run) => registry.setDefaultLabels({ run }),
+    setRunLabel: (run) => registry.setDefaultLabels({ run }),
     progress(progress) {
       loss.set(progress.loss);
       learningRate.set(progress.learningRate);
@@ -138,25 +138,25 @@ export function coordinatorMetrics(): CoordinatorMetrics {
       images.inc(progress.images);
       steps.inc();
       progress.seconds.forEach(({ phase, seconds }) =>
-        stepSeconds.observe({ phase: knownOf(STEP_PHASES, phase) }, seconds),
+        stepSeconds.observe({ phase: boundedLabel(STEP_PHASES, phase) }, seconds),
       );
     },
-    failure: (code) => errors.inc({ code: knownOf(ERROR_CODES, code) }),
-    stranger: (reason) => strangers.inc({ reason }),
+    failure: (code) => errors.inc({ code: boundedLabel(ERROR_CODES, code) }),
+    stranger: (reason) => unauthorized.inc({ reason }),
     hang: (cause) => hangs.inc({ cause }),
     hangLasts: (seconds) => hangSeconds.set(seconds),
-    replicasDiffered: ({ outcome }) => differences.inc({ outcome: knownOf(DIFFERENCE_OUTCOMES, outcome) }),
+    replicasDiffered: ({ outcome }) => differences.inc({ outcome: boundedLabel(DIFFERENCE_OUTCOMES, outcome) }),
     straggler(straggler) {
       stragglers.reset();
       if (straggler === null) return;
       stragglers.set({ straggler: String(straggler.rank), cause: straggler.cause }, straggler.ratio);
     },
     collapsed: (isCollapsed) => collapsed.set(Number(isCollapsed)),
-    refused: () => refused.inc(),
+    refused: () => skippedBatches.inc(),
     checkpoint: (outcome) => checkpoints.inc({ outcome }),
     evaluation({ what, scores: values }) {
       if (what === 'raw-pixels' || what === 'pretrained') return;
-      values.forEach(({ name, value }) => scores.set({ score: knownOf(SCORE_NAMES, name) }, value));
+      values.forEach(({ name, value }) => scores.set({ score: boundedLabel(SCORE_NAMES, name) }, value));
     },
   };
 }

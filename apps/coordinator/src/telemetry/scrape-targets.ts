@@ -2,16 +2,18 @@ import { hostname } from 'node:os';
 import { isLoopback, type PageHandler, textPage } from '@circlet/security';
 import type { MembershipState } from '../membership/state.ts';
 
-/** What Prometheus's http_sd_config asks for: all targets, every time. */
+/** One entry of Prometheus's HTTP service discovery (http_sd_config). */
 interface TargetGroup {
   readonly targets: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Where the metrics of the workers are that are there now: an empty list while there are none. */
+/**
+ * Lists the current workers' metrics endpoints for Prometheus, and relays the metrics of those that it cannot reach.
+ */
 export interface ScrapeTargets {
-  /** A worker says where its metrics are served. */
-  heard(id: string, metricsAddress: string): void;
+  /** Records the address of a worker's metrics. */
+  register(id: string, metricsAddress: string): void;
   /**
    * @param origin - The coordinator's page, as the reader addressed it. A worker whose own port the reader cannot reach is listed
    *   at {@link RELAY_PATH} there.
@@ -30,7 +32,7 @@ export function scrapeTargets(): ScrapeTargets {
   const addresses = new Map<string, string>();
   const scrapes = new Set<{ readonly id: string; readonly answer: (text: string | null) => void }>();
   return {
-    heard: (id, metricsAddress) => void addresses.set(id, metricsAddress),
+    register: (id, metricsAddress) => void addresses.set(id, metricsAddress),
     list(members, origin) {
       const ids = new Set(members.map(({ id }) => id));
       [...addresses.keys()].filter((id) => !ids.has(id)).forEach((id) => addresses.delete(id));

@@ -2,26 +2,26 @@ import type { ControlBodies } from '@circlet/protocol';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import { MAX_LABEL_CHARACTERS, MAX_SERIES } from './limits.ts';
 
-/** What workers tell of themselves, added up, so that one scrape address suffices. */
+/** Aggregates the workers' metrics in the coordinator's registry, so that Prometheus needs only one scrape address. */
 export interface WorkerTotals {
-  /** @param process one worker's, whatever connection it tells it on */
-  heard(process: string, totals: ControlBodies['totals']): void;
-  /** It takes no part any more: what it counted stays, what it used does not. */
+  /** Replaces a worker's values. `process` identifies the worker across reconnections. */
+  receive(process: string, totals: ControlBodies['totals']): void;
+  /** Marks a worker as gone. Its counters still count, but its gauges do not. */
   gone(process: string): void;
-  /** Of each worker its values of a metric, added up: of a counter those that have gone too, else those that are there. */
+  /** Returns each worker's total of a metric. Counters include workers that are gone. */
   valuesOf(metric: string): readonly number[];
 }
 
-/** How a worker's values become one. */
-type Fold = 'counter' | 'sum' | 'mean' | 'max';
+/** How the workers' values are combined. */
+type Reduction = 'counter' | 'sum' | 'mean' | 'max';
 
 interface TotalMetric {
-  readonly fold: Fold;
+  readonly fold: Reduction;
   readonly help: string;
   readonly labels: readonly string[];
 }
 
-/** What workers may tell; `tell-totals.ts` of the worker sends it. */
+/** The metrics that workers may report. Any other is ignored. */
 const METRICS: Readonly<Record<string, TotalMetric>> = {
   circlet_workers_phase_seconds_total: {
     fold: 'counter',
@@ -93,41 +93,41 @@ const METRICS: Readonly<Record<string, TotalMetric>> = {
   },
 };
 
-/** Of processes that have gone; those before them are one. */
-const MOST_GONE = 512;
+/** Beyond this many departed workers, the counters of the oldest are merged into one sum. */
+const MAX_DEPARTED = 512;
 
-/** Series of one metric, by their labels as JSON. */
+/** The series of one metric, keyed by their labels as JSON. */
 type Values = Map<string, number[]>;
 
 export function workerTotals(registry: Registry): WorkerTotals {
-  const told = new Map<string, Map<string, Values>>();
-  /** In the order in which they went. */
-  const gone = new Set<string>();
-  /** What those counted who went long ago. */
-  const former = new Map<string, Values>();
-  const here = (process: string): boolean => !gone.has(process);
+  const reported = new Map<string, Map<string, Values>>();
+  /** The departed workers, oldest first. */
+  const departed = new Set<string>();
+  /** The merged counters of the oldest departed workers. */
+  const archived = new Map<string, Values>();
+  const isPresent = (process: string): boolean => !departed.has(process);
 
-  const toldOf = (metric: string, fold: Fold): Values[] => {
+  const reportsOf = (metric: string, fold: Reduction): Values[] => {
     const all: Values[] = [];
-    const before = former.get(metric);
+    const before = archived.get(metric);
     if (before !== undefined) all.push(before);
-    for (const [process, values] of told) {
-      const own = values.get(metric);
-      if (own !== undefined && (fold === 'counter' || here(process))) all.push(own);
+    for (const [process, values] of reported) {
+      const workerValues = values.get(metric);
+      if (workerValues !== undefined && (fold === 'counter' || isPresent(process))) all.push(workerValues);
     }
     return all;
   };
-  const foldedOf = (metric: string, fold: Fold): Map<string, number> => {
-    const all = toldOf(metric, fold);
+  const reduceMetric = (metric: string, fold: Reduction): Map<string, number> => {
+    const all = reportsOf(metric, fold);
     const joined = new Map<string, number[]>();
     for (const values of all) {
-      values.forEach((own, key) => {
+      values.forEach((workerValues, key) => {
         const before = joined.get(key);
-        if (before === undefined) joined.set(key, [...own]);
-        else before.push(...own);
+        if (before === undefined) joined.set(key, [...workerValues]);
+        else before.push(...workerValues);
       });
     }
-    return new Map([...joined].map(([key, values]) => [key, folded(values, fold)]));
+    return new Map([...joined].map(([key, values]) => [key, reduce(values, fold)]));
   };
 
   for (const [name, { fold, help, labels }] of Object.entries(METRICS)) {
@@ -141,7 +141,7 @@ export function workerTotals(registry: Registry): WorkerTotals {
         ...options,
         collect() {
           this.reset();
-          foldedOf(name, fold).forEach((value, key) => this.inc(labelsOf(key), value));
+          reduceMetric(name, fold).forEach((value, key) => this.inc(labelsOf(key), value));
         },
       });
     } else {
@@ -149,26 +149,28 @@ export function workerTotals(registry: Registry): WorkerTotals {
         ...options,
         collect() {
           this.reset();
-          foldedOf(name, fold).forEach((value, key) => this.set(labelsOf(key), value));
+          reduceMetric(name, fold).forEach((value, key) => this.set(labelsOf(key), value));
         },
       });
     }
   }
 
-  const forget = (process: string): void => {
-    for (const [metric, values] of told.get(process) ?? []) {
+  const archive = (process: string): void => {
+    for (const [metric, values] of reported.get(process) ?? []) {
       if (METRICS[metric]?.fold !== 'counter') continue;
-      const sums = former.get(metric) ?? new Map<string, number[]>();
-      values.forEach((own, key) => sums.set(key, [folded([...(sums.get(key) ?? []), ...own], 'sum')]));
-      former.set(metric, sums);
+      const sums = archived.get(metric) ?? new Map<string, number[]>();
+      values.forEach((workerValues, key) =>
+        sums.set(key, [reduce([...(sums.get(key) ?? []), ...workerValues], 'sum')]),
+      );
+      archived.set(metric, sums);
     }
-    told.delete(process);
-    gone.delete(process);
+    reported.delete(process);
+    departed.delete(process);
   };
 
   return {
-    heard(process, { totals }) {
-      gone.delete(process);
+    receive(process, { totals }) {
+      departed.delete(process);
       const values = new Map<string, Values>();
       for (const { metric, labels, value } of totals) {
         const known = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
@@ -180,23 +182,23 @@ export function workerTotals(registry: Registry): WorkerTotals {
         if (series.size < MAX_SERIES || series.has(key)) series.set(key, [...(series.get(key) ?? []), value]);
         values.set(metric, series);
       }
-      told.set(process, values);
+      reported.set(process, values);
     },
     gone(process) {
-      if (!told.has(process)) return;
-      gone.add(process);
-      const [first] = gone;
-      if (gone.size > MOST_GONE && first !== undefined) forget(first);
+      if (!reported.has(process)) return;
+      departed.add(process);
+      const [first] = departed;
+      if (departed.size > MAX_DEPARTED && first !== undefined) archive(first);
     },
     valuesOf(metric) {
       const known = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
       if (known === undefined) return [];
-      return toldOf(metric, known.fold).map((values) => folded([...values.values()].flat(), 'sum'));
+      return reportsOf(metric, known.fold).map((values) => reduce([...values.values()].flat(), 'sum'));
     },
   };
 }
 
-function folded(values: readonly number[], fold: Fold): number {
+function reduce(values: readonly number[], fold: Reduction): number {
   const sum = values.reduce((total, value) => total + value, 0);
   if (fold === 'max') return Math.max(...values);
   return fold === 'mean' ? sum / values.length : sum;

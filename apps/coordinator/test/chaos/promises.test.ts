@@ -35,8 +35,8 @@ const good: TrialResult = {
   leftovers: [],
 };
 
-describe('what a run under faults promises', () => {
-  it('is kept where nothing is to be seen of them', () => {
+describe('the guarantees of a run under faults', () => {
+  it('hold when the faults leave no trace', () => {
     expect(brokenPromises(good)).toEqual([]);
     const text = formatTrial(good, [], styleFor({}, {}));
     expect(text).toMatch(/^Passed: the run recovered from 1 fault, and the result is as if there had been none\.\n/);
@@ -45,7 +45,7 @@ describe('what a run under faults promises', () => {
     expect(text).toMatch(/bits {9}4096 of weights and optimizer state compared: equal/);
   });
 
-  it('is not broken by what cannot be done on this machine, which is told', () => {
+  it('hold when a fault cannot be injected on this machine, which is reported', () => {
     const outcome = { planned, step: 41, ...times, result: { kind: 'impossible', reason: 'no namespaces' } } as const;
     const result = { ...good, outcomes: [outcome] };
     expect(brokenPromises(result)).toEqual([]);
@@ -75,7 +75,7 @@ describe('what a run under faults promises', () => {
       naming('step 41', 'the run has ended'),
     ],
     [{ outcomes: [{ planned, step: 41, ...times, result: { kind: 'not reached' } }] }, naming(1, 'steps')],
-  ])('is broken by %j', (wrong, says) => {
+  ])('are violated by %j', (wrong, says) => {
     const broken = brokenPromises({ ...good, ...wrong });
     expect(broken).toHaveLength(1);
     expect(broken[0]).toEqual(says);
@@ -83,12 +83,12 @@ describe('what a run under faults promises', () => {
   });
 });
 
-it('the same bits are promised by deterministic recipes alone', () => {
+it('include identical bits only for deterministic recipes', () => {
   expect(keepsBits('emoji-quickstart')).toBe(false);
   expect(keepsBits('emoji-quickstart', ['deterministic=true', 'batch.shardSize=64'])).toBe(true);
 });
 
-describe('growth', () => {
+describe('leak detection', () => {
   const MIB = 1_048_576;
   const vitals = (at: number, own: Partial<Vitals>): Vitals => ({
     who: 'worker 0',
@@ -108,19 +108,19 @@ describe('growth', () => {
       .filter(({ isGrown }) => isGrown)
       .map(({ name }) => name);
 
-  it('is none where all goes up and down', () => {
+  it('ignores usage that fluctuates', () => {
     expect(grownOf((at) => ({ descriptors: 80 + (at % 2), residentBytes: (400 + 10 * (at % 3)) * MIB }))).toEqual([]);
   });
 
-  it('is none where it comes at the start alone', () => {
+  it('ignores growth at the start', () => {
     expect(grownOf((at) => ({ residentBytes: (400 + 10 * Math.min(at, 9)) * MIB }))).toEqual([]);
   });
 
-  it('is not judged by a few looks', () => {
+  it('needs more than a few samples', () => {
     expect(grownOf((at) => ({ resources: 6 * at }), 7)).toEqual([]);
   });
 
-  it('is seen where each fault leaves something', () => {
+  it('detects usage that grows with each fault', () => {
     expect(grownOf((at) => ({ descriptors: 80 + at }))).toEqual(['file descriptors']);
     expect(grownOf((at) => ({ residentBytes: (400 + 2 * at) * MIB }))).toEqual(['resident memory']);
     expect(grownOf((at) => ({ externalBytes: 128 * at * MIB }))).toEqual(['memory outside the heap']);

@@ -11,8 +11,8 @@ async function act(run: ServedRun, what: string, body: object = {}): Promise<[st
   return [response.status, (await response.text()).trim()];
 }
 
-describe('the buttons of the live page', () => {
-  it('drain a worker that the others can do without, once', async () => {
+describe("the dashboard's buttons", () => {
+  it('drain a worker that is not needed, once', async () => {
     await using run = await serveLiveRun({ numWorkers: 2 });
     expect(await act(run, 'drain', { id: 'w1' })).toEqual([200, naming('rank 1')]);
     expect(run.membership.state.phase).toBe('draining');

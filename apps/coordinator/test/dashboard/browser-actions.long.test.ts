@@ -6,7 +6,7 @@ import { DESKTOP, fullRun, opened, text, until } from '../support/open-page.ts';
 
 const chromium = findChromium();
 
-describe.skipIf(chromium === null)('the live page in a browser', () => {
+describe.skipIf(chromium === null)('the dashboard in a browser', () => {
   let browser: Browser;
   beforeAll(async () => {
     browser = await openBrowser(chromium as string);
@@ -15,7 +15,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     await browser?.close();
   });
 
-  it('shows what the metrics say, and goes on to', async () => {
+  it('shows the same values as the metrics, and keeps updating', async () => {
     await using run = await fullRun();
     await using open = await opened(browser, run);
     const { page, complaints, requests } = open;
@@ -41,7 +41,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     expect(requests.filter((url) => !url.startsWith(run.origin) && !url.startsWith(`blob:${run.origin}`))).toEqual([]);
   });
 
-  it('saves and stops after a question, and Escape leaves it', async () => {
+  it('saves and stops after a confirmation, which Escape cancels', async () => {
     await using run = await fullRun();
     await using open = await opened(browser, run, DESKTOP, `/#token=${PAGE_TOKEN}`);
     const { page } = open;
@@ -60,7 +60,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     expect(run.membership.state.stopping).toBe(true);
   });
 
-  it('shows a killed worker as soon as it is lost, and who is left', async () => {
+  it('shows a killed worker as lost, and the remaining ones', async () => {
     await using run = await fullRun({ numWorkers: 3 });
     await using open = await opened(browser, run);
     const { page } = open;
@@ -72,7 +72,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     expect(await text(page, '#figure-workers + .note')).toBe('1 worker lost');
   });
 
-  it('of a host that others reach shows nothing without its token', async () => {
+  it('shows nothing without its token on a public address', async () => {
     await using run = await serveLiveRun({ token: PAGE_TOKEN });
     run.trains(0);
     await using open = await opened(browser, run);

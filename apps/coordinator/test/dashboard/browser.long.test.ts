@@ -22,7 +22,7 @@ function slowAt(run: ServedRun, slowRank: number): void {
   }
 }
 
-describe.skipIf(chromium === null)('the live page in a browser', () => {
+describe.skipIf(chromium === null)('the dashboard in a browser', () => {
   let browser: Browser;
   beforeAll(async () => {
     browser = await openBrowser(chromium as string);
@@ -52,7 +52,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     }
   });
 
-  it('is used by keys alone: curves are read, a worker is drained after a question', async () => {
+  it('works by keyboard: reading curves, and draining a worker after a confirmation', async () => {
     await using run = await fullRun({ numWorkers: 3 });
     await using open = await opened(browser, run);
     const { page, complaints } = open;
@@ -84,7 +84,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
   it.each([
     [3, 'text'],
     [8, 'title'],
-  ])('says of each edge among %i workers what it carries and how long it is waited for, as %s', async (count, how) => {
+  ])("shows each link's throughput and wait among %i workers, as %s", async (count, how) => {
     await using run = await serveLiveRun({ numWorkers: count });
     for (const { id, rank } of run.membership.state.members) run.says(id, 'pace', pace(1e7 * (rank + 1)));
     await using open = await opened(browser, run);
@@ -99,7 +99,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     for (const edge of told) expect(edge).toMatch(/\d+\sMB\/s.*wait.*\d+\s%/);
   });
 
-  it('says in words which edges are slowest where the ring has no room for it', async () => {
+  it('lists the slowest links as text when the ring is too crowded', async () => {
     await using run = await serveLiveRun({ numWorkers: 8 });
     slowAt(run, 5);
     // Rank 3 waits for what rank 2 sends, the longest.
@@ -112,7 +112,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     for (const edge of said) expect(edge).toMatch(/\d+\sMB\/s, busy \d+\s%, waiting \d+\s% of the time/);
   });
 
-  it('says what the timeline of a step does not show', async () => {
+  it("explains what a step's timeline omits", async () => {
     await using run = await serveLiveRun({ numWorkers: 17 });
     run.isWatched();
     run.trains(0);
@@ -126,7 +126,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     expect(await open.page.locator('.legend li:visible').allTextContents()).not.toContain('gradient buckets');
   });
 
-  it('comes again when the coordinator does, and shows nothing but the other run', async () => {
+  it('reconnects to a new coordinator, and shows only its run', async () => {
     const first = await fullRun();
     await using open = await opened(browser, first);
     const { page } = open;
@@ -151,7 +151,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     expect(await page.locator('#circle .square').isVisible()).toBe(false);
   });
 
-  it('with 10,000 steps of history draws no more than its pixels for an update', async () => {
+  it('draws no more points than pixels per update with 10,000 steps of history', async () => {
     await using run = await serveLiveRun({ totalSteps: 20_000 });
     let next = 0;
     while (next < 10_000) run.trains(next++);
@@ -193,7 +193,7 @@ describe.skipIf(chromium === null)('the live page in a browser', () => {
     }
   });
 
-  it('with 256 workers says which edge is slow, and changes no more than the words that can be seen', async () => {
+  it('marks the slow link among 256 workers, and updates only visible text', async () => {
     await using run = await serveLiveRun({ numWorkers: 256 });
     const { members } = run.membership.state;
     run.isWatched();

@@ -4,7 +4,7 @@ import { pace, waitsFor } from '../support/worker-messages.ts';
 
 const hosts = [0, 1, 2].map((rank) => ({ id: `w${rank}`, rank, host: `host${rank}` }));
 
-describe('the edges of the ring on the page', () => {
+describe("the ring's links in the dashboard", () => {
   /** Seconds in which all wait alike, as they do for one slow link. */
   const seconds = (ring: ReturnType<typeof ringWatch>, count: number, busy: readonly number[]): void => {
     for (let second = 0; second < count; second++) {
@@ -21,7 +21,7 @@ describe('the edges of the ring on the page', () => {
       .filter(({ isSlow }) => isSlow)
       .map(({ from, to }) => `${from}→${to}`);
 
-  it('the slow one is the one whose sender is busy all the time, as the log has it, until another generation', () => {
+  it('mark the link whose sender is always busy as slow, until the next generation', () => {
     const ring = ringWatch();
     seconds(ring, 9, [0.1, 0.95, 0.12]);
     expect(slow(ring)).toEqual(['1→2']);
@@ -33,7 +33,7 @@ describe('the edges of the ring on the page', () => {
     expect(slow(ring)).toEqual([]);
   });
 
-  it('none is, where all are as busy', () => {
+  it('mark none as slow when all are equally busy', () => {
     const ring = ringWatch();
     seconds(ring, 30, [0.8, 0.9, 0.85]);
     expect(slow(ring)).toEqual([]);

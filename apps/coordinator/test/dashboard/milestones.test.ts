@@ -4,17 +4,17 @@ import { withSteps } from '../../src/dashboard/earlier-run.ts';
 import { milestones } from '../../src/dashboard/milestones.ts';
 
 describe('the milestones of a run', () => {
-  it('say that it has healed where a generation was abandoned before, and not after a worker joined', () => {
+  it('report a recovery after an abandoned generation, but not after a join', () => {
     const past = milestones();
     const committed = (generation: number) =>
-      past.happened('generation committed', { generation, workers: generation }, 7)?.text;
-    past.happened('generation abandoned', { generation: 1, reason: 'rank 1 was killed' }, 5);
+      past.record('generation committed', { generation, workers: generation }, 7)?.text;
+    past.record('generation abandoned', { generation: 1, reason: 'rank 1 was killed' }, 5);
     expect(committed(2)).toEqual(naming(/recovered/, 'generation 2', '2 workers'));
-    past.happened('generation drained', { generation: 2, reason: '1 worker more' }, 6);
+    past.record('generation drained', { generation: 2, reason: '1 worker more' }, 6);
     expect(committed(3)).toEqual(naming(/^(?!.*recovered)/, 'generation 3', '3 workers'));
   });
 
-  it('of an events.jsonl are marked at the step of the next that says one; who joined before the first is not', () => {
+  it('take the step of the next event that has one, and mark no join before the first step', () => {
     const past = milestones();
     const logged = [
       ['worker joined', {}],
@@ -25,7 +25,7 @@ describe('the milestones of a run', () => {
       ['worker joined', {}],
     ] as const;
     const events = logged.map(([event, fields]) => ({ event, fields, timeMs: 0 }));
-    withSteps(events, 20).forEach(({ event, fields, step }) => past.happened(event, fields, step));
+    withSteps(events, 20).forEach(({ event, fields, step }) => past.record(event, fields, step));
     expect(past.markers.map(({ kind, step }) => [kind, step])).toEqual([
       ['lost', 12],
       ['changed', 12],

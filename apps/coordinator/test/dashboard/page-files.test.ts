@@ -8,8 +8,8 @@ import { PAGE_TOKEN, serveLiveRun } from '../support/live-page.ts';
 const MOST_BYTES = 200_000;
 const FILES = ['/', '/page.js', '/page.css', '/inter.woff2', '/icon.svg'];
 
-describe('the files of the live page', () => {
-  it('are at most 200 kB on their way, all together, and are what was built', async () => {
+describe("the dashboard's static files", () => {
+  it('match the build, and total at most 200 kB compressed', async () => {
     expect(existsSync(new URL('page.js', pageFiles)), 'the page is built: npx nx run dashboard:build').toBe(true);
     await using run = await serveLiveRun();
     let numBytes = 0;
@@ -25,7 +25,7 @@ describe('the files of the live page', () => {
     expect(numBytes).toBeLessThan(MOST_BYTES);
   });
 
-  it('let nothing in from elsewhere', async () => {
+  it('forbid external resources', async () => {
     await using run = await serveLiveRun();
     const page = await fetch(`${run.origin}/`);
     const policy = page.headers.get('content-security-policy') ?? '';
@@ -37,7 +37,7 @@ describe('the files of the live page', () => {
     expect(text).not.toMatch(/<script(?![^>]*src=)|style="|https?:\/\//);
   });
 
-  it('are open where the run is not', async () => {
+  it("are served without the token that the run's data needs", async () => {
     await using run = await serveLiveRun({ token: PAGE_TOKEN });
     const status = async (path: string, headers: Record<string, string> = {}): Promise<number> => {
       const response = await fetch(run.origin + path, { headers });
@@ -71,7 +71,7 @@ describe('the feed', () => {
     return heard;
   }
 
-  it('tells late readers all that they have missed, thinned once it is long', async () => {
+  it('sends late subscribers the history, thinned once it is long', async () => {
     await using run = await serveLiveRun({ totalSteps: 200_000 });
     // The history alone: what else a step brings is not under trial.
     for (let step = 1; step <= 200_000; step++) {
@@ -92,7 +92,7 @@ describe('the feed', () => {
     expect(hello.events.map(({ text }) => text)).toContain('Training started.');
   });
 
-  it('turns away more readers than it may have, until one leaves', async () => {
+  it('refuses subscribers beyond the limit until one leaves', async () => {
     await using run = await serveLiveRun();
     const leaving = new AbortController();
     const readers = [];

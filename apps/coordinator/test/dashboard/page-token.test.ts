@@ -17,7 +17,7 @@ afterEach(() => {
 
 const warn = (text: string): void => expect.unreachable(text);
 
-describe('the token of the page’s buttons', () => {
+describe("the token of the dashboard's buttons", () => {
   it('is in a file for as long as the run lasts', () => {
     const { token, file, [Symbol.dispose]: end } = pageToken({ token: null }, warn);
     expect(readFileSync(file, 'utf8')).toBe(`${token}\n`);
@@ -25,7 +25,7 @@ describe('the token of the page’s buttons', () => {
     expect(existsSync(file)).toBe(false);
   });
 
-  it('of a coordinator that was killed is removed by the next one, and no other', () => {
+  it('is removed by the next coordinator only if its own was killed', () => {
     using first = pageToken({ token: null }, warn);
     const { pid: gone } = spawnSync(process.execPath, ['--version']);
     const own = `-${process.pid}.token`;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { serveLiveRun } from '../support/live-page.ts';
 
-it('workers are asked what they do in a step once somebody watches, however late, and not before', async () => {
+it('requests traces only while the dashboard is open', async () => {
   await using run = await serveLiveRun();
   const asked = (): string[] => run.sent.filter(([, kind]) => kind === 'timelineWanted').map(([to]) => to);
   for (let step = 0; step < 10; step++) run.trains(step);

@@ -43,15 +43,15 @@ function state(step = 0): DurableState {
 const names = (): string[] => readdirSync(folder).toSorted();
 const path = (number: number): string => join(folder, `coordinator-${number}.state`);
 
-describe('the state of a coordinator', () => {
-  it('is quoted so that no terminal obeys it', () => {
+describe('the failover state file', () => {
+  it('escapes control characters in its error messages', () => {
     const foreign = Buffer.from('{"format":1,"circlet":"\\u001b[2J"}\n\n');
     expect(() => decodeState('a', foreign, RELEASE)).toThrow(
       failure('CIRCLET_COORDINATOR_STATE_VERSION', '\\u001b[2J'),
     );
   });
 
-  it('is what was written, and nothing else lies about', () => {
+  it('reads back what was written, and leaves no temporary file', () => {
     const file = stateFile(folder, 1, RELEASE, silent);
     for (const step of [1, 2, 3]) expect(file.write(state(step))).toBe(true);
     expect(readState(folder, RELEASE)).toEqual({ incarnation: 1, state: state(3) });
@@ -62,14 +62,14 @@ describe('the state of a coordinator', () => {
     expect(names()).toEqual([]);
   });
 
-  it('keeps numbers that JSON has no word for', () => {
+  it('round-trips NaN and infinities', () => {
     const { membership } = state();
     const refused = [NaN, Infinity, -Infinity, 1].map((loss) => ({ step: 1, batch: 1, loss, gradientNorm: 1 }));
     const odd = { ...state(), membership: { ...membership, recorded: refused } } as unknown as DurableState;
     expect(decodeState('x', encodeState(odd, RELEASE), RELEASE)).toEqual(odd);
   });
 
-  it('is refused with one sentence when any of its bytes is another, or missing', () => {
+  it('is refused when any byte is changed or missing', () => {
     const whole = encodeState(state(), RELEASE);
     fc.assert(
       fc.property(fc.nat(whole.length - 2), fc.integer({ min: 1, max: 255 }), fc.boolean(), (at, change, isCut) => {
@@ -85,18 +85,18 @@ describe('the state of a coordinator', () => {
     );
   });
 
-  it('is refused by another release, by name', () => {
+  it('is refused by another release, naming both', () => {
     writeFileSync(path(1), encodeState(state(), '0.9.0'));
     expect(() => readState(folder, RELEASE)).toThrow(failure('CIRCLET_COORDINATOR_STATE_VERSION', '0.9.0', RELEASE));
   });
 
-  it('is not there for a run that has ended, nor for what is no run', () => {
+  it('is missing for a run that has ended and for a folder without a run', () => {
     for (const where of [folder, join(folder, 'nothing')]) {
       expect(() => readState(where, RELEASE)).toThrow(usageError(where, '--resume'));
     }
   });
 
-  it('has one successor of two that try', () => {
+  it('can be claimed by only one of two coordinators', () => {
     stateFile(folder, 1, RELEASE, silent).write(state(5));
     claimIncarnation(folder, 2, state(5), RELEASE);
     expect(() => claimIncarnation(folder, 2, state(5), RELEASE)).toThrow(
@@ -110,7 +110,7 @@ describe('the state of a coordinator', () => {
     expect(readState(folder, RELEASE)).toMatchObject({ incarnation: 2, state: { membership: { step: 5 } } });
   });
 
-  it('is not written by a coordinator that another has taken the place of', () => {
+  it('is not written by a superseded coordinator', () => {
     const old = stateFile(folder, 1, RELEASE, silent);
     old.write(state(1));
     claimIncarnation(folder, 2, state(1), RELEASE);
@@ -122,7 +122,7 @@ describe('the state of a coordinator', () => {
     expect(names()).toEqual(['coordinator-3.state']);
   });
 
-  it('is not there when it cannot be written, which is said once; and is there when it can again', () => {
+  it('is removed with one warning when a write fails, and returns when writes succeed', () => {
     const warnings: string[] = [];
     const run = join(folder, 'run');
     mkdirSync(run);
@@ -140,8 +140,8 @@ describe('the state of a coordinator', () => {
   });
 });
 
-describe('what was being written by a coordinator that was killed', () => {
-  it('is gone when the run has ended, and nothing else is', () => {
+describe('partial files of a killed coordinator', () => {
+  it('are removed when the run ends, and no other files are', () => {
     const file = stateFile(folder, 2, RELEASE, silent);
     file.write(state(1));
     writeKeys(folder, { keys: newJobKeys(), minted: [] });
@@ -161,7 +161,7 @@ describe('what was being written by a coordinator that was killed', () => {
 describe('the keys of a run', () => {
   const minted = [{ publicKey: newJobKeys().member.publicKey, expiresAtMs: 5 }];
 
-  it('are readable by their owner alone, and come back', () => {
+  it('are readable only by their owner, and round-trip', () => {
     const keys = newJobKeys();
     writeKeys(folder, { keys, minted });
     expect(statSync(join(folder, 'coordinator.keys')).mode & 0o777).toBe(0o600);
@@ -170,7 +170,7 @@ describe('the keys of a run', () => {
     expect(names()).toEqual([]);
   });
 
-  it.each(['', '{}', '{"keys":{}}', 'not JSON'])('are not shown when they are damaged: %j', (text) => {
+  it.each(['', '{}', '{"keys":{}}', 'not JSON'])('are not revealed in the error when they are corrupt: %j', (text) => {
     const keys = newJobKeys();
     writeFileSync(join(folder, 'coordinator.keys'), text === '' ? JSON.stringify({ keys }) : text);
     chmodSync(join(folder, 'coordinator.keys'), 0o600);
@@ -178,7 +178,7 @@ describe('the keys of a run', () => {
     expect(() => readKeys(folder)).not.toThrow(keys.member.secretKey);
   });
 
-  it('are missed by name', () => {
+  it('give an error that names the file when they are missing', () => {
     expect(() => readKeys(folder)).toThrow(
       failure('CIRCLET_COORDINATOR_STATE_DAMAGED', join(folder, 'coordinator.keys')),
     );

@@ -32,7 +32,7 @@ function proven(run: KillableRun): void {
 describe.each(Object.keys(COURSES))('the coordinator of %s', (course) => {
   const [incidents, numGenerations] = COURSES[course] as (typeof COURSES)[string];
 
-  it('can be killed before anything that it does, and another goes on: nothing is replayed', () => {
+  it('can be killed before any effect, and its successor continues without replaying a step', () => {
     const { numDeeds } = new KillableRun(3, [], incidents).play();
     expect(numDeeds).toBeGreaterThan(50);
     for (let deed = 1; deed <= numDeeds; deed++) {

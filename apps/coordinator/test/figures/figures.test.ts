@@ -49,8 +49,8 @@ function stateWith(processes: DurableState['processes']): DurableState {
   };
 }
 
-describe('what there is of a run', () => {
-  it('is nothing, a beginning, or all of it', async () => {
+describe('the status of a run', () => {
+  it('is absent, begun or kept', async () => {
     const text = formatRecipe(recipe);
     expect(standingOf(join(out, 'absent'), recipe)).toBe('absent');
     mkdirSync(join(out, 'empty'));
@@ -63,7 +63,7 @@ describe('what there is of a run', () => {
     expect(standingOf(kept, recipe)).toBe('begun');
   });
 
-  it('is a training while a worker of it is there, whose coordinator may have been killed', async () => {
+  it('is training while a worker is alive, even if its coordinator was killed', async () => {
     const folder = await put('training', { recipe: formatRecipe(recipe), hasEnded: false });
     const began = hostProcessTree(process.platform).info(process.pid)?.began ?? '';
     const state = stateFile(folder, 1, CIRCLET_VERSION, () => undefined);
@@ -74,7 +74,7 @@ describe('what there is of a run', () => {
     expect(standingOf(folder, recipe)).toBe('begun');
   });
 
-  it('is not touched where it is of another recipe, or no run', async () => {
+  it('is an error for another recipe or other files, which stay untouched', async () => {
     const folder = await put('other', { recipe: formatRecipe(applyOverrides(recipe, { epochs: 5 })) });
     expect(() => standingOf(folder, recipe)).toThrow(usageError('--out', folder, 'epochs', 5, 12));
     writeFileSync(join(out, 'notes.txt'), '');
@@ -82,8 +82,8 @@ describe('what there is of a run', () => {
   });
 });
 
-describe('the facts of the figures', () => {
-  it('are those of the runs that are there; the others are named', async () => {
+describe('the data of the figures', () => {
+  it('comes from the finished runs, and names the missing ones', async () => {
     const plan = planFigures({ recipe, level: 'pair', gammas: [80, 256], margins: [0.4] });
     const there = plan.runs.filter(({ name }) => /^(triplet|pair-circle-gamma80)/.test(name));
     const runs: (readonly [string, ReturnType<typeof readRun>])[] = [];
@@ -124,7 +124,7 @@ it('the progress has a line for each run', async () => {
   ]);
 });
 
-describe('what cannot be drawn is said in a sentence, with exit code 2, before anything is made', () => {
+describe('gives a clear error and exit code 2, before writing anything, for', () => {
   it.each([
     [{ level: 'image' }, usageError('--level', 'image')],
     [{ gammas: '80,0' }, usageError('--gammas', '80,0')],

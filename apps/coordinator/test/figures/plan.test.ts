@@ -7,7 +7,7 @@ const planOf = (more: Partial<PlanOptions> = {}) =>
   planFigures({ recipe, level: 'pair', gammas: [256, 80], margins: [0, 0.4], ...more });
 
 describe('the runs that figures need', () => {
-  it('are there once each, those of Fig. 4 first, with the loss in the place of the recipe’s', () => {
+  it("are listed once each, those of Fig. 4 first, with the recipe's loss replaced", () => {
     const { runs } = planOf();
     expect(runs.map(({ title }) => title)).toEqual([
       ...['Triplet, m 0.3', 'Unified, γ 80, m 0.35', 'Circle, γ 80, m 0.4'],
@@ -21,7 +21,7 @@ describe('the runs that figures need', () => {
     expect(runs.map((run) => ({ ...run.recipe, losses: [] }))).toEqual(runs.map(() => ({ ...recipe, losses: [] })));
   });
 
-  it('are on the axes of each sweep, from the least, and what Circle loss is compared with has its one margin', () => {
+  it('cover each sweep in ascending order, with a single margin for the baseline', () => {
     const [gamma, margin] = planOf().sweeps;
     expect(gamma?.lines[0]).toEqual({
       name: 'Circle',
@@ -37,7 +37,7 @@ describe('the runs that figures need', () => {
     expect(margin?.lines.map(({ points }) => points.map(({ value }) => value))).toEqual([[0, 0.4], [0.35]]);
   });
 
-  it('vary losses with class weights where that is asked for', () => {
+  it('use class-level losses on request', () => {
     const [gamma] = planOf({ level: 'class' }).sweeps;
     expect(gamma?.lines.map(({ points }) => points[0]?.run)).toEqual([
       'class-circle-gamma80-margin0.25',
@@ -45,7 +45,7 @@ describe('the runs that figures need', () => {
     ]);
   });
 
-  it('begin at the recipe’s own γ and m, and keep what else it says of its loss', () => {
+  it("start from the recipe's γ and m, and keep its other loss options", () => {
     const own = applyOverrides(recipe, {
       'losses.0.gamma': 40,
       'losses.0.margin': 0.3,
@@ -57,7 +57,7 @@ describe('the runs that figures need', () => {
     expect(circles[1]?.recipe.losses[0]).toMatchObject({ gamma: 80, margin: 0.3, reduction: 'pooled' });
   });
 
-  it('have one loss in the place of several, each with the recipe’s own numbers where it is one of them', () => {
+  it("replace several losses by one, with the recipe's values if it has that loss", () => {
     const two = parseRecipe(
       presetText('emoji-quickstart').replace('losses:', 'losses:\n  - { kind: triplet, margin: 0.2 }'),
     );

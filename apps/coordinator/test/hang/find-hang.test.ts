@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { findHang, type Hang, type RankView, type Waiting } from '../../src/health/hang/find-hang.ts';
+import { findHang, type Hang, type RankStatus, type Waiting } from '../../src/health/hang/find-hang.ts';
 import { hangText } from '../../src/health/hang/hang-text.ts';
 import { summaryOf } from '../support/hang.ts';
 
@@ -23,14 +23,14 @@ function waiting(text: string): Waiting {
 }
 
 /** `gradients 41 | bucket3 from 7 41`: phase and how long nothing has moved; then its waits. `@12`: heard of 12 s ago. */
-function view(text: string, rank: number): RankView {
+function view(text: string, rank: number): RankStatus {
   const [own = '', ...waits] = text.split(' | ');
   const match = /^(.+?) ([\d.]+)(?: @(\d+))?$/.exec(own);
   if (match === null) throw new Error(`no rank: ${own}`);
   const [, phase = '', idle = '', heard = '0.4'] = match;
   return {
     rank,
-    heardSecondsAgo: Number(heard),
+    ageSeconds: Number(heard),
     whereabouts: { generation: 1, step: 7, phase, idleSeconds: Number(idle), waiting: waits.map(waiting) },
   };
 }
@@ -43,8 +43,8 @@ function verdict(...ranks: readonly string[]): string | null {
   return hang === null ? null : summaryOf(hang);
 }
 
-describe('the verdict', () => {
-  it('waits for a rank that is silent because it compiles, as it has said', () => {
+describe('findHang', () => {
+  it('allows a rank to be silent while it compiles', () => {
     expect(verdict('gradients 11 | bucket0 from 1 11', 'compiling 0 @12')).toBeNull();
     expect(verdict('gradients 30 | bucket0 from 1 30', 'compiling 0 @31')).toBe('silent 1 compiling, 31 s, 0>1');
   });
@@ -119,7 +119,7 @@ describe('the verdict', () => {
       ['gradients 8 | bucket0 from 2 8', 'apply 9', 'waiting for data 12'],
       'busy 2 waiting for data, 12 s, 0>2',
     ],
-  ])('of %s', (_what, ranks, expected) => {
+  ])('finds %s', (_what, ranks, expected) => {
     expect(verdict(...ranks)).toBe(expected);
   });
 
@@ -138,7 +138,7 @@ describe('the verdict', () => {
     ['in a validation, which takes so long', ['validation 25 | validation from 1 25', 'validation 25']],
     ['one event loop that was busy for two beats', ['gradients 2 | bucket0 from 1 2', 'gradients 1 @2']],
     ['one that is further for a moment', ['gradients 9 | bucket2#4 from 1 9', 'gradients 0.1 | bucket3#5 from 0 0.1']],
-  ])('is none where there is %s', (_what, ranks) => {
+  ])('finds no hang for %s', (_what, ranks) => {
     expect(verdict(...ranks)).toBeNull();
   });
 });

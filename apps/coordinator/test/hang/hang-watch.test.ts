@@ -6,7 +6,7 @@ import { summaryOf } from '../support/hang.ts';
 import { emptyProgress } from '../support/scenario.ts';
 
 describe('deadlines', () => {
-  it('are 120 s for what was never seen, then three times the longest of 64, and 5 s at least', () => {
+  it('are 120 s for a new phase, then three times the longest of 64 durations, and at least 5 s', () => {
     const deadlines = phaseDeadlines();
     expect(deadlines.seconds('apply')).toBe(120);
     deadlines.observe([{ phase: 'apply', seconds: 0.1 }]);
@@ -20,7 +20,7 @@ describe('deadlines', () => {
     expect(deadlines.seconds('gradients')).toBe(120);
   });
 
-  it('grow with the shards that each worker has, however often they are dealt anew, and never shrink with them', () => {
+  it('grow with the micro-batches per worker, and never shrink with them', () => {
     const deadlines = phaseDeadlines();
     deadlines.regrouped(2);
     deadlines.observe([{ phase: 'gradients', seconds: 4 }]);
@@ -35,7 +35,7 @@ describe('deadlines', () => {
     }
   });
 
-  it('leave the first step of other workers as long as first steps took, in which they may compile', () => {
+  it("allow a generation's first step as long as earlier first steps, which may compile", () => {
     const deadlines = phaseDeadlines();
     for (const seconds of [20, ...new Array<number>(64).fill(2)]) deadlines.observe([{ phase: 'gradients', seconds }]);
     expect(deadlines.seconds('gradients')).toBe(6);
@@ -46,12 +46,12 @@ describe('deadlines', () => {
   });
 });
 
-describe('the watch', () => {
+describe('hangWatch', () => {
   function watched() {
     const told: string[] = [];
     const watch = hangWatch(4, {
       began: (hang) => told.push(summaryOf(hang)),
-      inVain: (hang) => told.push(`in vain: ${summaryOf(hang)}`),
+      becamePermanent: (hang) => told.push(`in vain: ${summaryOf(hang)}`),
       lasts: (seconds) => told.push(String(seconds)),
       ended: ({ seconds }) => told.push(`over after ${seconds}`),
     });
@@ -67,8 +67,8 @@ describe('the watch', () => {
     ) => {
       nowMs += 1_000;
       const whereabouts = { generation: 1, step: 3, phase: 'gradients', idleSeconds: 0, waiting: [] };
-      if (a !== null) watch.heard('a', { ...whereabouts, ...a }, nowMs);
-      if (b !== null) watch.heard('b', { ...whereabouts, ...b }, nowMs);
+      if (a !== null) watch.receive('a', { ...whereabouts, ...a }, nowMs);
+      if (b !== null) watch.receive('b', { ...whereabouts, ...b }, nowMs);
       watch.tick(training, nowMs);
       return told.splice(0);
     };
@@ -84,7 +84,7 @@ describe('the watch', () => {
 
   const stuck = (idleSeconds: number) => ({ phase: 'waiting for data', idleSeconds });
 
-  it('tells of a hang once, of its length every second, and of its end', () => {
+  it('reports a hang once, its duration every second, and its end', () => {
     const { second } = watched();
     expect(second({}, stuck(4.9))).toEqual([]);
     expect(second({}, stuck(5.9))).toEqual(['busy 1 waiting for data, 5.9 s', '5.9']);
@@ -93,7 +93,7 @@ describe('the watch', () => {
     expect(second({}, {})).toEqual([]);
   });
 
-  it('tells once that nobody is late, when it has lasted for twice as long', () => {
+  it('reports a lost message as permanent after twice the detection time', () => {
     const { second } = watched();
     const wait = {
       name: 'bucket1#2',
@@ -115,7 +115,7 @@ describe('the watch', () => {
     expect(second({}, stuck(20))).toEqual(['20']);
   });
 
-  it('gives a worker up that others wait for, after ten times the deadline and five minutes at least', () => {
+  it('gives up on a blocking worker after ten times the deadline, and at least five minutes', () => {
     const { second } = watched();
     const { name, lane, kind } = { name: 'labels', lane: 'urgent', kind: 'receive' };
     const waits = (seconds: number) => ({
@@ -134,13 +134,13 @@ describe('the watch', () => {
     expect(told(90_000, { phase: 'evaluation', idleSeconds: 90_000 })).toEqual([]);
   });
 
-  it('tells again when it is another one', () => {
+  it('reports again when the cause changes', () => {
     const { second } = watched();
     second({}, stuck(6));
     expect(second({ phase: 'apply', idleSeconds: 130, step: 4 }, {})).toEqual(['busy 0 apply, 130 s', '130']);
   });
 
-  it('waits for a silent worker no longer than 5 s, and goes on when it speaks again', () => {
+  it('reports a silent worker after 5 s, and ends the hang when it reports again', () => {
     const { second } = watched();
     second({}, {});
     for (let silence = 1; silence < 5; silence++) expect(second({}, null)).toEqual([]);
@@ -148,27 +148,27 @@ describe('the watch', () => {
     expect(second({}, {})).toEqual(['over after 5', '0']);
   });
 
-  it('waits longer where a worker computes by itself and has no time to speak', () => {
+  it("waits longer in phases that block the worker's event loop", () => {
     const { second } = watched();
     second({}, { phase: 'evaluation' });
     for (let silence = 1; silence < 120; silence++) expect(second({ waiting: [] }, null)).toEqual([]);
     expect(second({}, null)[0]).toBe('silent 1 evaluation, 120 s');
   });
 
-  it('knows how long a phase may take when others train, with more to do for each', () => {
+  it('scales the deadlines when fewer workers have more micro-batches', () => {
     const { watch, told } = watched();
     const alone = [{ id: 'a', rank: 0 }];
     const whereabouts = { generation: 2, step: 3, phase: 'gradients', waiting: [] };
     watch.applied({ ...emptyProgress, seconds: [{ phase: 'gradients', seconds: 4 }] });
-    watch.heard('a', { ...whereabouts, idleSeconds: 23 }, 1_000);
+    watch.receive('a', { ...whereabouts, idleSeconds: 23 }, 1_000);
     watch.tick(alone, 1_000);
     expect(told).toEqual([]);
-    watch.heard('a', { ...whereabouts, idleSeconds: 24 }, 2_000);
+    watch.receive('a', { ...whereabouts, idleSeconds: 24 }, 2_000);
     watch.tick(alone, 2_000);
     expect(told).toEqual(['busy 0 gradients, 24 s', '24']);
   });
 
-  it('forgets those who do not train any more', () => {
+  it('ignores workers that no longer train', () => {
     const { second, watch, told } = watched();
     second({}, stuck(6));
     watch.tick([{ id: 'a', rank: 0 }], 2_000);

@@ -28,7 +28,7 @@ function training() {
 const totals = { valuesOf: () => [] };
 
 describe('the history of a run', () => {
-  it('has every step of a short run, and what the steps took', async () => {
+  it('records every step of a short run, and the total work', async () => {
     using run = await trainedRun({ steps: 40 });
     const { steps, validations, work } = written(run.folder).history;
     expect(steps.columns.step).toEqual(Array.from({ length: 40 }, (_, index) => index + 1));
@@ -54,7 +54,7 @@ describe('the history of a run', () => {
     expect(text.length).toBeLessThan(MAX_HISTORY_BYTES / 4);
   });
 
-  it('goes on where another coordinator takes over, whose time counts for the workers that trained on', async () => {
+  it('continues after a failover, and counts the time that the workers kept training', async () => {
     using run = await trainedRun({ steps: 40 });
     let nowMs = 1_000_000;
     const warn = (text: string): never => expect.fail(text);
@@ -68,7 +68,7 @@ describe('the history of a run', () => {
     expect(work).toMatchObject({ images: 41 * 128, workerSeconds: 84, flops: 3e12 });
   });
 
-  it('leaves out what was done again from a checkpoint on', async () => {
+  it('replaces the steps that are repeated from a checkpoint', async () => {
     using run = await trainedRun({ steps: 40 });
     const history = keepHistory({
       folder: run.folder,
@@ -82,7 +82,7 @@ describe('the history of a run', () => {
     expect(written(run.folder).history.steps.columns.step.slice(-2)).toEqual([20, 21]);
   });
 
-  it('begins anew, with a warning, where what is there is damaged; and says once that it cannot be written', async () => {
+  it('restarts with a warning when its file is corrupt, and warns once when it cannot write', async () => {
     using run = await trainedRun();
     run.write(HISTORY_FILE, '{"format":1');
     const warnings: string[] = [];
@@ -97,7 +97,7 @@ describe('the history of a run', () => {
   });
 });
 
-describe('what is no history', () => {
+describe('an invalid history', () => {
   const steps = { stride: 1, lastCount: 1, columns: {} };
   it.each([
     ['', /JSON/],
@@ -105,7 +105,7 @@ describe('what is no history', () => {
     ['[]', /array/],
     [JSON.stringify({ format: 2 }), /format/],
     [JSON.stringify({ format: 1, steps, validations: steps, work: {} }), /steps\.columns\.step/],
-  ])('is refused with a sentence: %s', (text, says) => {
+  ])('is refused with a clear error: %s', (text, says) => {
     expect(() => parseHistory(text, 'history.json')).toThrow(usageError('history.json', says));
   });
 

@@ -28,7 +28,7 @@ it('leaves each task the GPU and the cores that the launcher bound it to', () =>
   expect(placed([bound('x', '0-7'), bound('y', '8-15')])).toEqual(['0+1 [0] 8', '1+1 [0] 8']);
 });
 
-it('deals --workers out evenly, within the cores of a task', () => {
+it('divides --workers evenly, within the cores of a task', () => {
   expect(placed([task('a', [], { maxCores: 4 }), task('b', [])], 3)).toEqual(['0+2 [] 2', '2+1 [] 16']);
 });
 

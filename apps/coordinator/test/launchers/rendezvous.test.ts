@@ -61,7 +61,7 @@ describe('the rendezvous', () => {
     expect([await early, await late]).toEqual([75, 75]);
   });
 
-  it('sends a restarted task on to the leader', async () => {
+  it('redirects a restarted task to the leader', async () => {
     const port = await freePort();
     const task = { launcher: 'test', rank: 0, size: 3, host: '127.0.0.1', port };
     using _redirect = await redirectLatecomers(task, { rank: 2, host: 'other' }, SECRET);
@@ -88,7 +88,7 @@ describe('the rendezvous', () => {
     await expect(followers.gather(PATIENCE_MS)).rejects.toEqual(usageError('Task 1', named));
   });
 
-  it('ends when a task is stopped before all have come', async () => {
+  it('ends when a task is stopped before all have connected', async () => {
     const port = await freePort();
     const followers = await leader(port, 3);
     const stop = new AbortController();
@@ -103,7 +103,7 @@ describe('the rendezvous', () => {
     expect(await stopped).toBe(75);
   });
 
-  it('names the variable when no shared folder brings the secret', async () => {
+  it('suggests CIRCLET_SECRET when no shared folder holds the secret', async () => {
     const secret = sharedSecret('/no/such/folder/.job-secret', false);
     expect(await follower(await freePort(), {}, { secret, timeoutMs: 0 })).toEqual(
       failure('CIRCLET_COORDINATOR_RENDEZVOUS', 'CIRCLET_SECRET'),
@@ -112,7 +112,7 @@ describe('the rendezvous', () => {
 });
 
 describe('the secret', () => {
-  it('leaves the environment, and must be long', () => {
+  it('is removed from the environment, and must be long enough', () => {
     const environment = { CIRCLET_SECRET: SECRET };
     expect(takeSecret(environment)?.read()).toBe(SECRET);
     expect(environment).toEqual({});

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { clusterHistory } from '../../src/report/cluster-history.ts';
 
-it('tells how a long run ended, counts all of it, and says how much came before', () => {
+it('lists the last events of a long run, counts all, and says how many are omitted', () => {
   const events = Array.from({ length: 450 }, (_, index) => ({
     timeMs: 1000 * index,
     event: 'worker lost',

@@ -32,7 +32,7 @@ async function endOf(run: TrainedRun, changed: Partial<typeof job> = {}, stop = 
 const hasPng = ({ folder }: TrainedRun): boolean =>
   readdirSync(join(folder, 'report')).some((name) => name.endsWith('.png'));
 
-it('a model that cannot be asked about images costs its report that part, and a warning', async () => {
+it('warns and omits the embedding plots when the model cannot embed', async () => {
   using run = await trainedRun();
   const said = await endOf(run);
   expect(said.slice(0, 2)).toEqual(['workers gone', naming(/^note: /)]);
@@ -40,20 +40,20 @@ it('a model that cannot be asked about images costs its report that part, and a 
   expect(hasPng(run)).toBe(true);
 });
 
-it.each([799.656485, 1e7])('a training of %d s ends like any other', async (trainSeconds) => {
+it.each([799.656485, 1e7])('handles a training time of %d s', async (trainSeconds) => {
   using run = await trainedRun();
   const report = JSON.parse(readFileSync(join(run.folder, 'report.json'), 'utf8')) as Report;
   run.write('report.json', JSON.stringify({ ...report, trainSeconds }));
   expect((await endOf(run)).at(-1)).toEqual(naming(/^warn: /, 'model.safetensors'));
 });
 
-it('whoever asks to stop gets the report without it', async () => {
+it('omits the embedding plots after a stop request', async () => {
   using run = await trainedRun();
   const said = await endOf(run, {}, AbortSignal.abort('interrupted'));
   expect(said.slice(2)).toEqual([naming(/^note: /, 'interrupted')]);
 });
 
-it('no model is asked where nobody wants it, where workers came on their own, and after a few steps', async () => {
+it('embeds nothing with --skip-embeddings, under serve, or after only a few steps', async () => {
   using run = await trainedRun();
   expect(await endOf(run, { skipEmbeddings: true })).toEqual([]);
   expect(await endOf(run, { local: null } as unknown as Partial<typeof job>)).toEqual([]);

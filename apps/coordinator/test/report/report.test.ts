@@ -21,7 +21,7 @@ afterEach(() => (said = ''));
 afterAll(() => stdout.mockRestore());
 
 describe('coordinator:report', () => {
-  it('writes a page and its pictures into the folder of the run, and replaces an earlier report', async () => {
+  it('writes a page and its plots into the run folder, and replaces an earlier report', async () => {
     using run = await trainedRun();
     const folder = join(run.folder, 'report');
     expect(await report({}, [run.folder])).toBe(0);
@@ -40,7 +40,7 @@ describe('coordinator:report', () => {
     expect(readdirSync(run.folder).filter((name) => name.startsWith('report.'))).toEqual(['report.json']);
   });
 
-  it('has runs side by side with what differs, the newest by its link', async () => {
+  it('compares runs side by side, and resolves runs/latest', async () => {
     using first = await trainedRun();
     const recipe = presetText('emoji-quickstart').replace(/gamma: \d+/, 'gamma: 256');
     using second = await trainedRun({ name: 'another', recipe });
@@ -54,7 +54,7 @@ describe('coordinator:report', () => {
     expect(page).not.toContain('<code>seed</code>');
   });
 
-  it('tells of a run that has failed, and of one that has not ended', async () => {
+  it('reports a failed run and an unfinished one', async () => {
     using run = await trainedRun({ hasEnded: false });
     expect(readRun(run.folder)).toMatchObject({ outcome: { kind: 'unfinished' }, steps: 40, scores: null });
     const failed = { time: '2026-11-27T15:01:00.000Z', event: 'failed', message: 'no space left' };
@@ -72,7 +72,7 @@ describe('coordinator:report', () => {
     expect(counts).toContainEqual({ name: 'Generations', value: '2' });
   });
 
-  it('of a run of an earlier release, without a history, has all but the curves', async () => {
+  it('omits only the curves for a run of an earlier release without a history', async () => {
     using run = await trainedRun();
     using other = await trainedRun();
     run.write(HISTORY_FILE, readFileSync(join(other.folder, HISTORY_FILE), 'utf8'));
@@ -84,7 +84,7 @@ describe('coordinator:report', () => {
   });
 });
 
-describe('what cannot be reported is said in a sentence, with exit code 2', () => {
+describe('gives a clear error and exit code 2 for', () => {
   const refused = async (says: Error, flags: Parameters<typeof report>[0], runs: readonly string[]): Promise<void> => {
     const error = await report(flags, runs).then(
       () => null,
@@ -119,7 +119,7 @@ describe('what cannot be reported is said in a sentence, with exit code 2', () =
     expect(existsSync(join(run.folder, 'report'))).toBe(false);
   });
 
-  it('the same run twice, more runs than a picture can tell apart, and a price that is none', async () => {
+  it('a repeated run, too many runs to plot, and an invalid price', async () => {
     using run = await trainedRun();
     await refused(usageError('20261127-150000-emoji'), {}, [run.folder, run.folder]);
     await refused(
@@ -130,7 +130,7 @@ describe('what cannot be reported is said in a sentence, with exit code 2', () =
     await refused(usageError('--hourly-price', '-1'), { hourlyPrice: '-1' }, [run.folder]);
   });
 
-  it('a folder that holds something else, or a file, stays as it is', async () => {
+  it('an --out that is a file or holds other files, which stays untouched', async () => {
     using run = await trainedRun();
     await refused(usageError('--out', run.folder), { out: run.folder }, [run.folder]);
     await refused(usageError('--out', join(run.folder, 'run.json')), { out: join(run.folder, 'run.json') }, [

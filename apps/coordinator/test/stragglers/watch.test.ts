@@ -2,14 +2,20 @@ import type { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
 import { observeStragglers } from '../../src/health/stragglers/observe-stragglers.ts';
-import type { Pace } from '../../src/health/stragglers/rank-pace.ts';
-import { hearPace, type Member, QUIET, type Watched, type WatchState } from '../../src/health/stragglers/watch.ts';
+import type { TimingReport } from '../../src/health/stragglers/rank-timings.ts';
+import {
+  addTimings,
+  type Member,
+  NO_STRAGGLER,
+  type DetectorUpdate,
+  type DetectorState,
+} from '../../src/health/stragglers/watch.ts';
 import { coordinatorMetrics } from '../../src/telemetry/metrics.ts';
 
 const members: readonly Member[] = [0, 1, 2].map((rank) => ({ id: `id${rank}`, rank, host: `h${rank}` }));
 
 /** Five steps of a second. */
-const pace = (round: number, compute: number, change: Partial<Pace> = {}): Pace => ({
+const pace = (round: number, compute: number, change: Partial<TimingReport> = {}): TimingReport => ({
   steps: 5,
   lastStep: 5 * round + 4,
   seconds: 5,
@@ -27,22 +33,22 @@ const pace = (round: number, compute: number, change: Partial<Pace> = {}): Pace 
 /** Rounds in which rank 1 takes so long to compute, the others 0.6 s; what was said in each. */
 function said(
   seconds: readonly number[],
-  start: WatchState = QUIET,
-): { readonly changes: string[]; readonly state: WatchState } {
+  start: DetectorState = NO_STRAGGLER,
+): { readonly changes: string[]; readonly state: DetectorState } {
   let state = start;
   const changes = seconds.map((compute, round) => {
-    let change: Watched['change'] = null;
+    let change: DetectorUpdate['change'] = null;
     for (const { id, rank } of members) {
-      ({ state, change } = hearPace(state, members, id, pace(round, rank === 1 ? compute : 0.6)));
+      ({ state, change } = addTimings(state, members, id, pace(round, rank === 1 ? compute : 0.6)));
     }
     if (change === null) return '';
-    return change.kind === 'began' ? `began at ${change.standing.firstStep}` : `ended at ${change.step}`;
+    return change.kind === 'began' ? `began at ${change.announced.firstStep}` : `ended at ${change.step}`;
   });
   return { changes, state };
 }
 
-describe('watching for stragglers', () => {
-  it('says once that one has come, after three rounds, and once that it has gone, after four', () => {
+describe('the straggler detector', () => {
+  it('announces a straggler after three rounds, and its recovery after four', () => {
     expect(said([0.6, 0.9, 0.9, 0.9, 0.9, 0.9, 0.6, 0.6, 0.6, 0.6, 0.6]).changes).toEqual([
       '',
       '',
@@ -58,18 +64,18 @@ describe('watching for stragglers', () => {
     ]);
   });
 
-  it('does not say it of one that is slow now and then', () => {
+  it('ignores a rank that is slow only occasionally', () => {
     expect(said([0.9, 0.9, 0.6, 0.9, 0.9, 0.6, 0.9]).changes.join('')).toBe('');
   });
 
-  it('does not flap at the threshold: it takes less to stay than to come', () => {
+  it('does not flap at the threshold', () => {
     const atThreshold = Array.from({ length: 30 }, (_, round) => (round < 3 || round % 2 === 0 ? 0.78 : 0.7));
     expect(said(atThreshold).changes.filter((change) => change !== '')).toEqual(['began at 0']);
     // Never reached: never said.
     expect(said(new Array<number>(20).fill(0.72)).changes.join('')).toBe('');
   });
 
-  it('a straggler that is fast again for less than four rounds has never stopped being one', () => {
+  it('keeps a straggler that is fast for fewer than four rounds', () => {
     expect(said([0.9, 0.9, 0.9, 0.6, 0.6, 0.6, 0.9, 0.6, 0.6, 0.6, 0.9]).changes.filter(Boolean)).toEqual([
       'began at 0',
     ]);
@@ -77,40 +83,40 @@ describe('watching for stragglers', () => {
 
   it('names a busy host after three rounds, though another of its ranks is the slowest each time', () => {
     const ranks = [0, 1, 2, 3, 4].map((rank) => ({ id: `id${rank}`, rank, host: rank < 2 ? 'busy' : 'idle' }));
-    let state = QUIET;
+    let state = NO_STRAGGLER;
     const changes = [0, 1, 2, 3, 4, 5, 6].map((round) => {
-      let change: Watched['change'] = null;
+      let change: DetectorUpdate['change'] = null;
       for (const { id, rank, host } of ranks) {
         const own = host === 'idle' ? pace(round, 0.5) : pace(round, rank === round % 2 ? 0.9 : 0.8, { load: 9 });
-        ({ state, change } = hearPace(state, ranks, id, own));
+        ({ state, change } = addTimings(state, ranks, id, own));
       }
       return change?.kind;
     });
     expect(changes).toEqual([undefined, undefined, 'began', undefined, undefined, undefined, undefined]);
-    expect(state.standing?.straggler).toMatchObject({ cause: 'host', who: 'host busy' });
+    expect(state.announced?.straggler).toMatchObject({ cause: 'host', who: 'host busy' });
   });
 
-  it('waits until all ranks have told of enough', () => {
+  it('waits until all ranks have reported enough steps', () => {
     const { state } = said([0.9, 0.9]);
-    let next = hearPace(state, members, 'id0', pace(2, 0.6));
-    next = hearPace(next.state, members, 'id1', pace(2, 0.9));
+    let next = addTimings(state, members, 'id0', pace(2, 0.6));
+    next = addTimings(next.state, members, 'id1', pace(2, 0.9));
     expect(next.change).toBeNull();
-    next = hearPace(next.state, members, 'id2', pace(2, 0.6, { steps: 1, seconds: 1, computeSeconds: 0.6 }));
+    next = addTimings(next.state, members, 'id2', pace(2, 0.6, { steps: 1, seconds: 1, computeSeconds: 0.6 }));
     expect(next.change).toBeNull();
-    next = hearPace(next.state, members, 'id2', pace(2, 0.6, { steps: 4, seconds: 4, computeSeconds: 2.4 }));
+    next = addTimings(next.state, members, 'id2', pace(2, 0.6, { steps: 4, seconds: 4, computeSeconds: 2.4 }));
     expect(next.change).toMatchObject({ kind: 'began', standing: { straggler: { rank: 1 } } });
   });
 
-  it('begins a round anew when the ranks have changed, and hears no stranger', () => {
-    const heard = hearPace(QUIET, members, 'id0', pace(0, 0.6)).state;
-    expect(hearPace(heard, members, 'nobody', pace(0, 9)).state).toBe(heard);
+  it('restarts the round when the ranks change, and ignores non-members', () => {
+    const heard = addTimings(NO_STRAGGLER, members, 'id0', pace(0, 0.6)).state;
+    expect(addTimings(heard, members, 'nobody', pace(0, 9)).state).toBe(heard);
     const swapped = members.map((member) => ({ ...member, rank: 2 - member.rank }));
-    expect([...hearPace(heard, swapped, 'id1', pace(0, 0.6)).state.sums.keys()]).toEqual(['id1']);
+    expect([...addTimings(heard, swapped, 'id1', pace(0, 0.6)).state.sums.keys()]).toEqual(['id1']);
   });
 });
 
-describe('telling of stragglers', () => {
-  it('warns once, counts as a metric while it lasts, and keeps it for the report', async () => {
+describe('observeStragglers', () => {
+  it('warns once, sets the metric while it lasts, and records it for the report', async () => {
     const warnings: string[] = [];
     const notes: string[] = [];
     const events: string[] = [];

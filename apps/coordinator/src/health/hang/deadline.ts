@@ -1,45 +1,47 @@
 import { DEFAULT_TIMEOUTS } from '../../membership/timeouts.ts';
 
-/** How long a phase may take before whoever waits for it is told, from how long it took lately. */
+/** Learns from recent steps how long each phase may take before it counts as hung. */
 export interface PhaseDeadlines {
-  /** Seconds by phase of a step that was applied. */
+  /** Records the phase durations of an applied step. */
   observe(seconds: readonly { readonly phase: string; readonly seconds: number }[]): void;
-  /** Other workers train from now on, each with so many shards at most. */
-  regrouped(shardsEach: number): void;
+  /** Starts a new generation, whose workers each have at most this many micro-batches. */
+  regrouped(microBatchesPerWorker: number): void;
+  /** Returns a phase's deadline. */
   seconds(phase: string): number;
 }
 
 /** The default of `--hang-timeout`. */
 export const FLOOR_SECONDS: number = DEFAULT_TIMEOUTS.hangTimeoutMs / 1000;
-/** For what has never been seen: the first step of a large network, the first validation. */
+/** The deadline of a phase that has never run, such as a large network's first step or the first validation. */
 const UNKNOWN_SECONDS = 120;
-/** Of the longest of the last so many. */
+/** A phase counts as hung after this multiple of its longest duration in the last `WINDOW` steps. */
 const FACTOR = 3;
 const WINDOW = 64;
 
-/** How long a phase took a worker that had so many shards. */
+/** A phase's duration on a worker that had `shards` micro-batches. */
 interface Duration {
   readonly seconds: number;
   readonly shards: number;
 }
 
 /**
- * deadline(phase) = max(floor, 3 × the longest of its last 64 durations), and max(floor, 120 s) where it has none yet.
+ * deadline(phase) = max(floor, 3 × the longest of its last 64 durations), or max(floor, 120 s) before its first.
  *
- * The longest, because a phase of a training is as good as constant but for what recurs: a step that compiles, a checkpoint
- * on a slow disk. Three of those are no repetition of what was seen.
+ * The longest duration is used because phases are nearly constant, apart from recurring slow cases such as a step that
+ * compiles or a checkpoint on a slow disk.
  *
- * What was learnt of some workers holds for others. With more shards for each a phase may take longer in proportion; with fewer it is not
- * expected to be faster, since not every phase has to do with them. The first step of a generation may take as long as one has before.
+ * Durations carry over to later generations. They scale up with more micro-batches per worker, but never down, because
+ * not every phase depends on them. A generation's first step may take as long as an earlier first step did.
  *
- * @param shardsAtFirst of each worker, until more is known; the most that there can be makes no later deadline too long
+ * @param initialMicroBatches - The number per worker until `regrouped` is called. Passing the maximum keeps later
+ * deadlines from growing too long.
  * @param floorSeconds - The hang timeout: no deadline is shorter.
  */
-export function phaseDeadlines(shardsAtFirst: number = 1, floorSeconds: number = FLOOR_SECONDS): PhaseDeadlines {
+export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: number = FLOOR_SECONDS): PhaseDeadlines {
   const recent = new Map<string, readonly Duration[]>();
-  /** The longest in the first step of a generation. */
+  /** Each phase's longest duration in the first step of a generation. */
   const first = new Map<string, Duration>();
-  let shards = shardsAtFirst;
+  let shards = initialMicroBatches;
   let isFirst = true;
   const expected = (known: Duration): number => known.seconds * Math.max(1, shards / known.shards);
   return {
@@ -52,13 +54,13 @@ export function phaseDeadlines(shardsAtFirst: number = 1, floorSeconds: number =
       }
       isFirst = false;
     },
-    regrouped(shardsEach) {
-      shards = shardsEach;
+    regrouped(microBatchesPerWorker) {
+      shards = microBatchesPerWorker;
       isFirst = true;
     },
     seconds(phase) {
-      const ofFirst = isFirst ? first.get(phase) : undefined;
-      const known = [...(recent.get(phase) ?? []), ...(ofFirst === undefined ? [] : [ofFirst])];
+      const firstStepDuration = isFirst ? first.get(phase) : undefined;
+      const known = [...(recent.get(phase) ?? []), ...(firstStepDuration === undefined ? [] : [firstStepDuration])];
       return Math.max(floorSeconds, known.length === 0 ? UNKNOWN_SECONDS : FACTOR * Math.max(...known.map(expected)));
     },
   };

@@ -4,50 +4,50 @@ import { FLOOR_SECONDS } from './deadline.ts';
 
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
 
-/** The latest that is known of a rank. */
-export interface RankView {
+/** A rank's last reported status: its phase, its step and the collective ops that it waits in. */
+export interface RankStatus {
   readonly rank: number;
-  /** Since it was said. */
-  readonly heardSecondsAgo: number;
+  /** The age of the report. */
+  readonly ageSeconds: number;
   readonly whereabouts: ControlBodies['whereabouts'];
 }
 
-/** Who waits for whom, in what. */
+/** An edge of the wait-for graph: rank `from` waits for rank `to` in a collective op. */
 export interface WaitEdge {
   readonly from: number;
   readonly to: number;
   readonly wait: Waiting;
 }
 
-/** Why nothing moves, and since when. */
+/** The cause and duration of a hang. */
 export interface Hang {
   readonly cause:
-    /** A rank is in no collective: it computes, reads, writes. */
+    /** The rank is outside all collective ops: it computes, reads or writes. */
     | { readonly kind: 'busy'; readonly rank: number; readonly phase: string; readonly step: number }
-    /** A rank says nothing any more. */
+    /** The rank has stopped reporting. */
     | { readonly kind: 'silent'; readonly rank: number; readonly phase: string; readonly step: number }
-    /** Ranks wait for each other in a circle: nobody is late, something was lost on its way. */
+    /** The ranks wait for each other in a cycle, so a message was lost. */
     | { readonly kind: 'circle'; readonly ranks: readonly number[] }
-    /** A rank waits for another that has done its part. */
+    /** A rank waits for another that has already sent its data. */
     | { readonly kind: 'lost'; readonly from: number; readonly to: number };
   readonly seconds: number;
-  /** From a rank that waits to the cause: empty where nobody waits for it. */
+  /** The path from a waiting rank to the cause. It is empty if no rank waits. */
   readonly chain: readonly WaitEdge[];
 }
 
 /**
- * Follows from each rank who waits for whom to the first that waits for nobody, and finds the one that is longest beyond its
- * deadline. Pure.
+ * Follows the wait-for graph from each rank to a cause, and returns the longest-lasting one that has passed its
+ * deadline.
  *
- * A rank waits for the sender of a frame, or for the taker of one. If that one is in the same collective, it waits itself, and the
- * question goes on to whom it waits for; if it has not come to it, whatever it does instead is the cause.
+ * A rank waits for a peer to send or receive. If the peer is in the same collective op, it is waiting too, and the
+ * search continues from it. If it has not reached that op, its current activity is the cause.
  *
- * @param deadlineSeconds of a phase
+ * @param deadlineSeconds - Returns a phase's deadline.
  * @param floorSeconds - The hang timeout, which is the deadline of a rank that has gone silent.
- * @returns null while everything moves, however slowly
+ * @returns Null while training makes progress, however slowly.
  */
 export function findHang(
-  views: readonly RankView[],
+  views: readonly RankStatus[],
   deadlineSeconds: (phase: string) => number,
   floorSeconds: number = FLOOR_SECONDS,
 ): Hang | null {
@@ -55,14 +55,14 @@ export function findHang(
     .map((view) => traceFrom(view, views))
     .filter((hang) => hang.seconds >= deadlineOf(hang, deadlineSeconds, floorSeconds));
   const longest = hangs.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length)[0] ?? null;
-  // Of all chains to the same cause, the one that shows most of who waits.
+  // Among the chains to that cause, the longest shows the most waiting ranks.
   return hangs
     .filter(({ cause }) => longest !== null && sameCause(cause, longest.cause))
     .reduce((best, hang) => (best === null || hang.chain.length > best.chain.length ? hang : best), longest);
 }
 
-/** Whether all have done their part: then something was lost on its way, and waiting does not bring it back. */
-export function isNobodyLate({ cause }: Hang): boolean {
+/** Returns whether all ranks have done their part. A message was then lost, and waiting will not help. */
+export function isMessageLost({ cause }: Hang): boolean {
   return cause.kind === 'circle' || cause.kind === 'lost';
 }
 
@@ -70,34 +70,37 @@ export function sameCause(a: Hang['cause'], b: Hang['cause']): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
-/** The event loop of a worker that says nothing while it neither scores nor traces a program stands still, whatever the phase may take. */
+/**
+ * Silence is normal while a worker evaluates or compiles. In any other phase its event loop is stuck, so the floor
+ * applies.
+ */
 function deadlineOf({ cause }: Hang, deadlineSeconds: (phase: string) => number, floorSeconds: number): number {
   if (cause.kind === 'silent' && !isEvaluating(cause.phase) && cause.phase !== 'compiling') return floorSeconds;
   return deadlineSeconds(cause.kind === 'busy' || cause.kind === 'silent' ? cause.phase : 'gradients');
 }
 
-/** A worker speaks every second; less than this is a busy event loop. */
+/** Workers report every second. A shorter silence than this only means a busy event loop. */
 const SILENT_SECONDS = 3;
 
-function traceFrom(start: RankView, views: readonly RankView[]): Hang {
+function traceFrom(start: RankStatus, views: readonly RankStatus[]): Hang {
   const byRank = new Map(views.map((view) => [view.rank, view]));
   const chain: WaitEdge[] = [];
-  const passed: RankView[] = [];
+  const visited: RankStatus[] = [];
   for (let at = start; ;) {
-    const { rank, heardSecondsAgo, whereabouts } = at;
+    const { rank, ageSeconds: heardSecondsAgo, whereabouts } = at;
     const { phase, step, idleSeconds } = whereabouts;
     if (heardSecondsAgo >= SILENT_SECONDS) {
       return { cause: { kind: 'silent', rank, phase, step }, seconds: heardSecondsAgo, chain };
     }
-    const asked = chain.at(-1);
-    if (asked !== undefined && hasPassed(whereabouts, asked.wait)) {
-      const { from, to, wait } = asked;
-      // What two ranks said at different times may only look so: where a frame is lost, both stand still.
+    const incoming = chain.at(-1);
+    if (incoming !== undefined && hasPassed(whereabouts, incoming.wait)) {
+      const { from, to, wait } = incoming;
+      // Reports from different moments can look like a loss. After a real one, both ranks are stalled.
       return { cause: { kind: 'lost', from, to }, seconds: Math.min(wait.seconds, idleSeconds), chain };
     }
-    if (passed.includes(at)) return circle(chain, passed.slice(passed.indexOf(at)), views);
-    passed.push(at);
-    const wait = waitBehind(whereabouts, asked?.wait);
+    if (visited.includes(at)) return deadlock(chain, visited.slice(visited.indexOf(at)), views);
+    visited.push(at);
+    const wait = blockingWait(whereabouts, incoming?.wait);
     if (wait === undefined) {
       return { cause: { kind: 'busy', rank, phase, step }, seconds: idleSeconds, chain };
     }
@@ -110,30 +113,34 @@ function traceFrom(start: RankView, views: readonly RankView[]): Hang {
   }
 }
 
-/** Which wait keeps a rank from what it was asked for: that in the same collective, else its oldest. */
-function waitBehind({ waiting }: RankView['whereabouts'], asked: Waiting | undefined): Waiting | undefined {
-  const same = asked === undefined ? undefined : waiting.find((wait) => isSameCollective(wait, asked));
+/** Returns the wait that blocks a rank: the one in the collective op where it is awaited, or else its oldest. */
+function blockingWait({ waiting }: RankStatus['whereabouts'], incoming: Waiting | undefined): Waiting | undefined {
+  const same = incoming === undefined ? undefined : waiting.find((wait) => isSameCollective(wait, incoming));
   if (same !== undefined) return same;
   return waiting.toSorted((a, b) => b.seconds - a.seconds)[0];
 }
 
-/** Whether a rank is in a later collective of the lane than the one that it is waited for in. */
-function hasPassed({ waiting }: RankView['whereabouts'], asked: Waiting): boolean {
-  return waiting.some(({ lane, sequence }) => lane === asked.lane && sequence > asked.sequence);
+/**
+ * Returns whether a rank is already in a later collective op of the same stream (lane) than the one it is awaited in.
+ */
+function hasPassed({ waiting }: RankStatus['whereabouts'], incoming: Waiting): boolean {
+  return waiting.some(({ lane, sequence }) => lane === incoming.lane && sequence > incoming.sequence);
 }
 
-/** At a barrier of all ranks: one that is not there. */
-function missingFrom(wait: Waiting, own: RankView, views: readonly RankView[]): RankView | undefined {
-  return views.find((view) => view !== own && !view.whereabouts.waiting.some((other) => isSameCollective(other, wait)));
+/** Returns a rank that has not reached a barrier. */
+function missingFrom(wait: Waiting, waiter: RankStatus, views: readonly RankStatus[]): RankStatus | undefined {
+  return views.find(
+    (view) => view !== waiter && !view.whereabouts.waiting.some((other) => isSameCollective(other, wait)),
+  );
 }
 
-function circle(chain: readonly WaitEdge[], members: readonly RankView[], views: readonly RankView[]): Hang {
+function deadlock(chain: readonly WaitEdge[], members: readonly RankStatus[], views: readonly RankStatus[]): Hang {
   const ranks = members.map(({ rank }) => rank).toSorted((a, b) => a - b);
-  const inCircle = chain.filter(({ from }) => ranks.includes(from));
-  const seconds = Math.min(...inCircle.map(({ wait }) => wait.seconds));
-  // Slow, but moving: some rank of those has only just got a frame.
+  const inCycle = chain.filter(({ from }) => ranks.includes(from));
+  const seconds = Math.min(...inCycle.map(({ wait }) => wait.seconds));
+  // If one of these ranks has just received data, the cycle is slow but not stuck.
   const idle = views.filter(({ rank }) => ranks.includes(rank)).map(({ whereabouts }) => whereabouts.idleSeconds);
-  return { cause: { kind: 'circle', ranks }, seconds: Math.min(seconds, ...idle), chain: inCircle };
+  return { cause: { kind: 'circle', ranks }, seconds: Math.min(seconds, ...idle), chain: inCycle };
 }
 
 function isSameCollective(a: Waiting, b: Waiting): boolean {

@@ -1,44 +1,44 @@
 import type { Hang, WaitEdge } from './find-hang.ts';
 
-/** A verdict in a sentence: who is late with what, what it does instead and for how long, and who waits for it. */
+/** Describes a hang in a sentence: the late rank, what it is doing and for how long, and the ranks that wait for it. */
 export function hangText({ cause, seconds, chain }: Hang): string {
   const since = `for ${seconds.toFixed(0)} s`;
   const last = chain.at(-1);
-  const where = last === undefined ? '' : ` in ${thing(last.wait)}`;
-  const what = last === undefined ? 'makes no progress' : `has not ${deed(last.wait)}`;
+  const where = last === undefined ? '' : ` in ${opName(last.wait)}`;
+  const what = last === undefined ? 'makes no progress' : `has not ${missingAction(last.wait)}`;
   switch (cause.kind) {
     case 'busy':
-      return `rank ${cause.rank} ${what}: it has been ${doing(cause.phase)} ${since}${waiters(chain)}`;
+      return `rank ${cause.rank} ${what}: it has been ${phaseText(cause.phase)} ${since}${chainText(chain)}`;
     case 'silent':
       return (
         `rank ${cause.rank} ${what}: it has sent no heartbeat ${since}, ` +
-        `and was last ${doing(cause.phase)} at step ${cause.step}${waiters(chain)}`
+        `and was last ${phaseText(cause.phase)} at step ${cause.step}${chainText(chain)}`
       );
     case 'circle':
       return (
         `ranks ${cause.ranks.join(', ')} have waited for each other${where} ${since}: ` +
-        `a frame was lost between them${waiters(chain)}`
+        `a frame was lost between them${chainText(chain)}`
       );
     case 'lost': {
       const whom = cause.to < 0 ? 'the other ranks, which have arrived' : `rank ${cause.to}, which has done its part`;
-      return `rank ${cause.from} has waited${where} ${since} for ${whom}: data was lost between them${waiters(chain)}`;
+      return `rank ${cause.from} has waited${where} ${since} for ${whom}: data was lost between them${chainText(chain)}`;
     }
   }
 }
 
-function deed(wait: WaitEdge['wait']): string {
+function missingAction(wait: WaitEdge['wait']): string {
   const { name, kind } = wait;
-  if (kind === 'send') return `received ${thing(wait)}`;
-  return `${name.startsWith('bucket') ? 'produced' : 'reached'} ${thing(wait)}`;
+  if (kind === 'send') return `received ${opName(wait)}`;
+  return `${name.startsWith('bucket') ? 'produced' : 'reached'} ${opName(wait)}`;
 }
 
-/** Buckets are ports, and a port's name has its number among all of them behind it. */
-function thing({ name }: WaitEdge['wait']): string {
+/** A gradient bucket's op is named like `bucket2#5`, where the last number is its index among all collective ops. */
+function opName({ name }: WaitEdge['wait']): string {
   const [, bucket] = /^bucket(\d+)#\d+$/.exec(name) ?? [];
   return bucket === undefined ? `'${name}'` : `bucket ${bucket}`;
 }
 
-const DOING: Readonly<Record<string, string>> = {
+const PHASE_TEXTS: Readonly<Record<string, string>> = {
   'waiting for data': 'in the input pipeline',
   gradients: 'computing gradients',
   compiling: 'compiling a graph',
@@ -49,15 +49,15 @@ const DOING: Readonly<Record<string, string>> = {
   evaluation: 'in the final evaluation',
 };
 
-function doing(phase: string): string {
-  return DOING[phase] ?? `in '${phase}'`;
+function phaseText(phase: string): string {
+  return PHASE_TEXTS[phase] ?? `in '${phase}'`;
 }
 
-/** All but the first edges of a long chain are as good as the first. */
-const MOST_EDGES = 6;
+/** Only the last edges of a long chain, those nearest to the cause, are shown. */
+const MAX_EDGES = 6;
 
-function waiters(chain: readonly WaitEdge[]): string {
+function chainText(chain: readonly WaitEdge[]): string {
   if (chain.length === 0) return '';
-  const edges = chain.slice(-MOST_EDGES).map(({ from, to }) => `rank ${from} waits for rank ${to}`);
-  return ` (${chain.length > MOST_EDGES ? '…, ' : ''}${edges.join(', ')})`;
+  const edges = chain.slice(-MAX_EDGES).map(({ from, to }) => `rank ${from} waits for rank ${to}`);
+  return ` (${chain.length > MAX_EDGES ? '…, ' : ''}${edges.join(', ')})`;
 }

@@ -1,53 +1,55 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { isEvaluating } from '../../membership/timeouts.ts';
 import { FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
-import { findHang, type Hang, isNobodyLate, sameCause } from './find-hang.ts';
+import { findHang, type Hang, isMessageLost, sameCause } from './find-hang.ts';
 
-/** Looks every second whether the run hangs, and tells when it begins and ends. */
+/** Checks every second whether training hangs, and reports when a hang starts and ends. */
 export interface HangWatch {
-  /** A worker has said where it is. */
-  heard(id: string, whereabouts: ControlBodies['whereabouts'], nowMs: number): void;
+  /** Records a worker's status. */
+  receive(id: string, whereabouts: ControlBodies['whereabouts'], nowMs: number): void;
   /** A step was applied. */
   applied(progress: ControlBodies['progress']): void;
-  /** @param training the workers that train now, by id; empty while none does */
+  /** Checks for a hang among the workers that are training. The list is empty between generations. */
   tick(training: readonly { readonly id: string; readonly rank: number }[], nowMs: number): void;
-  /** What was last heard of a worker, and how long ago. */
+  /** Returns a worker's last status and its age. */
   latest(id: string, nowMs: number): { whereabouts: ControlBodies['whereabouts']; secondsAgo: number } | null;
 }
 
 export interface HangListeners {
-  /** Once for each hang. */
+  /** Is called once when a hang is detected. */
   readonly began: (hang: Hang) => void;
-  /** Once for each hang, when it has lasted for so long that what they wait for will never come. */
-  readonly inVain: (hang: Hang) => void;
-  /** While it lasts, every second; 0 when it is over. */
+  /** Is called once when a hang has lasted so long that it is considered permanent. */
+  readonly becamePermanent: (hang: Hang) => void;
+  /** Is called every second with the hang's duration, and with 0 when it ends. */
   readonly lasts: (seconds: number) => void;
   readonly ended: (hang: Hang) => void;
 }
 
-/** Where nobody is late: of the time after which a hang is told of. */
-const IN_VAIN_AFTER = 2;
-/** Where one is: a disk or a network may stall for minutes, and a worker that is given up is started anew. */
-const LATE_IN_VAIN_AFTER = 10;
-const LATE_IN_VAIN_SECONDS = 300;
+/** A hang without a late rank is permanent after this multiple of the time that it took to detect. */
+const LOST_MESSAGE_FACTOR = 2;
+/**
+ * A late rank gets much longer, because a disk or network may stall for minutes and dropping a worker costs a restart.
+ */
+const LATE_RANK_FACTOR = 10;
+const LATE_RANK_MIN_SECONDS = 300;
 
 /**
- * @param numShards that all workers have together
+ * @param numShards - The number of micro-batches in a global batch.
  * @param floorSeconds - The hang timeout: a shorter pause is never a hang.
  */
 export function hangWatch(
   numShards: number,
-  { began, inVain, lasts, ended }: HangListeners,
+  { began, becamePermanent: inVain, lasts, ended }: HangListeners,
   floorSeconds: number = FLOOR_SECONDS,
 ): HangWatch {
   const deadlines = phaseDeadlines(numShards, floorSeconds);
   let workers = '';
-  const heard = new Map<string, { readonly whereabouts: ControlBodies['whereabouts']; readonly atMs: number }>();
+  const statuses = new Map<string, { readonly whereabouts: ControlBodies['whereabouts']; readonly atMs: number }>();
   let current: Hang | null = null;
-  /** When what they wait for is given up, after how long; infinite: it was, or never is. */
-  let inVainSeconds = Infinity;
+  /** The duration at which the current hang becomes permanent. It is infinite once reported, or if it never does. */
+  let giveUpSeconds = Infinity;
   return {
-    heard: (id, whereabouts, atMs) => void heard.set(id, { whereabouts, atMs }),
+    receive: (id, whereabouts, atMs) => void statuses.set(id, { whereabouts, atMs }),
     applied: ({ seconds }) => deadlines.observe(seconds),
     tick(training, nowMs) {
       const now = training.map(({ id }) => id).join();
@@ -56,28 +58,28 @@ export function hangWatch(
         deadlines.regrouped(Math.ceil(numShards / training.length));
       }
       const views = training.flatMap(({ id, rank }) => {
-        const latest = heard.get(id);
+        const latest = statuses.get(id);
         if (latest === undefined) return [];
-        return [{ rank, heardSecondsAgo: (nowMs - latest.atMs) / 1000, whereabouts: latest.whereabouts }];
+        return [{ rank, ageSeconds: (nowMs - latest.atMs) / 1000, whereabouts: latest.whereabouts }];
       });
       const hang = findHang(views, (phase) => deadlines.seconds(phase), floorSeconds);
       const before = current;
       current = hang;
       if (before !== null && hang === null) ended(before);
       if (hang !== null && (before === null || !sameCause(before.cause, hang.cause))) {
-        inVainSeconds = secondsInVain(hang);
+        giveUpSeconds = secondsUntilGivingUp(hang);
         began(hang);
       }
-      // Where nobody waits for whoever is late, all are: a disk that they share, say.
-      const isWaitedFor = hang !== null && (isNobodyLate(hang) || hang.chain.length > 0);
-      if (isWaitedFor && hang.seconds >= inVainSeconds) {
-        inVainSeconds = Infinity;
+      // If no rank waits for the late one, all are late, for example because of a shared disk.
+      const isWaitedFor = hang !== null && (isMessageLost(hang) || hang.chain.length > 0);
+      if (isWaitedFor && hang.seconds >= giveUpSeconds) {
+        giveUpSeconds = Infinity;
         inVain(hang);
       }
       if (hang !== null || before !== null) lasts(hang?.seconds ?? 0);
     },
     latest(id, nowMs) {
-      const latest = heard.get(id);
+      const latest = statuses.get(id);
       return latest === undefined
         ? null
         : { whereabouts: latest.whereabouts, secondsAgo: (nowMs - latest.atMs) / 1000 };
@@ -85,10 +87,10 @@ export function hangWatch(
   };
 }
 
-function secondsInVain(hang: Hang): number {
+function secondsUntilGivingUp(hang: Hang): number {
   const { cause, seconds } = hang;
-  if (isNobodyLate(hang)) return IN_VAIN_AFTER * seconds;
-  // Whoever is silent is lost by its silence. How long scores take depends on what is scored, and the last ones come once.
+  if (isMessageLost(hang)) return LOST_MESSAGE_FACTOR * seconds;
+  // The heartbeat timeout handles a silent rank. Evaluations vary in length, and the final one has no precedent.
   if (cause.kind !== 'busy' || isEvaluating(cause.phase)) return Infinity;
-  return Math.max(LATE_IN_VAIN_SECONDS, LATE_IN_VAIN_AFTER * seconds);
+  return Math.max(LATE_RANK_MIN_SECONDS, LATE_RANK_FACTOR * seconds);
 }

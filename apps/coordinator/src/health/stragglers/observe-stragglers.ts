@@ -2,13 +2,13 @@ import type { RunDirectory } from '../../run-folder/run-directory.ts';
 import type { ReportedStraggler } from '../../output/report.ts';
 import type { Reporter } from '../../output/reporter.ts';
 import type { CoordinatorMetrics } from '../../telemetry/metrics.ts';
-import type { Pace } from './rank-pace.ts';
-import { hearPace, type Member, QUIET, type Standing } from './watch.ts';
+import type { TimingReport } from './rank-timings.ts';
+import { addTimings, type Member, NO_STRAGGLER, type AnnouncedStraggler } from './watch.ts';
 
-/** Tells the user, the metrics, the run's log and its report who holds the others up. */
+/** Reports stragglers to the user, the metrics, events.jsonl and the final report. */
 export interface StragglerObserver {
-  /** What a rank has told. */
-  pace(members: readonly Member[], from: string, pace: Pace): void;
+  /** Adds a rank's step timings. */
+  pace(members: readonly Member[], from: string, pace: TimingReport): void;
   readonly seen: readonly ReportedStraggler[];
 }
 
@@ -17,9 +17,9 @@ export function observeStragglers(
   metrics: Pick<CoordinatorMetrics, 'straggler'>,
   log: RunDirectory['log'],
 ): StragglerObserver {
-  let state = QUIET;
+  let state = NO_STRAGGLER;
   const seen: ReportedStraggler[] = [];
-  const end = ({ straggler: { rank, cause } }: Standing, step: number): void => {
+  const end = ({ straggler: { rank, cause } }: AnnouncedStraggler, step: number): void => {
     const last = seen.pop();
     if (last !== undefined) seen.push({ ...last, lastStep: step });
     log('straggler is over', { rank, cause, step });
@@ -27,13 +27,13 @@ export function observeStragglers(
   return {
     seen,
     pace(members, from, pace) {
-      const { state: next, change } = hearPace(state, members, from, pace);
+      const { state: next, change } = addTimings(state, members, from, pace);
       state = next;
       if (change === null) return;
       const { before, step } = change;
       if (before !== null) end(before, step);
       if (change.kind === 'began') {
-        const { straggler, firstStep } = change.standing;
+        const { straggler, firstStep } = change.announced;
         const { rank, cause, ratio, text } = straggler;
         seen.push({ rank, cause, text, firstStep, lastStep: null });
         log('straggler', { rank, cause, ratio, text, firstStep });
@@ -41,7 +41,7 @@ export function observeStragglers(
       } else {
         reporter.note(`The straggler, ${change.before.straggler.who}, keeps up with the others again.`);
       }
-      metrics.straggler(state.standing?.straggler ?? null);
+      metrics.straggler(state.announced?.straggler ?? null);
     },
   };
 }

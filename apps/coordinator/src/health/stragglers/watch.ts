@@ -1,30 +1,35 @@
-import { ENTER_RATIO, judgeStragglers, STAY_RATIO, type Straggler } from './judge.ts';
-import { addPace, noPace, type Pace, type RankPace } from './rank-pace.ts';
+import { ENTER_RATIO, findStraggler, STAY_RATIO, type Straggler } from './find-straggler.ts';
+import { accumulateTimings, emptyTimings, type TimingReport, type RankTimings } from './rank-timings.ts';
 
 /** A straggler that has been announced. */
-export interface Standing {
+export interface AnnouncedStraggler {
   readonly straggler: Straggler;
-  /** Of the round in which it was seen first. */
+  /** The first step of the round in which it was first seen. */
   readonly firstStep: number;
 }
 
-/** What is known between two reports. Plain data. */
-export interface WatchState {
-  /** By id, since the last round. */
-  readonly sums: ReadonlyMap<string, RankPace>;
-  readonly standing: Standing | null;
-  /** Whom the last rounds have seen who has not been announced, and since when. */
+/** The state of the straggler detector, as plain data. */
+export interface DetectorState {
+  /** Each worker's timings since the last round, by id. */
+  readonly sums: ReadonlyMap<string, RankTimings>;
+  readonly announced: AnnouncedStraggler | null;
+  /** A straggler that the last rounds have found, but that has not been announced yet. */
   readonly suspect: { readonly straggler: Straggler; readonly rounds: number; readonly firstStep: number } | null;
-  /** Rounds in a row that have not seen the standing one. */
+  /** The number of consecutive rounds that have not found the announced straggler. */
   readonly missed: number;
 }
 
-export interface Watched {
-  readonly state: WatchState;
-  /** Announced now, or over now; null: nothing has changed. */
+export interface DetectorUpdate {
+  readonly state: DetectorState;
+  /** The straggler that has just been announced or has recovered, or null. */
   readonly change:
-    | { readonly kind: 'began'; readonly standing: Standing; readonly before: Standing | null; readonly step: number }
-    | { readonly kind: 'ended'; readonly before: Standing; readonly step: number }
+    | {
+        readonly kind: 'began';
+        readonly announced: AnnouncedStraggler;
+        readonly before: AnnouncedStraggler | null;
+        readonly step: number;
+      }
+    | { readonly kind: 'ended'; readonly before: AnnouncedStraggler; readonly step: number }
     | null;
 }
 
@@ -34,63 +39,68 @@ export interface Member {
   readonly host: string;
 }
 
-/** A round is judged when every rank has told of so many steps and seconds. */
+/** A round is judged when every rank has reported at least this many steps and seconds. */
 const ROUND_STEPS = 5;
 const ROUND_SECONDS = 3;
-/** Rounds in a row that see the same, before it is announced; and that do not, before it is over. */
+/** A straggler is announced after this many consecutive rounds, and withdrawn after that many without it. */
 const ENTER_ROUNDS = 3;
 const LEAVE_ROUNDS = 4;
 
-export const QUIET: WatchState = { sums: new Map(), standing: null, suspect: null, missed: 0 };
+export const NO_STRAGGLER: DetectorState = { sums: new Map(), announced: null, suspect: null, missed: 0 };
 
 /**
- * Hears one rank's pace and decides whether somebody has become a straggler, or is none any more. Pure. It takes longer to leave
- * than to enter, and a lower ratio to stay, so that a rank at the threshold is not announced again and again.
+ * Adds one rank's timings, and decides whether a straggler has appeared or recovered. The decision has hysteresis, in
+ * both rounds and slowdown, so that a rank near the threshold is not announced repeatedly.
  */
-export function hearPace(state: WatchState, members: readonly Member[], from: string, pace: Pace): Watched {
+export function addTimings(
+  state: DetectorState,
+  members: readonly Member[],
+  from: string,
+  pace: TimingReport,
+): DetectorUpdate {
   const member = members.find(({ id }) => id === from);
   if (member === undefined) return { state, change: null };
-  // Of another generation: its ranks are others.
+  // Sums from a generation with other ranks are discarded.
   const ranks = new Map(members.map(({ id, rank }) => [id, rank]));
   const isSame = [...state.sums].every(([id, { rank }]) => ranks.get(id) === rank);
   const sums = new Map(isSame ? state.sums : []);
-  sums.set(from, addPace(sums.get(from) ?? noPace(member.rank, member.host), pace));
+  sums.set(from, accumulateTimings(sums.get(from) ?? emptyTimings(member.rank, member.host), pace));
   const round = members.map(({ id }) => sums.get(id)).filter((one) => one !== undefined);
-  const isWhole = round.length === members.length && round.every(isEnough);
-  return isWhole ? judgeRound({ ...state, sums: new Map() }, round) : { state: { ...state, sums }, change: null };
+  const isComplete = round.length === members.length && round.every(coversRound);
+  return isComplete ? judgeRound({ ...state, sums: new Map() }, round) : { state: { ...state, sums }, change: null };
 }
 
-function isEnough({ steps, seconds }: RankPace): boolean {
+function coversRound({ steps, seconds }: RankTimings): boolean {
   return steps >= ROUND_STEPS && seconds >= ROUND_SECONDS;
 }
 
-function judgeRound(state: WatchState, round: readonly RankPace[]): Watched {
-  const { standing } = state;
+function judgeRound(state: DetectorState, round: readonly RankTimings[]): DetectorUpdate {
+  const { announced: standing } = state;
   const step = Math.max(...round.map(({ lastStep }) => lastStep));
-  const seen = judgeStragglers(round, standing === null ? ENTER_RATIO : STAY_RATIO);
-  if (standing !== null && seen !== null && isSame(seen, standing.straggler)) {
+  const found = findStraggler(round, standing === null ? ENTER_RATIO : STAY_RATIO);
+  if (standing !== null && found !== null && isSame(found, standing.straggler)) {
     return { state: { ...state, suspect: null, missed: 0 }, change: null };
   }
   const missed = standing === null ? 0 : state.missed + 1;
-  const isNew = seen !== null && (standing === null || seen.cause === 'network' || seen.ratio >= ENTER_RATIO);
+  const isNew = found !== null && (standing === null || found.cause === 'network' || found.ratio >= ENTER_RATIO);
   if (isNew) {
     const { suspect } = state;
     const first = Math.min(...round.map(({ lastStep, steps }) => lastStep + 1 - steps));
-    const isAgain = suspect !== null && isSame(suspect.straggler, seen);
+    const isAgain = suspect !== null && isSame(suspect.straggler, found);
     const rounds = isAgain ? suspect.rounds + 1 : 1;
     const firstStep = isAgain ? suspect.firstStep : first;
     if (rounds >= ENTER_ROUNDS) {
-      const began: Standing = { straggler: seen, firstStep };
+      const began: AnnouncedStraggler = { straggler: found, firstStep };
       return {
-        state: { ...state, standing: began, suspect: null, missed: 0 },
-        change: { kind: 'began', standing: began, before: standing, step },
+        state: { ...state, announced: began, suspect: null, missed: 0 },
+        change: { kind: 'began', announced: began, before: standing, step },
       };
     }
-    return { state: { ...state, suspect: { straggler: seen, rounds, firstStep }, missed }, change: null };
+    return { state: { ...state, suspect: { straggler: found, rounds, firstStep }, missed }, change: null };
   }
   if (standing !== null && missed >= LEAVE_ROUNDS) {
     return {
-      state: { ...state, standing: null, suspect: null, missed: 0 },
+      state: { ...state, announced: null, suspect: null, missed: 0 },
       change: { kind: 'ended', before: standing, step },
     };
   }

@@ -2,10 +2,12 @@ import type { Row } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { stepRate } from '../../output/step-rate.ts';
 
-/** What is kept of every step, and how rows are merged. `step` counts those that were trained, this one included. */
+/**
+ * The columns of the training curves, each with how its values are merged when rows are thinned. `step` counts from 1.
+ */
 export const HISTORY_COLUMNS = {
   step: 'last',
-  /** Since the first generation began. */
+  /** The time since the first generation started. */
   seconds: 'last',
   workers: 'last',
   loss: 'mean',
@@ -30,12 +32,14 @@ export const HISTORY_COLUMNS = {
 
 export type HistoryRow = Row<typeof HISTORY_COLUMNS>;
 
-/** What a message about a step says. Quantiles come at SIMILARITY_QUANTILES, and not with every step. */
+/**
+ * Converts a step's report to a row. The quantiles are those of SIMILARITY_QUANTILES, and NaN on steps without them.
+ */
 export function historyRow(progress: ControlBodies['progress'], seconds: number, workers: number): HistoryRow {
   const { step, loss, learningRate, gradientNorm, meanPositive, meanNegative } = progress;
   const positive = (index: number): number => progress.positiveQuantiles[index] ?? NaN;
   const negative = (index: number): number => progress.negativeQuantiles[index] ?? NaN;
-  // Written out: put together from parts by spreading, it takes 20 µs instead of 0.1.
+  // The fields are written out, because building the row with spreads takes 20 µs instead of 0.1.
   return {
     step: step + 1,
     seconds,

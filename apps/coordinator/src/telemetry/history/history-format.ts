@@ -5,7 +5,7 @@ import { parseJson } from '../../run-folder/json-file.ts';
 import { HISTORY_COLUMNS } from './columns.ts';
 import { MAX_HISTORY_ROWS } from './limits.ts';
 
-/** What a run leaves of its steps: curves, thinned, and what they took. */
+/** The content of history.json: a run's thinned training curves, and the work that it took. */
 export interface RunHistory {
   readonly steps: SeriesData<typeof HISTORY_COLUMNS>;
   readonly validations: SeriesData<typeof SCORE_COLUMNS>;
@@ -13,14 +13,14 @@ export interface RunHistory {
 }
 
 export interface HistoryWork {
-  /** Of all steps, those that were done again included. */
+  /** The images of all steps, including repeated ones. */
   readonly images: number;
   readonly workerSeconds: number;
-  /** The last that workers told; null: nothing. */
+  /** The CPU time and the next two fields are the workers' last reports, or null without any. */
   readonly processorSeconds: number | null;
   readonly flops: number | null;
   readonly limitPerWorker: number | null;
-  /** Of rank 0, by phase. */
+  /** Rank 0's time in each phase. */
   readonly phaseSeconds: Readonly<Record<string, number>>;
 }
 
@@ -30,8 +30,8 @@ export const NO_WORK: HistoryWork = {
 };
 
 /**
- * As JSON; values that are not finite, of steps at which nothing was known, become null. A column in each turn of the event loop: all
- * at once would keep workers waiting for tens of milliseconds.
+ * Serializes the history as JSON, with null for non-finite values. It yields to the event loop after each column,
+ * because doing all at once would keep workers waiting for tens of milliseconds.
  */
 export async function formatHistory({ steps, validations, work }: RunHistory): Promise<string> {
   const series = [await formatSeries(steps), await formatSeries(validations)];
@@ -48,18 +48,20 @@ async function formatSeries<C extends Columns>(series: SeriesData<C>): Promise<s
   return `{"stride":${stride},"lastCount":${lastCount},"columns":{${texts.join(',')}}}`;
 }
 
-/** @throws UsageError where that is not what a coordinator has written */
+/** Parses and validates history.json. @throws UsageError */
 export function parseHistory(text: string, path: string): RunHistory {
   const remedy = 'move the file away to build the report without curves';
   return parseJson(text, path, { what: 'the history of a run', schema, remedy });
 }
 
 const amount = z.number().nonnegative();
-const maybe = z.union([z.number(), z.null().transform(() => NaN)]);
+const numberOrNaN = z.union([z.number(), z.null().transform(() => NaN)]);
 
-/** Columns of equal length. */
+/** Returns the schema of a series, whose columns must have equal lengths. */
 function seriesOf<C extends Columns>(columns: C) {
-  const named = Object.fromEntries(Object.keys(columns).map((name) => [name, z.array(maybe).max(MAX_HISTORY_ROWS)]));
+  const named = Object.fromEntries(
+    Object.keys(columns).map((name) => [name, z.array(numberOrNaN).max(MAX_HISTORY_ROWS)]),
+  );
   return z
     .object({ stride: z.int().positive(), lastCount: z.int().positive(), columns: z.object(named) })
     .refine((series) => new Set(Object.values(series.columns).map(({ length }) => length)).size <= 1, {

@@ -10,19 +10,19 @@ import { HISTORY_COLUMNS, historyRow } from './columns.ts';
 import { formatHistory, NO_WORK, parseHistory, type RunHistory } from './history-format.ts';
 import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from './limits.ts';
 
-/** Keeps the curves of a run, bounded however long it is, for its report; decides nothing. */
+/** Records a run's training curves in history.json for its report. They are thinned to a bounded size. */
 export interface HistoryKeeper {
   message(message: ControlMessage): void;
   changed(before: MembershipState, after: MembershipState): void;
-  /** A copy, as they are now. */
+  /** A copy of the current curves. */
   readonly curves: Pick<RunHistory, 'steps' | 'validations'>;
-  /** Brings it to the disk as it is now. Never rejects: a full disk is a warning, training goes on. */
+  /** Saves the history now. It never rejects, because a full disk must not stop training. */
   save(): Promise<void>;
 }
 
 export interface HistoryOptions {
   readonly folder: string;
-  /** The membership of the coordinator that was killed and whose place this one takes; null: the run begins. */
+  /** The previous coordinator's membership after a failover, or null. */
   readonly before: MembershipState | null;
   /** Whether the run resumes in its own folder, whose curves are then continued. */
   readonly isReopened?: boolean;
@@ -31,7 +31,7 @@ export interface HistoryOptions {
   readonly warn: (text: string) => void;
 }
 
-/** So much of the curves is lost where the coordinator is killed. */
+/** The history is saved at this interval, so a killed coordinator loses at most this much of the curves. */
 const SAVE_MS = 10_000;
 
 export function keepHistory({
@@ -48,19 +48,19 @@ export function keepHistory({
   const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, before?.validations);
   let work = before?.work ?? NO_WORK;
   let seconds = steps.column('seconds').at(-1) ?? 0;
-  let begunMs = membership === null ? null : nowMs() - 1000 * seconds;
-  let workers = membership === null ? 0 : sizeOf(membership);
+  let startMs = membership === null ? null : nowMs() - 1000 * seconds;
+  let workers = membership === null ? 0 : worldSizeOf(membership);
   let savedMs = nowMs();
   let hasFailed = false;
-  /** One is written at a time. */
+  /** Writes are chained on this promise, so that only one runs at a time. */
   let written = Promise.resolve();
 
-  const applied = (progress: ControlBodies['progress']): void => {
-    const now = begunMs === null ? 0 : (nowMs() - begunMs) / 1000;
+  const onStep = (progress: ControlBodies['progress']): void => {
+    const now = startMs === null ? 0 : (nowMs() - startMs) / 1000;
     const phaseSeconds = { ...work.phaseSeconds };
-    progress.seconds.forEach((told) => {
-      phaseSeconds[told.phase] = (phaseSeconds[told.phase] ?? 0) + told.seconds;
-    });
+    for (const timing of progress.seconds) {
+      phaseSeconds[timing.phase] = (phaseSeconds[timing.phase] ?? 0) + timing.seconds;
+    }
     const workerSeconds = work.workerSeconds + Math.max(0, now - seconds) * workers;
     work = { ...work, images: work.images + progress.images, workerSeconds, phaseSeconds };
     seconds = now;
@@ -68,22 +68,27 @@ export function keepHistory({
     if (nowMs() - savedMs >= SAVE_MS) void save();
   };
   let hasValidationClasses = false;
-  const evaluated = ({ what, step, scores }: ControlBodies['evaluation']): void => {
+  const onEvaluation = ({ what, step, scores }: ControlBodies['evaluation']): void => {
     hasValidationClasses ||= what === 'validation';
     // One curve shows one set of images.
     if (what !== (hasValidationClasses ? 'validation' : 'unseen')) return;
-    const of = (name: string): number => scores.find((score) => score.name === name)?.value ?? NaN;
-    validations.push({ step, recallAt1: of('recallAt1'), recallAt8: of('recallAt8'), mapAtR: of('mapAtR') });
+    const metric = (name: string): number => scores.find((score) => score.name === name)?.value ?? NaN;
+    validations.push({
+      step,
+      recallAt1: metric('recallAt1'),
+      recallAt8: metric('recallAt8'),
+      mapAtR: metric('mapAtR'),
+    });
   };
-  /** Those who have gone since are not there any more: what was known of them stays. */
-  const told = (): void => {
+  /** Updates the totals from the workers' reports. They never fall, even when reporting workers are gone. */
+  const updateWork = (): void => {
     const sum = (metric: string): number => totals.valuesOf(metric).reduce((all, value) => all + value, 0);
     const limits = totals.valuesOf('circlet_workers_hardware_limit_flops').filter((value) => value > 0);
-    const most = (known: number | null, now: number): number | null => (now > 0 ? Math.max(known ?? 0, now) : known);
+    const maxOf = (known: number | null, now: number): number | null => (now > 0 ? Math.max(known ?? 0, now) : known);
     work = {
       ...work,
-      processorSeconds: most(work.processorSeconds, sum('circlet_workers_cpu_seconds_total')),
-      flops: most(work.flops, sum('circlet_workers_flops_total')),
+      processorSeconds: maxOf(work.processorSeconds, sum('circlet_workers_cpu_seconds_total')),
+      flops: maxOf(work.flops, sum('circlet_workers_flops_total')),
       limitPerWorker:
         limits.length > 0 ? limits.reduce((all, value) => all + value, 0) / limits.length : work.limitPerWorker,
     };
@@ -92,7 +97,7 @@ export function keepHistory({
   const save = (): Promise<void> => {
     if (steps.length === 0) return Promise.resolve();
     savedMs = nowMs();
-    told();
+    updateWork();
     const history: RunHistory = { ...curves(), work };
     written = written.then(() => write(history));
     return written;
@@ -108,14 +113,14 @@ export function keepHistory({
   };
   return {
     message({ kind, body }) {
-      if (kind === 'progress') applied(body);
-      if (kind === 'evaluation') evaluated(body);
+      if (kind === 'progress') onStep(body);
+      if (kind === 'evaluation') onEvaluation(body);
       if (kind === 'checkpointSaved') void save();
     },
     changed(before, after) {
       if (!hasCommitted(before, after)) return;
-      begunMs ??= nowMs() - 1000 * seconds;
-      workers = sizeOf(after);
+      startMs ??= nowMs() - 1000 * seconds;
+      workers = worldSizeOf(after);
     },
     get curves() {
       return curves();
@@ -124,11 +129,11 @@ export function keepHistory({
   };
 }
 
-function sizeOf({ members }: MembershipState): number {
+function worldSizeOf({ members }: MembershipState): number {
   return members.filter(isInGeneration).length;
 }
 
-/** What another coordinator has kept in a run's folder; null where there is none, or it is damaged: it is begun anew. */
+/** Reads the history in a run folder. Returns null if there is none, and with a warning if it is corrupt. */
 export function earlierHistory(folder: string, warn: (text: string) => void): RunHistory | null {
   const path = join(folder, HISTORY_FILE);
   if (!existsSync(path)) return null;

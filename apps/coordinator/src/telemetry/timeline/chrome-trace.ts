@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { workerClock, type WorkerClock } from './worker-clock.ts';
 
-/** What one worker sent of its steps. */
+/** The traces that one worker has sent. */
 export interface TracedWorker {
   readonly rank: number;
   readonly host: string;
@@ -19,15 +19,16 @@ interface TimedWorker extends TracedWorker {
 }
 
 /**
- * Chrome's trace format ("Trace Event Format" of the Chromium project, read by Perfetto and chrome://tracing): a process for each
- * rank, a thread for each track, all on the coordinator's clock. In pieces, because the whole may be longer than a string can be.
- * A worker whose clock was never read is left out: nothing tells where its times belong.
+ * Writes the workers' traces in Chrome's Trace Event Format, which Perfetto and chrome://tracing read. Each rank is a
+ * process and each track a thread, all on the coordinator's clock. The text comes in pieces, because it may exceed the
+ * maximum string length. A worker without clock readings is omitted, because its times cannot be converted.
  */
 export function* chromeTrace(workers: readonly TracedWorker[]): Generator<string> {
   const timed = workers.flatMap(withClock).toSorted((a, b) => a.rank - b.rank);
   const otherData = {
     clock: 'of the coordinator, in microseconds since it was started',
-    // Two events of two ranks are in the order shown when they are further apart than the sum of both.
+    // Events of two ranks are certainly in the order shown if they are further apart than the sum of both
+    // uncertainties.
     uncertaintyMs: Object.fromEntries(timed.map(({ rank, uncertaintyMs }) => [rank, uncertaintyMs])),
   };
   yield `{"displayTimeUnit":"ms","otherData":${JSON.stringify(otherData)},"traceEvents":[`;
@@ -53,7 +54,7 @@ function withClock(worker: TracedWorker): TimedWorker[] {
   return [{ ...worker, clock, uncertaintyMs }];
 }
 
-/** In the order in which they are shown: what the worker does, then what lies behind it. */
+/** Returns a worker's tracks in display order: the step first, then the others by name. */
 function tracksOf({ steps }: TracedWorker): readonly string[] {
   const names = new Set(steps.flatMap(({ spans }) => spans.map(({ track }) => track)));
   return [...names].toSorted((a, b) => Number(b === 'step') - Number(a === 'step') || (a < b ? -1 : 1));
@@ -81,7 +82,7 @@ function eventsOf(
   const end = microseconds(clock.toCoordinatorMs(endMs));
   const shared = { pid: rank, tid: tracks.indexOf(track), cat: track, name };
   if (!overlaps) return [{ ph: 'X', ...shared, ts: begin, dur: microseconds((end - begin) / 1000) }];
-  // On one thread, spans must lie within each other; these get a row of their own by name.
+  // Spans on one thread must nest, so overlapping ones become async events with a row for each name.
   const id = `${rank}/${name}`;
   return [
     { ph: 'b', ...shared, id, ts: begin },
@@ -89,7 +90,7 @@ function eventsOf(
   ];
 }
 
-/** With three decimals, a nanosecond: digits beyond it mean nothing. */
+/** Converts to microseconds, rounded to a nanosecond. */
 function microseconds(ms: number): number {
   return Math.round(ms * 1e6) / 1e3;
 }

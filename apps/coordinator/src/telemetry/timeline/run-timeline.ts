@@ -1,26 +1,23 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { deserialize, serialize } from 'node:v8';
 import { replaceFileSync } from '@circlet/common';
 import type { ControlBodies } from '@circlet/protocol';
 import type { MemberState } from '../../membership/state.ts';
 import { chromeTrace } from './chrome-trace.ts';
-import { stepWindow } from './step-window.ts';
 
-/** A timeline that was asked for. */
+/** The settings of `--trace`. */
 export interface TraceOptions {
-  /** Undefined: `trace.json` in the run's folder. */
+  /** The default is `trace.json` in the run folder. */
   readonly path: string | undefined;
-  /** The last so many are kept. */
+  /** Only this many of the last steps are kept. */
   readonly numSteps: number;
 }
 
-/** Gathers what the workers did, and writes it at the end of the run. */
+/** Collects the workers' traces, and writes them to one file when the run ends. */
 export interface RunTimeline {
   add(worker: string, trace: ControlBodies['trace']): void;
-  /**
-   * @returns where it is; null when no worker has come to its first step
-   * @throws the system's error when it cannot be written
-   */
+  /** Writes the trace and returns its path, or null if no worker reached its first step. File errors are thrown. */
   write(runDirectory: string, members: readonly MemberState[]): string | null;
 }
 
@@ -30,8 +27,8 @@ export function runTimeline({ path, numSteps }: TraceOptions): RunTimeline {
     add: (worker, trace) => window.add(worker, trace),
     write(runDirectory, members) {
       const workers = members.map(({ id, rank, join: { host, pid } }) => ({ rank, host, pid, steps: window.of(id) }));
-      const didAnything = workers.some(({ steps }) => steps.some(({ spans }) => spans.some(isOfStep)));
-      if (!didAnything) return null;
+      const hasSteps = workers.some(({ steps }) => steps.some(({ spans }) => spans.some(isStepSpan)));
+      if (!hasSteps) return null;
       const file = path ?? join(runDirectory, 'trace.json');
       writePieces(file, chromeTrace(workers));
       return file;
@@ -39,15 +36,15 @@ export function runTimeline({ path, numSteps }: TraceOptions): RunTimeline {
   };
 }
 
-/** Beside collectives, which there are while a group forms. */
-function isOfStep({ track }: { readonly track: string }): boolean {
+/** Distinguishes training steps from the collective ops that run while a process group forms. */
+function isStepSpan({ track }: { readonly track: string }): boolean {
   return track === 'step';
 }
 
-/** Large enough that writing costs few calls. */
+/** Writing blocks of this size needs few system calls. */
 const BLOCK_CHARACTERS = 1_048_576;
 
-/** Writes a file so that readers see the whole of it or nothing. @throws the system's error, with nothing left behind */
+/** Writes a file atomically from pieces. If it throws, no partial file is left. */
 function writePieces(path: string, pieces: Iterable<string>): void {
   replaceFileSync(path, (partial) => {
     const file = openSync(partial, 'w');
@@ -64,4 +61,26 @@ function writePieces(path: string, pieces: Iterable<string>): void {
       closeSync(file);
     }
   });
+}
+
+type Trace = ControlBodies['trace'];
+
+/** Holds the traces of each worker's last steps. */
+export interface StepWindow {
+  add(worker: string, trace: Trace): void;
+  of(worker: string): readonly Trace[];
+}
+
+/** Keeps only the last `numSteps` steps, so that a long run needs no more memory than a short one. */
+export function stepWindow(numSteps: number): StepWindow {
+  // Traces are stored serialized, because a hundred objects per step and worker cause noticeable garbage collection
+  // pauses.
+  const workers = new Map<string, { readonly step: number; readonly bytes: Buffer }[]>();
+  return {
+    add(worker, trace) {
+      const kept = (workers.get(worker) ?? []).filter(({ step }) => step > trace.step - numSteps);
+      workers.set(worker, [...kept, { step: trace.step, bytes: serialize(trace) }]);
+    },
+    of: (worker) => (workers.get(worker) ?? []).map(({ bytes }) => deserialize(bytes) as Trace),
+  };
 }

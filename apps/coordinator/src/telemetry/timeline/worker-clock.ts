@@ -1,29 +1,31 @@
 import type { ControlBodies } from '@circlet/protocol';
 
+/** One round trip between a worker and the coordinator, which measures the offset of their clocks as NTP does. */
 export type ClockReading = ControlBodies['trace']['readings'][number];
 
-/** Turns one worker's times into the coordinator's. */
+/** Converts one worker's times to the coordinator's clock. */
 export interface WorkerClock {
   toCoordinatorMs(workerMs: number): number;
-  /** How far off that may be, either way. */
+  /** Returns the maximum error of that conversion, in either direction. */
   uncertaintyMs(workerMs: number): number;
 }
 
-/** Two hosts' clocks part by at most so much: each crystal is good to 50 ppm, and what NTP does to them is less. */
+/**
+ * The maximum relative drift of two hosts' clocks. Each crystal is accurate to 50 ppm, and NTP's adjustments are
+ * smaller.
+ */
 export const MAX_DRIFT = 1e-4;
 
 /**
- * Between two readings the offset is a straight line, beyond the first and last it stays. Only readings count that know more
- * than others, grown by drift, do: the smallest round trip of its time wins.
- *
- * @returns null where there is no reading
+ * Interpolates the clock offset linearly between readings, and holds it constant beyond the first and last. Only the
+ * most precise readings are used. Returns null if there are none.
  */
 export function workerClock(readings: readonly ClockReading[]): WorkerClock | null {
-  const knots = telling(readings.toSorted((a, b) => a.workerMs - b.workerMs));
+  const knots = bestReadings(readings.toSorted((a, b) => a.workerMs - b.workerMs));
   const [first] = knots;
   if (first === undefined) return null;
   const around = (workerMs: number): { before: ClockReading; after: ClockReading; share: number } => {
-    const next = firstFrom(knots, workerMs);
+    const next = lowerBound(knots, workerMs);
     const after = knots[next] ?? (knots.at(-1) as ClockReading);
     const before = knots[next - 1] ?? after;
     const gapMs = after.workerMs - before.workerMs;
@@ -31,15 +33,15 @@ export function workerClock(readings: readonly ClockReading[]): WorkerClock | nu
   };
   return {
     toCoordinatorMs(workerMs) {
-      const { before, after, share } = around(workerMs);
-      return workerMs + (1 - share) * offset(before) + share * offset(after);
+      const { before, after, share: fraction } = around(workerMs);
+      return workerMs + (1 - fraction) * offset(before) + fraction * offset(after);
     },
     uncertaintyMs(workerMs) {
-      const { before, after, share } = around(workerMs);
+      const { before, after, share: fraction } = around(workerMs);
       const gapMs = after.workerMs - before.workerMs;
       const beyondMs = Math.max(0, before.workerMs - workerMs, workerMs - after.workerMs);
-      // A curve of slopes within ±d leaves the line between two of its points by at most 2·d·gap·share·(1 − share).
-      const bendMs = 2 * gapMs * share * (1 - share);
+      // A curve with slopes within ±d deviates from its chord by at most 2·d·gap·fraction·(1 − fraction).
+      const bendMs = 2 * gapMs * fraction * (1 - fraction);
       return Math.max(before.uncertaintyMs, after.uncertaintyMs) + MAX_DRIFT * (beyondMs + bendMs);
     },
   };
@@ -49,9 +51,9 @@ function offset({ workerMs, coordinatorMs }: ClockReading): number {
   return coordinatorMs - workerMs;
 }
 
-/** Of readings in order of time: those that neither an earlier nor a later one makes superfluous. */
-function telling(readings: readonly ClockReading[]): ClockReading[] {
-  const better = (ordered: readonly ClockReading[]): ClockReading[] => {
+/** Drops each reading that is less precise than an earlier or later one, after allowing for the drift between them. */
+function bestReadings(readings: readonly ClockReading[]): ClockReading[] {
+  const dropDominated = (ordered: readonly ClockReading[]): ClockReading[] => {
     const kept: ClockReading[] = [];
     for (const reading of ordered) {
       const last = kept.at(-1);
@@ -60,11 +62,11 @@ function telling(readings: readonly ClockReading[]): ClockReading[] {
     }
     return kept;
   };
-  return better(better(readings).toReversed()).toReversed();
+  return dropDominated(dropDominated(readings).toReversed()).toReversed();
 }
 
-/** Index of the first that is not before a time; their number where all are. */
-function firstFrom(knots: readonly ClockReading[], workerMs: number): number {
+/** Returns the index of the first reading at or after a time, or the length if there is none. */
+function lowerBound(knots: readonly ClockReading[], workerMs: number): number {
   let [low, high] = [0, knots.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

@@ -4,22 +4,22 @@ import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_PICTURES_BYTES } from './limits.ts';
 
-/** What the live page shows that no other file of the run has. */
-export interface PagePictures {
-  /** Of the circle. */
+/** The dashboard's plots that no other file of the run holds. */
+export interface DashboardPlots {
+  /** The 2D histograms of positive and negative similarities. */
   readonly densities: readonly PairDensity[];
-  /** Of the last evaluation, for the gallery; null: there was none. */
+  /** The retrieval gallery of the last evaluation, or null before the first. */
   readonly retrievals: ControlBodies['retrievals'] | null;
 }
 
-export const NO_PICTURES: PagePictures = { densities: [], retrievals: null };
+export const NO_PLOTS: DashboardPlots = { densities: [], retrievals: null };
 
-export function formatPictures({ densities, retrievals }: PagePictures): string {
+export function formatPlots({ densities, retrievals }: DashboardPlots): string {
   return `${JSON.stringify({ format: 1, densities, retrievals })}\n`;
 }
 
-/** @throws UsageError where that is not what a coordinator has written */
-export function readPictures(path: string): PagePictures {
+/** Reads and validates the saved plots. @throws UsageError */
+export function readPlots(path: string): DashboardPlots {
   return readJsonFile(path, { what: "the dashboard's images", schema, maxBytes: MAX_PICTURES_BYTES });
 }
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FeedMessage, MAX_DENSITIES } from '@circlet/dashboard';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { keepPictures, keptPictures } from '../../src/dashboard/keep-pictures.ts';
+import { plotSaver, loadPlots } from '../../src/dashboard/plot-saver.ts';
 import { MAX_PICTURES_BYTES } from '../../src/dashboard/limits.ts';
-import { NO_PICTURES } from '../../src/dashboard/pictures-format.ts';
+import { NO_PLOTS } from '../../src/dashboard/plots-format.ts';
 import { PICTURES_FILE } from '../../src/run-folder/file-names.ts';
 import { serveLiveRun, type ServedRun } from '../support/live-page.ts';
 import { density, retrievals } from '../support/worker-messages.ts';
@@ -19,20 +19,20 @@ function hello({ live }: ServedRun): FeedMessage & { type: 'hello' } {
   return JSON.parse(told[0] as string) as FeedMessage & { type: 'hello' };
 }
 
-describe('the circle and the gallery of the live page', () => {
+describe("the dashboard's saved plots", () => {
   let folder: string;
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'circlet-pictures-'));
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  const kept = async (run: ServedRun): Promise<ReturnType<typeof keptPictures>> => {
+  const kept = async (run: ServedRun): Promise<ReturnType<typeof loadPlots>> => {
     const options = { folder, pictures: () => run.live.pictures, nowMs: () => 0, warn: complain };
-    await keepPictures(options).save();
-    return keptPictures(folder, complain);
+    await plotSaver(options).save();
+    return loadPlots(folder, complain);
   };
 
-  it('are there for a late visitor of the run that goes on with them', async () => {
+  it('are restored for the run that continues', async () => {
     await using first = await serveLiveRun();
     for (let step = 0; step < 190; step++) first.trains(step);
     for (const step of [50, 150]) first.says('w0', 'density', density(step));
@@ -53,13 +53,13 @@ describe('the circle and the gallery of the live page', () => {
     expect(hello(third).state.gallery).toBeNull();
   });
 
-  it('are written at once after an evaluation, else every ten seconds, and fit into what is read', async () => {
+  it('are saved at once after an evaluation, otherwise every ten seconds, and fit the size limit', async () => {
     let nowMs = 0;
-    let pictures = NO_PICTURES;
-    const keeper = keepPictures({ folder, pictures: () => pictures, nowMs: () => nowMs, warn: complain });
+    let pictures = NO_PLOTS;
+    const keeper = plotSaver({ folder, pictures: () => pictures, nowMs: () => nowMs, warn: complain });
     const written = async (): Promise<number> => {
       await keeper.tick();
-      return keptPictures(folder, complain).densities.length;
+      return loadPlots(folder, complain).densities.length;
     };
     const { step, pairs, bins, least, cells } = density(1);
     const frame = { step, pairs, bins, least, between: 'images', cells: Buffer.from(cells).toString('base64') };
@@ -84,22 +84,22 @@ describe('the circle and the gallery of the live page', () => {
       (text: string) => text.replace('"bins":48', '"bins":49'),
       /not bins × bins cells/,
     ],
-  ])('begin anew, with a warning, where their file is damaged: %s', async (_what, damage, why) => {
+  ])('start empty with a warning when their file is corrupt: %s', async (_what, damage, why) => {
     await using run = await serveLiveRun();
     run.says('w0', 'density', density(1));
     await kept(run);
     const path = join(folder, PICTURES_FILE);
     writeFileSync(path, damage(readFileSync(path, 'utf8')));
     const warnings: string[] = [];
-    expect(keptPictures(folder, (text) => warnings.push(text))).toEqual(NO_PICTURES);
+    expect(loadPlots(folder, (text) => warnings.push(text))).toEqual(NO_PLOTS);
     expect(warnings).toEqual([expect.stringMatching(why)]);
   });
 
-  it('cost a warning, once, where they cannot be written', async () => {
+  it('warn once when they cannot be written', async () => {
     const warnings: string[] = [];
-    let pictures = NO_PICTURES;
+    let pictures = NO_PLOTS;
     const warn = (text: string): void => void warnings.push(text);
-    const keeper = keepPictures({ folder: join(folder, 'gone'), pictures: () => pictures, nowMs: () => 0, warn });
+    const keeper = plotSaver({ folder: join(folder, 'gone'), pictures: () => pictures, nowMs: () => 0, warn });
     for (const step of [1, 2]) {
       pictures = { ...pictures, retrievals: await retrievals(step) };
       await keeper.save();

@@ -1,9 +1,10 @@
 import type { ControlBodies } from '@circlet/protocol';
 
-export type Pace = ControlBodies['pace'];
+/** The step timings and host load that a rank reports about once a second. */
+export type TimingReport = ControlBodies['pace'];
 
-/** What a round of steps took of one rank: sums of what it has told. */
-export interface RankPace {
+/** One rank's timings, summed over a round of steps. */
+export interface RankTimings {
   readonly rank: number;
   readonly host: string;
   readonly steps: number;
@@ -12,27 +13,27 @@ export interface RankPace {
   readonly dataSeconds: number;
   readonly computeSeconds: number;
   readonly exchangedBytes: number;
-  /** In which something was on its way to another rank, by that rank. */
+  /** How long data was in flight to each other rank. */
   readonly busySeconds: ReadonlyMap<number, number>;
-  /** Of its host, as last told. */
+  /** The host's last reported load. */
   readonly load: HostLoad;
 }
 
 export interface HostLoad {
   readonly load: number;
   readonly cores: number;
-  /** Shares of the time; negative: not known. */
+  /** These are fractions of the time, and negative if unknown. */
   readonly cpuPressure: number;
   readonly cpuSteal: number;
 }
 
-export function noPace(rank: number, host: string): RankPace {
+export function emptyTimings(rank: number, host: string): RankTimings {
   const load = { load: 0, cores: 1, cpuPressure: -1, cpuSteal: -1 };
   const sums = { steps: 0, lastStep: 0, seconds: 0, dataSeconds: 0, computeSeconds: 0, exchangedBytes: 0 };
   return { rank, host, ...sums, busySeconds: new Map(), load };
 }
 
-export function addPace(sums: RankPace, pace: Pace): RankPace {
+export function accumulateTimings(sums: RankTimings, pace: TimingReport): RankTimings {
   const busySeconds = new Map(sums.busySeconds);
   pace.edges.forEach(({ to, share }) => busySeconds.set(to, (busySeconds.get(to) ?? 0) + share * pace.seconds));
   const { load, cores, cpuPressure, cpuSteal } = pace;

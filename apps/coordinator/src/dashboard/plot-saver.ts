@@ -2,33 +2,36 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeWhole } from '@circlet/common';
 import { PICTURES_FILE } from '../run-folder/file-names.ts';
-import { formatPictures, NO_PICTURES, type PagePictures, readPictures } from './pictures-format.ts';
+import { formatPlots, NO_PLOTS, type DashboardPlots, readPlots } from './plots-format.ts';
 
-/** Keeps what the live page shows of the last evaluation and of the pairs, for the page of whoever goes on with the run. */
-export interface PictureKeeper {
-  /** Writes what is new, now and then; never rejects, as below. */
+/** Saves the dashboard's similarity histograms and retrieval gallery, so that they survive a resume or failover. */
+export interface PlotSaver {
+  /** Saves changes if a save is due. It never rejects. */
   tick(): Promise<void>;
-  /** Brings them to the disk as they are now. Never rejects: a full disk is a warning, training goes on. */
+  /** Saves changes now. It never rejects, because a full disk must not stop training. */
   save(): Promise<void>;
 }
 
-export interface PictureKeeperOptions {
+export interface PlotSaverOptions {
   readonly folder: string;
-  /** As they are now: others once something has changed. */
-  readonly pictures: () => PagePictures;
+  /** Returns the current plots. A field is a new object whenever it has changed. */
+  readonly pictures: () => DashboardPlots;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
 }
 
-/** A frame of the circle comes every 2 s, and one more or less is no loss. An evaluation is seldom and written at once. */
+/**
+ * Histograms come every 2 s and losing a few is harmless, so they are saved at this interval. A gallery is saved at
+ * once.
+ */
 const SAVE_MS = 10_000;
 
-export function keepPictures({ folder, pictures, nowMs, warn }: PictureKeeperOptions): PictureKeeper {
+export function plotSaver({ folder, pictures, nowMs, warn }: PlotSaverOptions): PlotSaver {
   const path = join(folder, PICTURES_FILE);
-  let saved = NO_PICTURES;
+  let saved = NO_PLOTS;
   let savedMs = nowMs();
   let hasFailed = false;
-  /** One is written at a time. */
+  /** Writes are chained on this promise, so that only one runs at a time. */
   let written = Promise.resolve();
 
   const write = async (text: string): Promise<void> => {
@@ -50,7 +53,7 @@ export function keepPictures({ folder, pictures, nowMs, warn }: PictureKeeperOpt
     if (now.densities !== saved.densities || now.retrievals !== saved.retrievals) {
       saved = now;
       savedMs = nowMs();
-      written = written.then(() => write(formatPictures(now)));
+      written = written.then(() => write(formatPlots(now)));
     }
     return written;
   };
@@ -63,14 +66,14 @@ export function keepPictures({ folder, pictures, nowMs, warn }: PictureKeeperOpt
   };
 }
 
-/** Those in a run's folder. None where they are damaged: the page begins without, the run goes on. */
-export function keptPictures(folder: string, warn: (text: string) => void): PagePictures {
+/** Loads the plots saved in a run folder. A corrupt file only gives a warning, because training must continue. */
+export function loadPlots(folder: string, warn: (text: string) => void): DashboardPlots {
   const path = join(folder, PICTURES_FILE);
-  if (!existsSync(path)) return NO_PICTURES;
+  if (!existsSync(path)) return NO_PLOTS;
   try {
-    return readPictures(path);
+    return readPlots(path);
   } catch (error) {
     warn(`${(error as Error).message}. The dashboard will show new images after the next evaluation.`);
-    return NO_PICTURES;
+    return NO_PLOTS;
   }
 }

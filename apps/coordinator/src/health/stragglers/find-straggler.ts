@@ -1,0 +1,150 @@
+import type { Cause } from '../../output/report.ts';
+import type { RankTimings } from './rank-timings.ts';
+
+/** A rank, host or network link that all other ranks wait for. */
+export interface Straggler {
+  readonly rank: number;
+  readonly cause: Cause;
+  /**
+   * Names the slow part, such as `rank 3`, `host c` or `edge 1→2`. It stays the same when a host's slowest rank
+   * changes.
+   */
+  readonly who: string;
+  /** The slowdown relative to the median rank, or to the median link. */
+  readonly ratio: number;
+  /** A sentence for the user. */
+  readonly text: string;
+}
+
+/** A rank becomes a straggler at the first slowdown, and remains one until it falls below the second. */
+export const ENTER_RATIO = 1.25;
+export const STAY_RATIO = 1.12;
+/** A straggler must delay the others by at least this fraction of a step. */
+const MIN_STEP_FRACTION = 0.05;
+/** A link that is busy for less than this fraction of the time is not the bottleneck. */
+const MIN_BUSY_FRACTION = 0.4;
+/** An edge this many times slower than the median one is slow. */
+const EDGE_RATIO = 2;
+/** A host counts as busy with other work from this load per core, or from these fractions of the time. */
+const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
+
+/**
+ * Finds the straggler over a round of steps, or returns null. The all-reduce makes every rank's step equally long, so
+ * ranks are compared by their local time: waiting for data, and computing. If those are alike, a link may be slow.
+ *
+ * @param paces - The timings of all ranks over the same steps.
+ * @param ratio - The slowdown relative to the median from which a rank is a straggler.
+ */
+export function findStraggler(paces: readonly RankTimings[], ratio: number = ENTER_RATIO): Straggler | null {
+  if (paces.length < 2) return null;
+  return slowRank(paces, ratio) ?? slowEdge(paces);
+}
+
+function slowRank(paces: readonly RankTimings[], minRatio: number): Straggler | null {
+  const localSeconds = ({ dataSeconds, computeSeconds, steps }: RankTimings): number =>
+    (dataSeconds + computeSeconds) / steps;
+  const slowest = paces.reduce((a, b) => (localSeconds(b) > localSeconds(a) ? b : a));
+  const others = paces.filter((pace) => pace !== slowest);
+  const typical = median(paces.map(localSeconds));
+  const ratio = localSeconds(slowest) / typical;
+  const isNoticeable = localSeconds(slowest) - typical >= MIN_STEP_FRACTION * (slowest.seconds / slowest.steps);
+  if (!(ratio >= minRatio) || !isNoticeable) return null;
+  const perStep = (of: (pace: RankTimings) => number, pace: RankTimings): number => of(pace) / pace.steps;
+  const excess = (of: (pace: RankTimings) => number): number =>
+    perStep(of, slowest) - median(others.map((pace) => perStep(of, pace)));
+  const data = ({ dataSeconds }: RankTimings): number => dataSeconds;
+  const compute = ({ computeSeconds }: RankTimings): number => computeSeconds;
+  const { rank, host } = slowest;
+  const where = `rank ${rank} on ${host}`;
+  if (excess(data) > excess(compute)) {
+    const fraction = (pace: RankTimings): number => pace.dataSeconds / pace.seconds;
+    const text =
+      `${where} waits for data ${percent(fraction(slowest))} of its time, ` +
+      `and the others ${percent(median(others.map(fraction)))}: image decoding there does not keep up`;
+    return { rank, cause: 'input', who: `rank ${rank}`, ratio, text };
+  }
+  const times = perStep(compute, slowest) / median(others.map((pace) => perStep(compute, pace)));
+  const slower = `${where} takes ${times.toFixed(1)} times as long as the median to compute`;
+  const isHost = isBusier(slowest, others);
+  const why = isHost ? 'its host is busy with something else' : 'its device or its cores are slower';
+  return {
+    rank,
+    cause: isHost ? 'host' : 'compute',
+    who: isHost ? `host ${host}` : `rank ${rank}`,
+    ratio,
+    text: `${slower}: ${why} (${describeLoad(slowest)})`,
+  };
+}
+
+/** Returns whether a rank's host has more load than the other hosts, and most of its other ranks are slow too. */
+function isBusier({ host, load }: RankTimings, others: readonly RankTimings[]): boolean {
+  const elsewhere = others.filter((other) => other.host !== host);
+  if (elsewhere.length === 0) return false;
+  const computing = ({ computeSeconds, steps }: RankTimings): number => computeSeconds / steps;
+  const sameHostSeconds = median(others.filter((other) => other.host === host).map(computing));
+  if (sameHostSeconds < STAY_RATIO * median(elsewhere.map(computing))) return false;
+  const exceeds = (of: (one: typeof load) => number, threshold: number): boolean =>
+    of(load) >= threshold && of(load) >= 1.5 * median(elsewhere.map((other) => of(other.load)));
+  return (
+    exceeds(({ load: runnable, cores }) => runnable / cores, BUSY.loadPerCore) ||
+    exceeds(({ cpuPressure }) => cpuPressure, BUSY.cpuPressure) ||
+    exceeds(({ cpuSteal }) => cpuSteal, BUSY.cpuSteal)
+  );
+}
+
+function describeLoad({ load: { load, cores, cpuPressure, cpuSteal } }: RankTimings): string {
+  return [
+    `load ${load.toFixed(1)} on ${cores} core${cores === 1 ? '' : 's'}`,
+    ...(cpuPressure < 0 ? [] : [`processes wait for a core ${percent(cpuPressure)} of the time`]),
+    ...(cpuSteal < BUSY.cpuSteal ? [] : [`other virtual machines steal ${percent(cpuSteal)} of the CPU time`]),
+  ].join(', ');
+}
+
+/**
+ * Finds a slow link (edge) of the all-reduce ring. All links carry the same bytes in a step, so a slow one is busy for
+ * longer. A link's rate is its bytes divided by its busy time.
+ */
+function slowEdge(paces: readonly RankTimings[]): Straggler | null {
+  const edges = paces.flatMap(({ rank, host, seconds, exchangedBytes, busySeconds }) =>
+    [...busySeconds].map(([to, busy]) => ({
+      ...{ rank, host, to, busyShare: busy / seconds },
+      bytesPerSecond: bytesOnEdge(exchangedBytes, paces.length) / busy,
+    })),
+  );
+  const slowest = edges.reduce<(typeof edges)[number] | null>(
+    (a, b) => (a === null || b.bytesPerSecond < a.bytesPerSecond ? b : a),
+    null,
+  );
+  const others = edges.filter((edge) => edge !== slowest).map(({ bytesPerSecond }) => bytesPerSecond);
+  if (slowest === null || others.length === 0 || slowest.busyShare < MIN_BUSY_FRACTION) return null;
+  const typical = median(others);
+  const ratio = typical / slowest.bytesPerSecond;
+  if (ratio < EDGE_RATIO) return null;
+  const { rank, to } = slowest;
+  const ends = `${slowest.host} to ${paces.find((pace) => pace.rank === to)?.host ?? 'another host'}`;
+  const text = `${edgeName(rank, to)} (${ends}) carries ${gigabytes(slowest.bytesPerSecond)} where the others carry ${gigabytes(typical)}: all ranks wait for it`;
+  return { rank, cause: 'network', who: edgeName(rank, to), ratio, text };
+}
+
+/** Names a link, as in `Straggler.who`. */
+export function edgeName(from: number, to: number): string {
+  return `edge ${from}→${to}`;
+}
+
+/** Returns the bytes that each link carries in a ring all-reduce: 2(N − 1)/N of the buffer, for N ranks. */
+export function bytesOnEdge(exchangedBytes: number, numRanks: number): number {
+  return (exchangedBytes * 2 * (numRanks - 1)) / numRanks;
+}
+
+/** Returns the lower median, so that of two ranks the faster one is the reference. It is NaN for no values. */
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? NaN;
+}
+
+function percent(fraction: number): string {
+  return `${Math.round(100 * fraction)} %`;
+}
+
+function gigabytes(bytesPerSecond: number): string {
+  return `${(bytesPerSecond / 1e9).toPrecision(2)} GB/s`;
+}
