@@ -1,6 +1,6 @@
 import { CircletError } from '@circlet/common/errors';
 
-/** What every failure of this package shares: a stable code and a sentence that says what to do. */
+/** The base class of this package's errors. */
 export abstract class BackboneError extends CircletError {
   abstract override readonly code: `CIRCLET_BACKBONE_${string}`;
 }

@@ -1,6 +1,13 @@
-export { abe, type AbeOptions } from './ensembles/abe.ts';
-export { bier, type BierOptions } from './ensembles/bier.ts';
-export { hdc, type HdcOptions } from './ensembles/hdc.ts';
+import * as ops from '@circlet/ops';
+import * as tf from '@tensorflow/tfjs-core';
+import { provideRuntime } from './runtime.ts';
+
+provideRuntime(tf, ops);
+
+export { BUILT_IN_BACKBONES } from './built-ins.ts';
+export { abe, type AbeOptions } from './models/abe.ts';
+export { bier, type BierOptions } from './models/bier.ts';
+export { hdc, type HdcOptions } from './models/hdc.ts';
 export { bnInception, type BnInceptionOptions } from './models/bn-inception.ts';
 export { BackboneError, BackboneInputError, BackboneOptionsError, BackboneTensorMissingError } from './errors.ts';
 export { drawParameters, initialBuffers, initialParameters } from './layers/initial-values.ts';

@@ -3,14 +3,16 @@ import { BackboneInputError } from './errors.ts';
 /** [height, width, channels]. */
 export type ImageShape = readonly [number, number, number];
 
-/** Size after a 3×3 convolution with padding 1, a 1×1 without, or a 7×7 with 3: all of them ⌈size / stride⌉. */
+/** Returns the output size of a convolution whose padding is half its kernel size. */
 export function stridedSize(size: number, stride: number): number {
   return Math.ceil(size / stride);
 }
 
 /**
- * What is wrong with an input shape, for the list of an options error; empty when it fits.
- * @param reduction product of the network's strides: below it, later stages would convolve padding only
+ * Returns a message for each problem of an input shape.
+ *
+ * @param reduction The product of the network's strides. With a smaller image, later stages would convolve only
+ * padding.
  */
 export function inputShapeProblems(shape: ImageShape, reduction: number): string[] {
   const [height, width, channels] = shape;
@@ -27,7 +29,7 @@ export function inputShapeProblems(shape: ImageShape, reduction: number): string
 }
 
 /** Throws unless a batch has the network's image shape and at least one image. */
-export function mustFitInput(network: string, expected: ImageShape, batchShape: readonly number[]): void {
+export function assertInputShape(network: string, expected: ImageShape, batchShape: readonly number[]): void {
   const [batch = 0, ...image] = batchShape;
   const fits = batch > 0 && image.length === 3 && image.every((size, axis) => size === expected[axis]);
   if (!fits) throw new BackboneInputError(network, expected, batchShape);

@@ -1,5 +1,5 @@
 import { numElements } from '@circlet/common/values';
-import { mustFitInput } from './input-size.ts';
+import { assertInputShape } from './input-size.ts';
 import {
   type BufferSpec,
   type FoldedSpec,
@@ -23,11 +23,11 @@ export interface NetworkTable {
   ): string;
   buffer(name: string, shape: readonly number[], initial: BufferSpec['initial'], momentum?: number): string;
   /**
-   * A tensor that evaluation uses in place of others.
-   * @param replaced names of the parameters and buffers that evaluation does not need any more
+   * Declares a tensor that evaluation precomputes from others, such as a filter with its batch norm folded in.
+   * @param replaced The names of the parameters and buffers that evaluation then no longer reads.
    */
   fold(folded: FoldedSpec, replaced: readonly string[]): string;
-  /** All that evaluation needs: what was folded, and the rest as it is. */
+  /** Returns all tensors that evaluation reads: the folded ones, and the parameters and buffers that none replaces. */
   folded(): FoldedSpec[];
 }
 
@@ -62,33 +62,30 @@ export function networkTable(): NetworkTable {
   };
 }
 
-/**
- * A network whose layers are all declared.
- * @param forward gets only images that fit the input
- */
+/** Finishes a network after all its layers are declared. `forward` is called only with images of the right shape. */
 export function networkOf(
   table: NetworkTable,
-  facts: Pick<Network, 'name' | 'inputShape' | 'embeddingDimension'>,
+  info: Pick<Network, 'name' | 'inputShape' | 'embeddingDimension'>,
   forward: Network['forward'],
 ): Network {
   return {
-    ...facts,
+    ...info,
     parameters: table.parameters,
     buffers: table.buffers,
     folded: table.folded(),
     forward(images_BHWC, context) {
-      mustFitInput(facts.name, facts.inputShape, images_BHWC.shape);
+      assertInputShape(info.name, info.inputShape, images_BHWC.shape);
       return forward(images_BHWC, context);
     },
   };
 }
 
-/** `resnet50`, `iresnet18-width0.5`. */
+/** Returns a name such as `resnet50` or `iresnet18-width0.5`. */
 export function networkName(family: string, widthMultiplier: number): string {
   return widthMultiplier === 1 ? family : `${family}-width${widthMultiplier}`;
 }
 
-/** Values in all parameters of a network, the frozen ones included. */
+/** Returns the number of values in all parameters, including the frozen ones. */
 export function countParameters(parameters: readonly ParameterSpec[]): number {
   return parameters.reduce((sum, { shape }) => sum + numElements(shape), 0);
 }

@@ -1,9 +1,9 @@
 import type { Scalar, Tensor, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 
-/** What an optimiser may treat differently: norm scales, offsets and PReLU slopes usually take no weight decay. */
+/** The role decides a parameter's weight decay. Norm scales, norm offsets and PReLU slopes usually take none. */
 export type ParameterRole = 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 'prelu';
 
-/** How a parameter starts; the random ones are drawn from a seeded stream, in the order of the parameter table. */
+/** A parameter's initialization. Random values come from one seeded stream, in the order of the parameter table. */
 export type Initializer =
   | { readonly kind: 'constant'; readonly value: number }
   | { readonly kind: 'normal'; readonly standardDeviation: number }
@@ -11,12 +11,12 @@ export type Initializer =
   | { readonly kind: 'values'; readonly values: Float32Array };
 
 export interface ParameterSpec {
-  /** PyTorch-like path, unique in the network: `layer1.0.conv1.weight`. */
+  /** The name is unique in the network and follows PyTorch: `layer1.0.conv1.weight`. */
   readonly name: string;
   readonly shape: readonly number[];
   readonly role: ParameterRole;
   readonly initializer: Initializer;
-  /** False for what the references freeze: the last batch norm's scale in IResNet, BNNeck's offset. */
+  /** This is false for frozen parameters, such as the scale of IResNet's last batch norm or the offset of a BNNeck. */
   readonly trainable: boolean;
 }
 
@@ -30,17 +30,18 @@ export interface BufferSpec {
   readonly momentum?: number;
 }
 
-/** A parameter or running statistic by its name. */
+/** Looks up a parameter or running statistic by name. */
 export type TensorOf = (name: string) => Tensor;
 
-/** A tensor that the network reads in evaluation, and what it is made of. */
+/** A tensor that the network reads in evaluation, and the function that computes it from parameters and buffers. */
 export interface FoldedSpec {
-  /** That of a parameter or running statistic where the tensor is just that. */
+  /** A parameter or buffer that is used unchanged keeps its name. */
   readonly name: string;
   readonly shape: readonly number[];
   value(tensorOf: TensorOf): Tensor;
 }
 
+/** A backbone as a pure function. Unlike an `nn.Module` it holds no tensors: it lists them, and each forward pass receives them. */
 export interface Network {
   readonly name: string;
   /** [height, width, channels]. */
@@ -48,11 +49,14 @@ export interface Network {
   readonly embeddingDimension: number;
   readonly parameters: readonly ParameterSpec[];
   readonly buffers: readonly BufferSpec[];
-  /** For evaluation: batch norms folded into convolutions and linear layers, made once for weights that do not change. */
+  /**
+   * Evaluation reads these tensors, in which batch norms are folded into convolutions and linear layers. They are
+   * computed once.
+   */
   readonly folded: readonly FoldedSpec[];
   /** A frozen backbone with a linear probe has its two halves here, so that the backbone's features can be cached. */
   readonly probe?: LinearProbe;
-  /** One forward pass; `images_BHWC` are normalised float32. */
+  /** Runs one forward pass on normalized float32 images. */
   forward(images_BHWC: Tensor4D, context: ForwardContext): ForwardResult;
 }
 
@@ -66,16 +70,19 @@ export interface LinearProbe {
 
 export interface ForwardContext {
   readonly parameters: Readonly<Record<string, Tensor>>;
-  /** Running statistics; read in evaluation, and in training where batch norms are frozen. */
+  /** The running statistics. They are read in evaluation, and in training with frozen batch norms. */
   readonly buffers: Readonly<Record<string, Tensor>>;
   readonly training: boolean;
-  /** The tensors of `Network.folded` are given, as `parameters` and as `buffers`; only with `training` false. Default false. */
+  /** True means that `parameters` and `buffers` hold the tensors of `Network.folded`. It needs `training: false`. */
   readonly folded?: boolean;
-  /** Of training. Synchronised: statistics over all ranks, through an urgent port; frozen: the running ones, as they are. */
+  /**
+   * Training takes batch norm statistics from the micro-batch (`per-shard`), from all ranks (SyncBatchNorm) or from the
+   * buffers.
+   */
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
-  /** int32 [2], the (seed, step and shard) key of dropout; needed when training with dropout. */
+  /** The int32 [2] key of dropout, made of the seed, the step and the micro-batch. Training with dropout needs it. */
   readonly dropoutSeed?: Tensor;
-  /** Called once per batch norm while training, with the batch's mean and unbiased variance; not where they are frozen. */
+  /** Each batch norm that is not frozen calls this once in training, with the batch's mean and unbiased variance. */
   recordStatistics?(
     mean: { readonly buffer: string; readonly value: Tensor },
     variance: { readonly buffer: string; readonly value: Tensor },
@@ -83,10 +90,10 @@ export interface ForwardContext {
 }
 
 export interface ForwardResult {
-  /** What is compared by cosine; not normalised. */
+  /** The embeddings, which are compared by cosine. They are not normalized. */
   readonly embeddings_BD: Tensor2D;
-  /** Before the neck, for the pair-level loss of re-ID; the embeddings where there is no neck. */
+  /** The features before the neck, which re-ID gives to pair-level losses. Without a neck they equal the embeddings. */
   readonly features_BD: Tensor2D;
-  /** In training: a loss of the network's own, as a mean over the batch, to be added to the others. Most have none. */
+  /** A regularization term that training adds to the loss, as a mean over the batch. Most networks have none. */
   readonly penalty?: Scalar;
 }

@@ -1,7 +1,16 @@
+import * as z from 'zod';
 import { type ImageShape, inputShapeProblems } from './input-size.ts';
 
-/** The options that both families share, as the caller wrote them. */
-export interface SharedOptions {
+/** The recipe key `model.dropout`, which several backbones share. */
+export const dropoutOption: z.ZodType<number> = z
+  .number()
+  .min(0)
+  .lt(1)
+  .default(0)
+  .describe('Dropout probability before the last linear layer of an IResNet, or after the pooling of pcb.');
+
+/** The options that all convolutional backbones share. */
+interface SharedOptions {
   readonly inputShape: ImageShape;
   readonly reduction: number;
   readonly embeddingDimension: number;
@@ -10,7 +19,7 @@ export interface SharedOptions {
   readonly recompute: readonly number[];
 }
 
-/** Everything wrong with the shared options, one sentence each. */
+/** Returns a message for each bad shared option. */
 export function sharedProblems(options: SharedOptions): string[] {
   const { inputShape, reduction, embeddingDimension, widthMultiplier, dropout, recompute } = options;
   const problems = inputShapeProblems(inputShape, reduction);
@@ -27,7 +36,7 @@ export function sharedProblems(options: SharedOptions): string[] {
   return problems;
 }
 
-/** Of an embedding that is equal parts side by side. @param part what one is called */
+/** Checks that an embedding splits into equal parts. `part` names one in the message. */
 export function partsProblems(embeddingDimension: number, numParts: number, part: string): string[] {
   return embeddingDimension % numParts === 0
     ? []

@@ -1,4 +1,5 @@
-import { isPairLevel, needsWholeHead } from './cross-checks.ts';
+import { needsWholeHead } from './cross-checks.ts';
+import { builtInLoss, isPairLevel } from './loss-schema.ts';
 import type { Recipe, WrittenRecipe } from './recipe.ts';
 
 /**
@@ -10,7 +11,7 @@ const LARGE_HEAD_WEIGHTS = 2 ** 24;
 /** Tells whether the recipe cannot train without a sharded head, whatever the number of classes and workers. */
 export function needsShardedHead({ head, losses }: WrittenRecipe): boolean {
   const isSampled = head.sampleRate < 1 && !losses.every(isPairLevel);
-  return isSampled || losses.some(({ kind }) => kind === 'proxy-anchor');
+  return isSampled || losses.some(({ kind }) => builtInLoss(kind)?.needsShardedHead !== undefined);
 }
 
 /** Tells whether `head.sharded` is `auto` and both layouts can train the recipe, so that the head's size decides. */

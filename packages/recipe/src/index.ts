@@ -1,30 +1,36 @@
+export { resnetFeatures, vitFeatures, type VitRecipe } from '@circlet/backbone/built-ins';
 export { resolveAliases } from './aliases.ts';
 export { BF16_BUCKET_MEGABYTES, withBf16Buckets } from './bf16-buckets.ts';
 export { shardCount } from './batch-plan.ts';
-export { isPairLevel, isPluginLoss, memoryOf } from './cross-checks.ts';
+export { memoryOf } from './cross-checks.ts';
 export { RecipeBatchError, RecipeError, RecipeInvalidError, RecipeNotFoundError } from './errors.ts';
 export { isHeadLayoutOpen, shardedIfLarge } from './head-sharding.ts';
 export { recipeJsonSchema } from './json-schema.ts';
 export { applyOverrides, type OverrideValue, overrideWritten } from './overrides.ts';
 export { LESS_MEMORY } from './less-memory.ts';
 export { MAX_RECIPE_BYTES } from './limits.ts';
+export {
+  BUILT_IN_LOSSES,
+  type BuiltInLossRecipe,
+  isPairLevel,
+  isPluginLoss,
+  type LossRecipe,
+  type PluginLossRecipe,
+} from './loss-schema.ts';
+export type { PairLossInputs } from './losses/register.ts';
+export type { MemoryRecipe, MiningRecipe } from './losses/shared-options.ts';
 export { missingWeights } from './missing-weights.ts';
 export { formatRecipe, parseRecipe, parseStoredRecipe, parseWrittenRecipe } from './parse.ts';
-export { isBuiltIn, mustBeDefined, resolvePlugins } from './plugins.ts';
+export { isBuiltIn, mustBeDefined, pretrainedTrunk, resolvePlugins } from './plugins.ts';
 export { paperNames, presetNames, presetText, type PresetName } from './presets.ts';
 export type {
-  BuiltInLossRecipe,
   CheckpointsRecipe,
   CollectiveRecipe,
   DataKind,
   DataRecipe,
-  LossRecipe,
-  MemoryRecipe,
-  MiningRecipe,
   ModelRecipe,
   OptimizerRecipe,
   ParameterGroup,
-  PluginLossRecipe,
   Recipe,
   ResizeKernel,
   ScheduleRecipe,
@@ -33,6 +39,4 @@ export type {
 } from './recipe.ts';
 export { DATA_KINDS, RESIZE_KERNELS } from './recipe.ts';
 export { scheduledSteps, totalSteps } from './training-length.ts';
-export { resnetFeatures } from './recipe.ts';
 export { readYaml } from './yaml.ts';
-export { vitFeatures, type VitRecipe } from './vit-schema.ts';

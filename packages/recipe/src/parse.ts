@@ -1,3 +1,4 @@
+import { vitFeatures } from '@circlet/backbone/built-ins';
 import { stringify } from 'yaml';
 import { resolveAliases } from './aliases.ts';
 import { crossProblems } from './cross-checks.ts';
@@ -6,7 +7,6 @@ import { needsShardedHead } from './head-sharding.ts';
 import { problemsOf } from './problems.ts';
 import { type Recipe, type WrittenRecipe } from './recipe.ts';
 import { recipeSchema, recipeSchemaWithPlugins } from './schema.ts';
-import { vitFeatures } from './vit-schema.ts';
 import { readYaml } from './yaml.ts';
 
 /**

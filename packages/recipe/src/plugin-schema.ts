@@ -1,7 +1,6 @@
 import type { OptionValues } from '@circlet/plugins';
 import * as z from 'zod';
-import { LOSS_KINDS, lossSchema, lossShareSchema } from './loss-schema.ts';
-import type { LossRecipe } from './recipe.ts';
+import { builtInLoss, commonLossSchema, type LossRecipe, lossSchema } from './loss-schema.ts';
 
 export const optionsSchema: z.ZodType<OptionValues> = z.record(z.string(), z.unknown());
 
@@ -15,9 +14,9 @@ export const transformSchema: z.ZodType<{ kind: string; options: OptionValues }>
   ({ kind, options, ...beside }) => ({ kind, options: { ...options, ...beside } }),
 );
 
-const ownLoss = entry
+const pluginLoss = entry
   .extend({ level: z.enum(['pair', 'class']).optional() })
-  .and(lossShareSchema)
+  .and(commonLossSchema)
   .transform(({ kind, level, options, weight, input, parts, ...beside }) => ({
     kind,
     ...(level === undefined ? {} : { level }),
@@ -29,8 +28,8 @@ const ownLoss = entry
 
 /** One loss of a recipe that has plugins: a built-in one if its kind says so, and else a plugin's. */
 export const pluginLossSchema: z.ZodType<LossRecipe> = z.unknown().transform((written, context) => {
-  const isBuiltIn = LOSS_KINDS.some((kind) => kind === (written as { kind?: unknown } | null)?.kind);
-  const result = (isBuiltIn ? lossSchema : ownLoss).safeParse(written, { reportInput: true });
+  const isBuiltIn = builtInLoss((written as { kind?: unknown } | null)?.kind) !== undefined;
+  const result = (isBuiltIn ? lossSchema : pluginLoss).safeParse(written, { reportInput: true });
   context.issues.push(...((result.error?.issues ?? []) as z.core.$ZodRawIssue[]));
   return result.data as LossRecipe;
 });

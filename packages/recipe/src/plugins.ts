@@ -1,3 +1,4 @@
+import { BUILT_IN_BACKBONES } from '@circlet/backbone/built-ins';
 import {
   checkOptions,
   type Definition,
@@ -7,20 +8,24 @@ import {
   pluginDefinition,
   type Plugins,
 } from '@circlet/plugins';
-import { isPluginLoss } from './cross-checks.ts';
 import { RecipeInvalidError } from './errors.ts';
-import { LOSS_KINDS } from './loss-schema.ts';
-import { BACKBONES, DATA_KINDS, type LossRecipe, type PluginLossRecipe, type WrittenRecipe } from './recipe.ts';
+import { BUILT_IN_LOSSES, isPluginLoss, type LossRecipe, type PluginLossRecipe } from './loss-schema.ts';
+import { DATA_KINDS, type WrittenRecipe } from './recipe.ts';
 
 const BUILT_IN: Readonly<Record<DefinitionType, readonly string[]>> = {
-  backbone: BACKBONES,
-  loss: LOSS_KINDS,
+  backbone: BUILT_IN_BACKBONES.map(({ name }) => name),
+  loss: BUILT_IN_LOSSES.map(({ name }) => name),
   dataset: DATA_KINDS,
   transform: [],
 };
 
 export function isBuiltIn(type: DefinitionType, name: string): boolean {
   return BUILT_IN[type].includes(name);
+}
+
+/** Returns the backbone whose pretrained weights a backbone loads: resnet50 for mgn, and for most the backbone itself. */
+export function pretrainedTrunk(backbone: string): string {
+  return BUILT_IN_BACKBONES.find(({ name }) => name === backbone)?.weights.trunk ?? backbone;
 }
 
 /**

@@ -1,5 +1,6 @@
-import type { VitRecipe } from './vit-schema.ts';
+import type { VitRecipe } from '@circlet/backbone/built-ins';
 import type { OptionValues } from '@circlet/plugins';
+import type { LossRecipe } from './loss-schema.ts';
 
 /**
  * A recipe in its effective form: every default filled in. What a user writes is a YAML file with any subset of it
@@ -50,35 +51,8 @@ export type WrittenRecipe = Omit<Recipe, 'precision' | 'head'> & {
   readonly head: Omit<Recipe['head'], 'sharded'> & { readonly sharded: boolean | 'auto' };
 };
 
-export const BACKBONES = [
-  'iresnet',
-  'mobilefacenet',
-  'resnet18',
-  'resnet34',
-  'resnet50',
-  'bn-inception',
-  'abe',
-  'hdc',
-  'bier',
-  'mgn',
-  'pcb',
-  'vit',
-] as const;
-
-const RESNET_FEATURES: ReadonlyMap<string, number> = new Map([
-  ['resnet18', 512],
-  ['resnet34', 512],
-  ['resnet50', 2048],
-]);
-
-/** Returns the number of pooled features of a resnet18, resnet34 or resnet50, and null for every other backbone. */
-export function resnetFeatures({ backbone, width }: Pick<ModelRecipe, 'backbone' | 'width'>): number | null {
-  const features = RESNET_FEATURES.get(backbone);
-  return features === undefined ? null : features * width;
-}
-
 export interface ModelRecipe {
-  /** One of BACKBONES, or the name of a plugin's backbone. */
+  /** The name of a built-in backbone or of a plugin's. */
   readonly backbone: string;
   readonly options?: OptionValues | undefined;
   readonly linearProbe?: boolean | undefined;
@@ -98,121 +72,6 @@ export interface ModelRecipe {
   readonly initialWeights: string | null;
   readonly pretrainedOn: string | null;
 }
-
-interface LossShare {
-  readonly weight: number;
-  readonly input: 'embeddings' | 'features';
-  readonly parts: PartsRecipe | null;
-}
-
-/** Of an embedding of `of` parts side by side the first ones, or with null all, each with the loss for itself. */
-export interface PartsRecipe {
-  readonly of: number;
-  readonly first: number | null;
-}
-
-/** The five-parameter form of Circle loss; null follows from the margin (O_p = 1 + m, O_n = −m, Δ_p = 1 − m, Δ_n = m). */
-interface CircleParameters {
-  readonly gamma: number;
-  readonly margin: number;
-  readonly optimumPositive: number | null;
-  readonly optimumNegative: number | null;
-  readonly deltaPositive: number | null;
-  readonly deltaNegative: number | null;
-  readonly detachWeights: boolean;
-}
-
-/** Which pairs of a batch a pair-level loss looks at; null: all. */
-export type MiningRecipe =
-  | { readonly kind: 'hard' }
-  | { readonly kind: 'semi-hard'; readonly margin: number }
-  | { readonly kind: 'multi-similarity'; readonly epsilon: number };
-
-/** Embeddings of past batches that anchors are compared with too; null: none. */
-export interface MemoryRecipe {
-  readonly size: number;
-  readonly warmupSteps: number;
-}
-
-export type LossRecipe = BuiltInLossRecipe | PluginLossRecipe;
-
-/** The loss of a plugin. `isPluginLoss` tells it from the others. */
-export interface PluginLossRecipe extends LossShare {
-  /** This is any name but the built-in ones. The type stands for them all, so that `kind` still narrows a LossRecipe. */
-  readonly kind: `<${string}>`;
-  /** This is copied from the definition, so that a stored recipe can be read without its plugins. */
-  readonly level?: 'pair' | 'class' | undefined;
-  readonly options: OptionValues;
-}
-
-export type BuiltInLossRecipe = LossShare &
-  (
-    | ({
-        readonly kind: 'pair-circle';
-        readonly reduction: 'anchor-mean' | 'pooled' | 'pooled-triangle';
-        readonly mining: MiningRecipe | null;
-        readonly memory: MemoryRecipe | null;
-      } & CircleParameters)
-    | ({ readonly kind: 'class-circle' } & CircleParameters)
-    | { readonly kind: 'softmax'; readonly labelSmoothing: number }
-    | { readonly kind: 'normface'; readonly scale: number }
-    | { readonly kind: 'am-softmax' | 'arcface'; readonly scale: number; readonly margin: number }
-    | {
-        readonly kind: 'triplet';
-        readonly margin: number;
-        readonly normalize: boolean;
-        readonly mining: 'batch-hard' | 'semi-hard';
-        readonly memory: MemoryRecipe | null;
-      }
-    | { readonly kind: 'contrastive'; readonly margin: number; readonly memory: MemoryRecipe | null }
-    | {
-        readonly kind: 'unified';
-        readonly gamma: number;
-        readonly margin: number;
-        readonly mining: MiningRecipe | null;
-        readonly memory: MemoryRecipe | null;
-      }
-    | { readonly kind: 'n-pair'; readonly normWeight: number }
-    | {
-        readonly kind: 'abe';
-        readonly learners: number;
-        readonly margin: number;
-        readonly divergenceMargin: number;
-        readonly divergenceWeight: number;
-        readonly memory: MemoryRecipe | null;
-      }
-    | {
-        readonly kind: 'hdc';
-        readonly hardShares: readonly number[];
-        readonly margin: number;
-        readonly negativeWeight: number;
-      }
-    | {
-        readonly kind: 'bier';
-        readonly learners: readonly number[];
-        readonly scale: number;
-        readonly threshold: number;
-        readonly negativeCost: number;
-        readonly shrinkage: number;
-      }
-    | { readonly kind: 'lifted-structure'; readonly margin: number; readonly normalize: boolean }
-    | {
-        readonly kind: 'multi-similarity';
-        readonly alpha: number;
-        readonly beta: number;
-        readonly base: number;
-        readonly epsilon: number | null;
-        readonly memory: MemoryRecipe | null;
-      }
-    | { readonly kind: 'proxy-nca'; readonly scale: number }
-    | { readonly kind: 'proxy-anchor'; readonly alpha: number; readonly margin: number }
-    | {
-        readonly kind: 'subcenter-arcface';
-        readonly scale: number;
-        readonly margin: number;
-        readonly centers: number;
-      }
-  );
 
 /** Kinds of data sets, those of @circlet/data; a test of the worker holds the two lists together. */
 export const DATA_KINDS = [

@@ -1,61 +1,40 @@
+import { BUILT_IN_BACKBONES } from '@circlet/backbone/built-ins';
 import * as z from 'zod';
 import { BF16_BUCKET_MEGABYTES } from './bf16-buckets.ts';
 import { dataSchema, dataSchemaWithPlugins } from './data-schema.ts';
 import { lossSchema } from './loss-schema.ts';
 import { optionsSchema, pluginLossSchema } from './plugin-schema.ts';
-import { BACKBONES, type WrittenRecipe } from './recipe.ts';
+import type { ModelRecipe, WrittenRecipe } from './recipe.ts';
 import { optimizerSchema, scheduleSchema } from './update-schema.ts';
-import { vitSchema } from './vit-schema.ts';
 
 const count = z.int().positive();
 
+type BackboneKey =
+  'vit' | 'depth' | 'dropout' | 'firstStageStride' | 'lastStride' | 'stemPool' | 'pooling' | 'diversityWeight';
+
+/** The keys of `model` that the built-in backbones declare in their own files. */
+export const backboneKeys = Object.fromEntries(
+  BUILT_IN_BACKBONES.flatMap(({ options }) => Object.entries(options)),
+) as { readonly [Key in BackboneKey]: z.ZodType<ModelRecipe[Key]> };
+
+// The order of the keys is part of a stored recipe and of its hash.
+const { vit, depth, ...otherBackboneKeys } = backboneKeys;
+
 const model = z.strictObject({
   backbone: z
-    .enum(BACKBONES)
+    .enum(BUILT_IN_BACKBONES.map(({ name }) => name))
     .describe(
       'Network architecture. iresnet suits faces and small images, mobilefacenet faces on small devices, and the ResNets suit re-ID and retrieval. bn-inception, abe, hdc and bier are for retrieval, and mgn and pcb for re-ID. vit is a Vision Transformer such as DINOv2.',
     ),
   options: optionsSchema.optional().describe('The options of a backbone that a plugin defines.'),
-  vit: vitSchema.optional().describe('The options of the backbone vit. The defaults describe DINOv2 ViT-S/14.'),
-  depth: z
-    .union([z.literal(10), z.literal(18), z.literal(34), z.literal(50), z.literal(100), z.literal(200)])
-    .default(50)
-    .describe('The depth of an IResNet. Other backbones do not use this key.'),
+  vit,
+  depth,
   width: z.number().positive().default(1).describe('Width multiplier: it scales the number of channels.'),
   inputShape: z
     .tuple([count, count, z.union([z.literal(1), z.literal(3)])])
     .describe('Input size as [height, width, channels].'),
   embeddingDimension: count.default(512).describe('Number of dimensions of the embedding.'),
-  dropout: z
-    .number()
-    .min(0)
-    .lt(1)
-    .default(0)
-    .describe('Dropout probability before the last linear layer of an IResNet, or after the pooling of pcb.'),
-  firstStageStride: z
-    .union([z.literal(1), z.literal(2)])
-    .default(2)
-    .describe('Stride of the first stage of an IResNet. 1 keeps the resolution of small images.'),
-  lastStride: z
-    .union([z.literal(1), z.literal(2)])
-    .default(1)
-    .describe('Stride of the last stage of a ResNet. Re-ID uses 1, and ImageNet weights were trained with 2.'),
-  stemPool: z
-    .enum(['padded', 'ceil'])
-    .default('padded')
-    .describe('Max pooling in the stem of a ResNet: padded as in torchvision, or with ceil_mode as in fast-reid.'),
-  pooling: z
-    .enum(['average', 'maximum', 'gem', 'gem-learned'])
-    .nullable()
-    .default(null)
-    .describe(
-      'Global pooling of a ResNet or bn-inception. null means average for a ResNet, and maximum for bn-inception.',
-    ),
-  diversityWeight: z
-    .number()
-    .min(0)
-    .default(0)
-    .describe('Weight λ_div of the adversarial loss of the bier backbone. A value above 0 makes it A-BIER.'),
+  ...otherBackboneKeys,
   batchNorm: z
     .enum(['per-shard', 'synchronised', 'frozen'])
     .default('per-shard')

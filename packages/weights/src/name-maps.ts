@@ -1,4 +1,4 @@
-import type { Network } from '@circlet/backbone';
+import { BUILT_IN_BACKBONES, type Network } from '@circlet/backbone';
 import { isVit, vitNameMap } from './vit-names.ts';
 
 /** Whose names a file has. */
@@ -43,6 +43,11 @@ export function isTrainingOnly(name: string): boolean {
 
 const never = (): boolean => false;
 
+/** Returns a test for the parameters that built-in backbones add to the pretrained networks of a library. */
+function isNewLayer(names: WeightNames): (name: string) => boolean {
+  return (name) => BUILT_IN_BACKBONES.some(({ weights }) => weights.names === names && weights.newLayers?.test(name));
+}
+
 const same: NameMap = {
   toOurs: (name) => (COUNTER.test(name) ? null : name),
   toTheirs: (name) => name,
@@ -54,7 +59,7 @@ const same: NameMap = {
 /** ResNet50 of torchvision and timm, and what begins with it: `fc` is the classifier of ImageNet; what stands behind the pooling here is not in it. */
 const classifierNet: NameMap = {
   ...same,
-  isOptional: (name) => /^(fc|bottleneck|pool|b\d+_head|local_conv|feat_bn2d)\./.test(name),
+  isOptional: isNewLayer('torchvision'),
   mayNotFit: (name) => name.startsWith('fc.'),
 };
 
@@ -123,7 +128,7 @@ const fastReid: NameMap = {
 const pretrainedModels: NameMap = {
   ...same,
   toOurs: (name) => (COUNTER.test(name) || name.startsWith('last_linear.') ? null : name),
-  isOptional: (name) => /^(fc|masks|regressors)\./.test(name),
+  isOptional: isNewLayer('pretrainedmodels'),
   isOverBgr: (name) => name === 'conv1_7x7_s2.weight',
 };
 
@@ -149,9 +154,7 @@ export function nameMapOf(network: Network, names: WeightNames): NameMap {
 
 /** Whose names a network's own are like, by the family that its name begins with. */
 export function usualNames(network: string): WeightNames {
-  if (network.startsWith('vit-')) return 'transformers';
-  if (/^(iresnet|mobilefacenet)/.test(network)) return 'insightface';
-  return /^(bn-inception|abe|hdc|bier)/.test(network) ? 'pretrainedmodels' : 'torchvision';
+  return BUILT_IN_BACKBONES.find(({ name }) => network.startsWith(name))?.weights.names ?? 'torchvision';
 }
 
 /** Whose names these look like, for a network of that name. */

@@ -4,6 +4,7 @@ import { expandHome, isRecord } from '@circlet/common';
 import {
   formatRecipe,
   overrideWritten,
+  pretrainedTrunk,
   readYaml,
   type Recipe,
   resolveAliases,
@@ -21,8 +22,6 @@ interface FillOptions extends PretrainedOptions {
   readonly resumed?: string | undefined;
 }
 
-/** These backbones contain a ResNet50 and load its weights. */
-const BUILT_ON_RESNET50 = ['mgn', 'pcb'];
 /** Means and standard deviations within this many grey levels count as equal, so that rounded values get no warning. */
 const PIXEL_TOLERANCE = 0.5;
 
@@ -96,7 +95,7 @@ function reportDifferences(
   log: PretrainedOptions['log'],
 ): void {
   const { model, data } = recipe;
-  const trunk = BUILT_ON_RESNET50.includes(model.backbone) ? 'resnet50' : model.backbone;
+  const trunk = pretrainedTrunk(model.backbone);
   if (architecture !== null && architecture.backbone !== trunk) {
     log(
       'warn',

@@ -47,17 +47,17 @@ export function convertLayer(
 ): ConvertedLayer {
   const kind = layer.getClassName();
   const config = layer.getConfig();
-  const refuse = (problem: string): never => {
+  const reject = (problem: string): never => {
     throw new BackboneOptionsError('fromLayersModel', [`the layer ${layer.name} (${kind}) ${problem}`]);
   };
   if (RANDOM_LAYERS.test(kind))
-    refuse('draws random numbers that a compiled step cannot repeat; use a dropout layer instead');
-  if (config['noiseShape'] != null) refuse('has a noiseShape, which is not supported; leave it out');
+    reject('draws random numbers that a compiled step cannot repeat; use a dropout layer instead');
+  if (config['noiseShape'] != null) reject('has a noiseShape, which is not supported; leave it out');
   const isBatchNorm = kind === 'BatchNormalization';
   const readers = new Map<LayerWeight, (context: ForwardContext) => tf.Tensor>();
   const byKey = new Map<string, LayerWeight>();
   for (const weight of layer.weights) {
-    if (weight.constraint != null) refuse('has a weight constraint, which the optimizer would not apply; remove it');
+    if (weight.constraint != null) reject('has a weight constraint, which the optimizer would not apply; remove it');
     const key = weight.originalName.split('/').at(-1) ?? '';
     const values = Float32Array.from(weight.read().dataSync());
     byKey.set(key, weight);
@@ -71,9 +71,9 @@ export function convertLayer(
       );
       readers.set(weight, (context) => bufferOf(context, name));
     } else {
-      const [own, role] = WEIGHTS[key] ?? [key, weight.shape.length > 1 ? 'weight' : 'bias'];
+      const [torchName, role] = WEIGHTS[key] ?? [key, weight.shape.length > 1 ? 'weight' : 'bias'];
       const name = scope.table.parameter(
-        `${path}.${own}`,
+        `${path}.${torchName}`,
         weight.shape,
         role,
         { kind: 'values', values },
@@ -93,11 +93,11 @@ export function convertLayer(
     }
   };
   const forward: Forward | null = isBatchNorm
-    ? batchNorm(path, config, weightOf, refuse)
+    ? batchNorm(path, config, weightOf, reject)
     : kind === 'Dropout'
       ? dropout(Number(config['rate']), scope.nextRandomIndex())
       : kind === 'Conv2D' || kind === 'Dense'
-        ? product(layer, config, weightOf)
+        ? convOrDense(layer, config, weightOf)
         : null;
   return {
     run(inputs, context, callArgs) {
@@ -111,7 +111,7 @@ export function convertLayer(
 }
 
 /** Returns a dense layer or an ordinary convolution, and null for a dilated, anisotropic or channels-first one. */
-function product(layer: TfjsLayer, config: Readonly<Record<string, unknown>>, weightOf: WeightOf): Forward | null {
+function convOrDense(layer: TfjsLayer, config: Readonly<Record<string, unknown>>, weightOf: WeightOf): Forward | null {
   const [stride = 1, otherStride = stride] = [config['strides'] ?? 1].flat() as number[];
   const isDilated = [config['dilationRate'] ?? 1].flat().some((rate) => rate !== 1);
   if (isDilated || stride !== otherStride || config['dataFormat'] === 'channelsFirst') return null;
@@ -136,11 +136,11 @@ function batchNorm(
   path: string,
   config: Readonly<Record<string, unknown>>,
   weightOf: WeightOf,
-  refuse: (problem: string) => never,
+  reject: (problem: string) => never,
 ): Forward {
   const [axis, epsilon] = [Number(config['axis']), Number(config['epsilon'])];
   return (input, context) => {
-    if (axis !== -1 && axis !== input.rank - 1) refuse(`normalises axis ${axis}, but only the last axis is supported`);
+    if (axis !== -1 && axis !== input.rank - 1) reject(`normalises axis ${axis}, but only the last axis is supported`);
     const channels = input.shape.at(-1) ?? 1;
     const x = input.rank === 2 || input.rank === 4 ? input : tf.reshape(input, [-1, channels]);
     const shaped = (y: tf.Tensor): tf.Tensor => (x === input ? y : tf.reshape(y, input.shape));

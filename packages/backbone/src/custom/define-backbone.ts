@@ -7,11 +7,12 @@ import {
   pluginFailure,
   seedMathRandom,
 } from '@circlet/plugins';
-import { Tensor, type Tensor2D } from '@tensorflow/tfjs-core';
+import type { Tensor, Tensor2D } from '@tensorflow/tfjs-core';
 import type { ImageShape } from '../input-size.ts';
 import { isModuleLike, type ModuleLike, moduleScope } from '../layers/module.ts';
 import type { ForwardContext, ForwardResult, Network } from '../network.ts';
 import { networkOf, networkTable } from '../network-table.ts';
+import { tf } from '../runtime.ts';
 
 export interface BackboneContext<Options> {
   /** The recipe's `model.inputShape`: height, width and channels. */
@@ -95,13 +96,10 @@ function isNetwork(value: unknown): value is Network {
   return Array.isArray((value as Partial<Network> | null | undefined)?.parameters);
 }
 
-function moduleNetwork(
-  module: ModuleLike,
-  facts: Pick<Network, 'name' | 'inputShape' | 'embeddingDimension'>,
-): Network {
+function moduleNetwork(module: ModuleLike, info: Pick<Network, 'name' | 'inputShape' | 'embeddingDimension'>): Network {
   const table = networkTable();
   const layer = moduleScope(table).add(module, '');
-  return networkOf(table, facts, (images_BHWC, context) => {
+  return networkOf(table, info, (images_BHWC, context) => {
     const embeddings_BD = layer(images_BHWC, context) as Tensor2D;
     return { embeddings_BD, features_BD: embeddings_BD };
   });
@@ -118,8 +116,8 @@ function problemOf(network: Network, { inputShape, embeddingDimension }: Backbon
   const names = [...network.parameters, ...network.buffers].map(({ name }) => name);
   if (names.includes(RESERVED))
     return `has a parameter ${RESERVED}, which is the name of the class weights. Rename the layer head, for example to fc.`;
-  const twice = names.find((name, index) => names.indexOf(name) !== index);
-  if (twice !== undefined) return `has two parameters named ${twice}. Rename one of the layers.`;
+  const duplicate = names.find((name, index) => names.indexOf(name) !== index);
+  if (duplicate !== undefined) return `has two parameters named ${duplicate}. Rename one of the layers.`;
   return network.parameters.some(({ trainable }) => trainable)
     ? null
     : 'has no trainable parameter. Add a layer with weights, or unfreeze one.';
@@ -131,18 +129,18 @@ function checkedForward(
   images_BHWC: Parameters<Network['forward']>[0],
   context: ForwardContext,
 ): ForwardResult {
-  const waiting = new Set(
+  const unrecorded = new Set(
     context.training && context.batchNorm !== 'frozen' ? network.buffers.map(({ name }) => name) : [],
   );
   const recordStatistics: ForwardContext['recordStatistics'] = (mean, variance) => {
-    for (const { buffer } of [mean, variance]) waiting.delete(buffer);
+    for (const { buffer } of [mean, variance]) unrecorded.delete(buffer);
     context.recordStatistics?.(mean, variance);
   };
   const result = callPlugin(definition, () => network.forward(images_BHWC, { ...context, recordStatistics }));
   const output: unknown = result.embeddings_BD;
   const expected = [images_BHWC.shape[0], network.embeddingDimension];
   if (
-    !(output instanceof Tensor) ||
+    !(output instanceof tf.Tensor) ||
     output.dtype !== 'float32' ||
     (output as Tensor).shape.join() !== expected.join()
   ) {
@@ -151,7 +149,7 @@ function checkedForward(
       `returned ${describeValue(output)}, but embeddings must be float32 [${expected.join(', ')}], which is [batch, model.embeddingDimension].`,
     );
   }
-  const [unused] = waiting;
+  const [unused] = unrecorded;
   if (unused !== undefined)
     throw pluginFailure(definition, `never calls the batch norm that owns ${unused}. Call it or remove it.`);
   return result;

@@ -37,9 +37,9 @@ export function fromLayersModel(model: LayersModelLike): Network {
   const converted = new Map<TfjsLayer, ConvertedLayer>();
   const declare = ({ layers }: TfjsModel, path: string): void =>
     layers.forEach((layer, index) => {
-      const own = childPath(path, stableName(layer, index));
-      if (isModel(layer)) declare(layer, own);
-      else if (!converted.has(layer)) converted.set(layer, convertLayer(layer, own, scope, trainable));
+      const layerPath = childPath(path, stableName(layer, index));
+      if (isModel(layer)) declare(layer, layerPath);
+      else if (!converted.has(layer)) converted.set(layer, convertLayer(layer, layerPath, scope, trainable));
     });
   declare(root, '');
 
@@ -92,18 +92,18 @@ function isModel(layer: unknown): layer is TfjsModel {
 }
 
 function checkedModel(model: unknown): TfjsModel {
-  const refuse = (problem: string): never => {
+  const reject = (problem: string): never => {
     throw new BackboneOptionsError('fromLayersModel', [problem]);
   };
-  if (!isModel(model)) return refuse(`expected a tf.LayersModel, got ${describeValue(model)}`);
+  if (!isModel(model)) return reject(`expected a tf.LayersModel, got ${describeValue(model)}`);
   const shapes = (values: readonly SymbolicValue[] = []): string =>
     values.map(({ shape }) => `[${['batch', ...shape.slice(1).map(String)].join(', ')}]`).join(' and ') || 'none';
   const { inputs, outputs } = model as Partial<TfjsModel>;
   if (inputs?.length !== 1 || inputs[0]?.shape.length !== 4) {
-    refuse(`expected one input [batch, height, width, channels], got ${shapes(inputs)}`);
+    reject(`expected one input [batch, height, width, channels], got ${shapes(inputs)}`);
   }
   if (outputs?.length !== 1 || outputs[0]?.shape.length !== 2 || outputs[0].shape[1] === null) {
-    refuse(
+    reject(
       `expected one output [batch, embeddingDimension], got ${shapes(outputs)}; end the model with pooling or flatten, and a dense layer`,
     );
   }

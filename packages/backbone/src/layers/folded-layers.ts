@@ -1,22 +1,7 @@
-import { biasAdd, conv2d } from '@circlet/ops';
-import {
-  add,
-  greater,
-  matMul,
-  mul,
-  reshape,
-  rsqrt,
-  scalar,
-  sub,
-  sum,
-  type Tensor,
-  type Tensor1D,
-  type Tensor2D,
-  type Tensor4D,
-  where,
-} from '@tensorflow/tfjs-core';
-import type { TensorOf } from '../network.ts';
+import type { Tensor, Tensor1D, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import type { NetworkTable } from '../network-table.ts';
+import type { TensorOf } from '../network.ts';
+import { ops, tf } from '../runtime.ts';
 import {
   batchNorm,
   type BatchNormOptions,
@@ -29,128 +14,139 @@ import {
   parameterOf,
 } from './layers.ts';
 
-// Shapes: B = images, H, W = height and width, C = channels, I, O = channels in and out, F = flattened features, D = embedding.
+// Shapes: B = images, H, W = height and width, C = channels, I, O = input and output channels, F = flattened features,
+// D = embedding.
 //
-// With running statistics a batch norm is y = x · scale + shift. Weights before it take both in exactly. So do weights behind
-// it, but for zero padding: outside of the image a padded convolution sees 0 where it would have to see `shift`. Therefore the
-// norm before the 3×3 convolution of IResNet's blocks stays as it is; all others of the body are folded.
+// In evaluation a batch norm is y = x · scale + shift, so it can be folded exactly into the weights before it. It can
+// be folded into the weights after it too, unless they pad: the padding would have to be `shift` instead of 0. The
+// first batch norm of an IResNet block therefore stays, and all others are folded.
 
-export interface NormalisedConvolutionOptions extends ConvolutionOptions {
-  /** Name of the slopes of the mirrored PReLU before the convolution. */
-  readonly slopesBefore?: string;
-  /** Name of the slopes of the mirrored PReLU behind the norm. */
-  readonly slopesBehind?: string;
+export interface ConvBatchNormOptions extends ConvolutionOptions {
+  /** The name of the slopes of a mirrored PReLU before the convolution. */
+  readonly precedingPRelu?: string;
+  /** The name of the slopes of a mirrored PReLU after the batch norm. */
+  readonly followingPRelu?: string;
 }
 
 /**
- * Convolution, then batch norm; in evaluation one convolution with bias.
+ * Builds a convolution and a batch norm, which evaluation folds into one convolution with a bias.
  *
- * Around a mirrored PReLU a channel whose slope is above 1 changes its sign, on the way in and again on the way out: then
- * PReLU(x) = max(x, slope · x) on every channel, which is two passes over memory instead of four.
+ * Folding can also mirror a PReLU between two such layers: channels whose slope is above 1 are negated before it and
+ * again after it. PReLU(x) is then max(x, slope · x) on every channel, which takes two passes over memory instead of
+ * four.
  */
-export function normalisedConvolution(
+export function convBatchNorm(
   table: NetworkTable,
   path: string,
   normPath: string,
-  options: NormalisedConvolutionOptions,
+  options: ConvBatchNormOptions,
 ): Layer {
-  const { from, to, biased = false, slopesBefore, slopesBehind } = options;
+  const { inChannels, outChannels, hasBias = false, precedingPRelu, followingPRelu } = options;
   const convolve = convolution(table, path, options);
-  const normalise = batchNorm(table, normPath, to);
+  const normalise = batchNorm(table, normPath, outChannels);
   const { shape, applied } = convolutionGeometry(options);
   const filter = table.fold({ name: `${path}.folded_weight`, shape, value: foldedFilter }, [`${path}.weight`]);
-  const bias = table.fold({ name: `${path}.folded_bias`, shape: [to], value: foldedBias }, [
-    ...normNames(normPath),
-    ...(biased ? [`${path}.bias`] : []),
+  const bias = table.fold({ name: `${path}.folded_bias`, shape: [outChannels], value: foldedBias }, [
+    ...batchNormTensorNames(normPath),
+    ...(hasBias ? [`${path}.bias`] : []),
   ]);
 
   function foldedFilter(tensorOf: TensorOf): Tensor {
-    const scaled_HWIO = mul(tensorOf(`${path}.weight`), mul(scale(tensorOf, normPath), signs(tensorOf, slopesBehind)));
-    return slopesBefore === undefined
+    const scaled_HWIO = tf.mul(
+      tensorOf(`${path}.weight`),
+      tf.mul(scale(tensorOf, normPath), signs(tensorOf, followingPRelu)),
+    );
+    return precedingPRelu === undefined
       ? scaled_HWIO
-      : mul(scaled_HWIO, reshape(signs(tensorOf, slopesBefore), [from, 1]));
+      : tf.mul(scaled_HWIO, tf.reshape(signs(tensorOf, precedingPRelu), [inChannels, 1]));
   }
 
   function foldedBias(tensorOf: TensorOf): Tensor {
     const shift_C = shift(tensorOf, normPath);
-    const moved_C = biased ? add(shift_C, mul(tensorOf(`${path}.bias`), scale(tensorOf, normPath))) : shift_C;
-    return mul(moved_C, signs(tensorOf, slopesBehind));
+    const biased_C = hasBias ? tf.add(shift_C, tf.mul(tensorOf(`${path}.bias`), scale(tensorOf, normPath))) : shift_C;
+    return tf.mul(biased_C, signs(tensorOf, followingPRelu));
   }
 
   return (x_BHWC, context) => {
     if (context.folded !== true) return normalise(convolve(x_BHWC, context), context);
     const filter_HWIO = parameterOf(context, filter) as Tensor4D;
-    const y_BHWC = conv2d(x_BHWC, filter_HWIO, applied);
-    return biasAdd(y_BHWC, parameterOf(context, bias) as Tensor1D);
+    const y_BHWC = ops.conv2d(x_BHWC, filter_HWIO, applied);
+    return ops.biasAdd(y_BHWC, parameterOf(context, bias) as Tensor1D);
   };
 }
 
-export interface NormalisedLinearOptions {
-  readonly from: number;
-  readonly to: number;
-  /** The norm before the linear layer, over the last axis of the map that was flattened; already in the table. */
+interface LinearBatchNormOptions {
+  readonly inFeatures: number;
+  readonly outFeatures: number;
+  /** The batch norm before the flattening, which the caller has already declared. */
   readonly normBefore: { readonly path: string; readonly channels: number };
-  readonly normBehind: { readonly path: string } & BatchNormOptions;
+  readonly normAfter: { readonly path: string } & BatchNormOptions;
 }
 
-/** Linear layer, then batch norm; in evaluation one linear layer that does the work of the norm before it too. */
-export function normalisedLinear(
+/**
+ * Builds a linear layer and a batch norm. Evaluation folds that norm, and the one before the layer, into one linear
+ * layer.
+ */
+export function linearBatchNorm(
   table: NetworkTable,
   path: string,
-  { from, to, normBefore, normBehind }: NormalisedLinearOptions,
+  { inFeatures, outFeatures, normBefore, normAfter }: LinearBatchNormOptions,
 ): Layer<Tensor2D> {
-  const multiply = linear(table, path, from, to);
-  const normalise = batchNorm<Tensor2D>(table, normBehind.path, to, normBehind);
+  const multiply = linear(table, path, inFeatures, outFeatures);
+  const normalise = batchNorm<Tensor2D>(table, normAfter.path, outFeatures, normAfter);
   const { channels } = normBefore;
-  const weight = table.fold({ name: `${path}.folded_weight`, shape: [from, to], value: foldedWeight }, [
+  const weight = table.fold({ name: `${path}.folded_weight`, shape: [inFeatures, outFeatures], value: foldedWeight }, [
     `${path}.weight`,
-    ...normNames(normBefore.path),
+    ...batchNormTensorNames(normBefore.path),
   ]);
-  const bias = table.fold({ name: `${path}.folded_bias`, shape: [to], value: foldedBias }, [
+  const bias = table.fold({ name: `${path}.folded_bias`, shape: [outFeatures], value: foldedBias }, [
     `${path}.bias`,
-    ...normNames(normBehind.path),
+    ...batchNormTensorNames(normAfter.path),
   ]);
 
-  /** [cells, C, D]: row f of the weight belongs to channel f mod C. */
+  /** Reshapes the weight to [positions, C, D], because its row f belongs to channel f mod C. */
   function byChannel(tensorOf: TensorOf): Tensor {
-    return reshape(tensorOf(`${path}.weight`), [from / channels, channels, to]);
+    return tf.reshape(tensorOf(`${path}.weight`), [inFeatures / channels, channels, outFeatures]);
   }
 
   function foldedWeight(tensorOf: TensorOf): Tensor {
-    const before_C1 = reshape(scale(tensorOf, normBefore.path), [channels, 1]);
-    return reshape(mul(mul(byChannel(tensorOf), before_C1), scale(tensorOf, normBehind.path)), [from, to]);
+    const before_C1 = tf.reshape(scale(tensorOf, normBefore.path), [channels, 1]);
+    return tf.reshape(tf.mul(tf.mul(byChannel(tensorOf), before_C1), scale(tensorOf, normAfter.path)), [
+      inFeatures,
+      outFeatures,
+    ]);
   }
 
   function foldedBias(tensorOf: TensorOf): Tensor {
-    const before_C1 = reshape(shift(tensorOf, normBefore.path), [channels, 1]);
-    const constant_D = add(sum(mul(byChannel(tensorOf), before_C1), [0, 1]), tensorOf(`${path}.bias`));
-    return add(mul(constant_D, scale(tensorOf, normBehind.path)), shift(tensorOf, normBehind.path));
+    const before_C1 = tf.reshape(shift(tensorOf, normBefore.path), [channels, 1]);
+    const constant_D = tf.add(tf.sum(tf.mul(byChannel(tensorOf), before_C1), [0, 1]), tensorOf(`${path}.bias`));
+    return tf.add(tf.mul(constant_D, scale(tensorOf, normAfter.path)), shift(tensorOf, normAfter.path));
   }
 
   return (x_BF, context) =>
     context.folded === true
-      ? biasAdd(matMul(x_BF, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias) as Tensor1D)
+      ? ops.biasAdd(tf.matMul(x_BF, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias) as Tensor1D)
       : normalise(multiply(x_BF, context), context);
 }
 
-/** A batch norm whose work the layer behind it does in evaluation. */
+/** Skips a batch norm in evaluation, where it is folded into the next layer. */
 export function unlessFolded(normalise: Layer): Layer {
   return (x_BHWC, context) => (context.folded === true ? x_BHWC : normalise(x_BHWC, context));
 }
 
-function normNames(path: string): string[] {
+function batchNormTensorNames(path: string): string[] {
   return ['weight', 'bias', 'running_mean', 'running_var'].map((part) => `${path}.${part}`);
 }
 
 function scale(tensorOf: TensorOf, path: string): Tensor {
-  return mul(tensorOf(`${path}.weight`), rsqrt(add(tensorOf(`${path}.running_var`), EPSILON)));
+  return tf.mul(tensorOf(`${path}.weight`), tf.rsqrt(tf.add(tensorOf(`${path}.running_var`), EPSILON)));
 }
 
 function shift(tensorOf: TensorOf, path: string): Tensor {
-  return sub(tensorOf(`${path}.bias`), mul(tensorOf(`${path}.running_mean`), scale(tensorOf, path)));
+  return tf.sub(tensorOf(`${path}.bias`), tf.mul(tensorOf(`${path}.running_mean`), scale(tensorOf, path)));
 }
 
-/** −1 for a channel whose slope is above 1, else 1. */
+/** Returns −1 for each channel whose slope is above 1, and otherwise 1. */
 function signs(tensorOf: TensorOf, slopes: string | undefined): Tensor {
-  return slopes === undefined ? scalar(1) : where(greater(tensorOf(slopes), 1), scalar(-1), scalar(1));
+  return slopes === undefined ? tf.scalar(1) : tf.where(tf.greater(tensorOf(slopes), 1), tf.scalar(-1), tf.scalar(1));
 }

@@ -3,21 +3,25 @@ import type { Network, ParameterSpec } from '../network.ts';
 import { type RandomStream, randomStream } from './random-stream.ts';
 
 /**
- * First values of all parameters: one stream for the whole network, drawn in the order of the parameter table, row-major.
- * The same seed gives the same bits on every worker, so nothing needs to be broadcast.
- * @param seed whole number
+ * Returns the initial values of all parameters. One random stream fills them in table order, so a seed gives the same
+ * bits on every worker and nothing needs to be broadcast.
+ *
+ * @param seed An integer.
  */
 export function initialParameters(network: Network, seed: number): Map<string, Float32Array> {
   return new Map(drawParameters(network, seed));
 }
 
-/** The same one by one, for who needs no more than one at a time: a hundred million values are 400 MB. */
+/**
+ * Yields the values of {@link initialParameters} one parameter at a time, to save memory: 100 million values take 400
+ * MB.
+ */
 export function* drawParameters(network: Network, seed: number): Generator<[name: string, values: Float32Array]> {
   const stream = randomStream(seed);
   for (const spec of network.parameters) yield [spec.name, draw(spec, stream)];
 }
 
-/** First values of the running statistics: mean 0, variance 1. */
+/** Returns the initial running statistics, which are normally mean 0 and variance 1. */
 export function initialBuffers(network: Network): Map<string, Float32Array> {
   return new Map(
     network.buffers.map(({ name, shape, initial }) => [

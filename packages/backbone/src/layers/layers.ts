@@ -1,52 +1,42 @@
-import {
-  batchNormInference,
-  batchNormTraining,
-  biasAdd,
-  conv2d,
-  type Conv2dOptions,
-  dropout as dropoutOp,
-  prelu as preluOp,
-  recomputed,
-} from '@circlet/ops';
-import {
-  add,
-  matMul,
-  maximum,
-  mul,
-  sub,
-  tensor1d,
-  type Tensor,
-  type Tensor1D,
-  type Tensor2D,
-  type Tensor4D,
-} from '@tensorflow/tfjs-core';
+import type { Conv2dOptions } from '@circlet/ops';
+import type { Tensor, Tensor1D, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import { BackboneTensorMissingError } from '../errors.ts';
-import type { ForwardContext, Initializer } from '../network.ts';
 import type { NetworkTable } from '../network-table.ts';
+import type { ForwardContext, Initializer } from '../network.ts';
+import { ops, tf } from '../runtime.ts';
 
-// Shapes: B = images, H, W = height and width, C = channels, I, O = channels in and out, D = features.
-// A factory below enters its parameters into the table and returns the function that runs them: declared and used in one place.
+// Shapes: B = images, H, W = height and width, C = channels, I, O = input and output channels, D = features.
+// Each factory here declares its parameters in the table, like `__init__`, and returns its forward function.
 
-/** Every batch norm here adds this to the variance, as PyTorch's default. */
+/** Every batch norm adds this to the variance. It is PyTorch's default. */
 export const EPSILON = 1e-5;
 
 export type Layer<X extends Tensor = Tensor4D> = (x: X, context: ForwardContext) => X;
 
 const constant = (value: number): Initializer => ({ kind: 'constant', value });
 
+/** Kaiming normal initialization with fan_out, as in torchvision and fast-reid. */
+export function kaimingNormal(kernelSize: number, outChannels: number): Initializer {
+  return { kind: 'normal', standardDeviation: Math.sqrt(2 / (kernelSize * kernelSize * outChannels)) };
+}
+
+export type BlockOptions = Pick<ConvolutionOptions, 'inChannels' | 'outChannels' | 'stride'>;
+
 export interface ConvolutionOptions {
-  readonly from: number;
-  readonly to: number;
-  /** Side of the square filter, in cells. */
-  readonly size: number;
+  readonly inChannels: number;
+  readonly outChannels: number;
+  readonly kernelSize: number;
   readonly stride: number;
   readonly initializer: Initializer;
-  /** A bias, frozen at 0 unless weights bring another: the norm behind it takes it away again, so that its gradient is 0. Default false. */
-  readonly biased?: boolean;
+  /**
+   * Adds a frozen bias, which pretrained weights may fill. The batch norm after it cancels its gradient. Default:
+   * false.
+   */
+  readonly hasBias?: boolean;
   /** As in PyTorch. Default 1. */
   readonly groups?: number;
-  /** The height and width of the input. If given, the filter has this size and no padding, and leaves one cell. */
-  readonly wholeMap?: readonly [number, number];
+  /** The height and width of the input. If given, the kernel has this size and no padding, so the output is 1×1. */
+  readonly globalKernel?: readonly [number, number];
 }
 
 /** Returns the HWIO shape of a convolution's filter, and the options to apply it with. */
@@ -54,26 +44,31 @@ export function convolutionGeometry(options: ConvolutionOptions): {
   readonly shape: readonly number[];
   readonly applied: Conv2dOptions;
 } {
-  const { from, to, size, stride, groups = 1, wholeMap } = options;
-  const padding = wholeMap === undefined ? (size - 1) / 2 : 'valid';
-  return { shape: [...(wholeMap ?? [size, size]), from / groups, to], applied: { stride, padding, groups } };
+  const { inChannels, outChannels, kernelSize, stride, groups = 1, globalKernel } = options;
+  const padding = globalKernel === undefined ? (kernelSize - 1) / 2 : 'valid';
+  return {
+    shape: [...(globalKernel ?? [kernelSize, kernelSize]), inChannels / groups, outChannels],
+    applied: { stride, padding, groups },
+  };
 }
 
-/** Padding keeps the size at stride 1 (3 → 1 cell, 7 → 3), as in the references. Filter: HWIO. */
+/** Builds a convolution whose padding keeps the size at stride 1. Its filter has the layout HWIO. */
 export function convolution(table: NetworkTable, path: string, options: ConvolutionOptions): Layer {
-  const { to, initializer, biased = false } = options;
+  const { outChannels, initializer, hasBias = false } = options;
   const { shape, applied } = convolutionGeometry(options);
   const weight = table.parameter(`${path}.weight`, shape, 'weight', initializer);
-  const convolve: Layer = (x_BHWC, context) => conv2d(x_BHWC, parameterOf(context, weight) as Tensor4D, applied);
-  if (!biased) return convolve;
-  const bias = table.parameter(`${path}.bias`, [to], 'bias', constant(0), { trainable: false });
-  return (x_BHWC, context) => biasAdd(convolve(x_BHWC, context), parameterOf(context, bias) as Tensor1D);
+  const convolve: Layer = (x_BHWC, context) => ops.conv2d(x_BHWC, parameterOf(context, weight) as Tensor4D, applied);
+  if (!hasBias) return convolve;
+  const bias = table.parameter(`${path}.bias`, [outChannels], 'bias', constant(0), { trainable: false });
+  return (x_BHWC, context) => ops.biasAdd(convolve(x_BHWC, context), parameterOf(context, bias) as Tensor1D);
 }
 
 export interface BatchNormOptions {
-  /** False: the scale stays 1 (the last norm of IResNet). Default true. */
+  /** False freezes the scale at 1, as in the last batch norm of IResNet. Default: true. */
   readonly trainableScale?: boolean;
-  /** False: the offset stays 0 (BNNeck, so that the cosine's origin stays where the features' is). Default true. */
+  /**
+   * False freezes the offset at 0, as in a BNNeck, so that the embeddings stay centered on the origin. Default: true.
+   */
   readonly trainableOffset?: boolean;
 }
 
@@ -97,9 +92,9 @@ export function batchNorm<X extends Tensor2D | Tensor4D = Tensor4D>(
     if (!context.training || context.batchNorm === 'frozen') {
       const mean_C = bufferOf(context, runningMean) as Tensor1D;
       const variance_C = bufferOf(context, runningVariance) as Tensor1D;
-      return batchNormInference(x, scale_C, offset_C, mean_C, variance_C, { epsilon: EPSILON });
+      return ops.batchNormInference(x, scale_C, offset_C, mean_C, variance_C, { epsilon: EPSILON });
     }
-    const { y, mean, variance } = batchNormTraining(x, scale_C, offset_C, {
+    const { y, mean, variance } = ops.batchNormTraining(x, scale_C, offset_C, {
       epsilon: EPSILON,
       synchronised: context.batchNorm === 'synchronised',
     });
@@ -109,27 +104,30 @@ export function batchNorm<X extends Tensor2D | Tensor4D = Tensor4D>(
 }
 
 /**
- * max(x, 0) + slope · min(x, 0) with one slope per channel, starting at 0.25 as PyTorch's.
- * @param mirrored the convolutions before and after mirror channels when folded: see folded-layers.ts
+ * Builds a PReLU with one slope for each channel, initialized to 0.25 as in PyTorch.
+ *
+ * @param mirrored Whether the convolutions around it mirror its channels when they are folded; see folded-layers.ts.
  */
 export function prelu(table: NetworkTable, path: string, channels: number, mirrored: boolean = false): Layer {
   const slope = table.parameter(`${path}.weight`, [channels], 'prelu', constant(0.25));
   return (x_BHWC, context) => {
     const slope_C = parameterOf(context, slope) as Tensor1D;
-    return mirrored && context.folded === true ? maximum(x_BHWC, mul(x_BHWC, slope_C)) : preluOp(x_BHWC, slope_C);
+    return mirrored && context.folded === true
+      ? tf.maximum(x_BHWC, tf.mul(x_BHWC, slope_C))
+      : ops.prelu(x_BHWC, slope_C);
   };
 }
 
 /**
- * x_BI · w_IO + b_O. The weight is stored [in, out], the transpose of PyTorch's.
- * Starts as PyTorch's default (Kaiming uniform with a = √5, which is U(−1/√in, 1/√in) for weight and bias).
+ * Builds a linear layer with PyTorch's default initialization, U(−1/√inFeatures, 1/√inFeatures). Its weight is stored
+ * as [inFeatures, outFeatures], the transpose of PyTorch's.
  */
-export function linear(table: NetworkTable, path: string, from: number, to: number): Layer<Tensor2D> {
-  const initializer: Initializer = { kind: 'uniform', bound: 1 / Math.sqrt(from) };
-  const weight = table.parameter(`${path}.weight`, [from, to], 'weight', initializer);
-  const bias = table.parameter(`${path}.bias`, [to], 'bias', initializer);
+export function linear(table: NetworkTable, path: string, inFeatures: number, outFeatures: number): Layer<Tensor2D> {
+  const initializer: Initializer = { kind: 'uniform', bound: 1 / Math.sqrt(inFeatures) };
+  const weight = table.parameter(`${path}.weight`, [inFeatures, outFeatures], 'weight', initializer);
+  const bias = table.parameter(`${path}.bias`, [outFeatures], 'bias', initializer);
   return (x_BI, context) =>
-    add(matMul(x_BI, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias) as Tensor1D);
+    tf.add(tf.matMul(x_BI, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias) as Tensor1D);
 }
 
 /**
@@ -142,19 +140,26 @@ export function dropout<X extends Tensor>(rate: number, index: number = 0): Laye
     if (!context.training) return x;
     if (context.dropoutSeed === undefined) throw new BackboneTensorMissingError('dropout seed', 'dropoutSeed');
     // The first half of the key is the recipe's seed. The stride keeps the layers of nearby seeds apart.
-    const seed = index === 0 ? context.dropoutSeed : sub(context.dropoutSeed, tensor1d([index * 65_537, 0], 'int32'));
-    return dropoutOp(x, { rate, seed });
+    const seed =
+      index === 0 ? context.dropoutSeed : tf.sub(context.dropoutSeed, tf.tensor1d([index * 65_537, 0], 'int32'));
+    return ops.dropout(x, { rate, seed });
   };
 }
 
-/** Layers one after the other. */
+/** L2-normalizes each row in float32, like `F.normalize`. */
+export function l2Normalize(x_BD: Tensor2D): Tensor2D {
+  return ops.fp32(() => tf.mul(x_BD, tf.pow(tf.maximum(tf.sum(tf.mul(x_BD, x_BD), 1, true), 1e-12), -0.5)));
+}
+
+/** Runs layers one after the other, like `nn.Sequential`. */
 export function sequence<X extends Tensor>(...layers: readonly Layer<X>[]): Layer<X> {
   return (x, context) => layers.reduce((value, layer) => layer(value, context), x);
 }
 
-/** A layer of which the backward pass has only the input, and computes the rest again. */
-export function recomputedLayer(layer: Layer): Layer {
-  return (x_BHWC, context) => (context.training ? recomputed(() => layer(x_BHWC, context)) : layer(x_BHWC, context));
+/** Wraps a layer in activation checkpointing: the backward pass keeps only its input and computes the rest again. */
+export function checkpointed(layer: Layer): Layer {
+  return (x_BHWC, context) =>
+    context.training ? ops.recomputed(() => layer(x_BHWC, context)) : layer(x_BHWC, context);
 }
 
 export function parameterOf(context: ForwardContext, name: string): Tensor {

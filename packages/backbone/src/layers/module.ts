@@ -4,7 +4,7 @@ import { BackboneOptionsError } from '../errors.ts';
 import type { NetworkTable } from '../network-table.ts';
 import type { Layer } from './layers.ts';
 
-/** A layer that has no place in a network yet, like an `nn.Module` of PyTorch. It holds no tensors. */
+/** A layer that is not yet part of a network, like an `nn.Module` of PyTorch. It holds no tensors. */
 export interface Module {
   /** Declares the parameters under `path`, and returns the function that runs the layer. */
   declare(scope: ModuleScope, path: string): Layer<Tensor>;
@@ -13,7 +13,7 @@ export interface Module {
 /** A module, or a function of tfjs ops that has no parameters. It is declared as a method, so that it may ask for a Tensor4D. */
 export type ModuleLike = Module | { forward(this: void, x: Tensor): Tensor }['forward'];
 
-/** What the modules of one network share while they are declared. */
+/** The state that the modules of one network share while they are declared. */
 export interface ModuleScope {
   readonly table: NetworkTable;
   /** Declares a module. One that is used in several places is declared once, so these places share its weights. */

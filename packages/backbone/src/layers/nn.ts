@@ -1,9 +1,9 @@
 import { numElements } from '@circlet/common/values';
-import * as ops from '@circlet/ops';
 import { describeValue } from '@circlet/plugins';
-import * as tf from '@tensorflow/tfjs-core';
+import type { Tensor, Tensor1D, Tensor4D } from '@tensorflow/tfjs-core';
 import { BackboneOptionsError } from '../errors.ts';
 import type { Initializer } from '../network.ts';
+import { ops, tf } from '../runtime.ts';
 import * as layers from './layers.ts';
 import { childPath, type Module, type ModuleLike } from './module.ts';
 import { globalPool as pool, type Pooling, poolingProblems } from './pooling.ts';
@@ -30,7 +30,7 @@ export interface Conv2dOptions {
  * nn.conv2d({ inChannels: 3, outChannels: 32, kernelSize: 3, stride: 2, bias: false })
  */
 export function conv2d(options: Conv2dOptions): Module {
-  mustHaveKeys('conv2d', options, ['inChannels', 'outChannels', 'kernelSize', 'stride', 'padding', 'bias']);
+  assertKeys('conv2d', options, ['inChannels', 'outChannels', 'kernelSize', 'stride', 'padding', 'bias']);
   const {
     inChannels,
     outChannels,
@@ -39,7 +39,7 @@ export function conv2d(options: Conv2dOptions): Module {
     padding = Math.floor(kernelSize / 2),
     bias = true,
   } = options;
-  mustBeSizes('conv2d', { inChannels, outChannels, kernelSize, stride });
+  assertSizes('conv2d', { inChannels, outChannels, kernelSize, stride });
   const initializer: Initializer = { kind: 'uniform', bound: 1 / Math.sqrt(inChannels * kernelSize ** 2) };
   return leaf(({ table }, path) => {
     const weight = table.parameter(
@@ -50,9 +50,9 @@ export function conv2d(options: Conv2dOptions): Module {
     );
     const offset = bias ? table.parameter(`${path}.bias`, [outChannels], 'bias', initializer) : null;
     return (x, context) => {
-      mustFit(path, x, [4], inChannels);
-      const y = ops.conv2d(x as tf.Tensor4D, layers.parameterOf(context, weight) as tf.Tensor4D, { stride, padding });
-      return offset === null ? y : ops.biasAdd(y, layers.parameterOf(context, offset) as tf.Tensor1D);
+      assertInput(path, x, [4], inChannels);
+      const y = ops.conv2d(x as Tensor4D, layers.parameterOf(context, weight) as Tensor4D, { stride, padding });
+      return offset === null ? y : ops.biasAdd(y, layers.parameterOf(context, offset) as Tensor1D);
     };
   });
 }
@@ -63,7 +63,7 @@ export function conv2d(options: Conv2dOptions): Module {
  * nn.linear(512, 128)
  */
 export function linear(inFeatures: number, outFeatures: number): Module {
-  mustBeSizes('linear', { inFeatures, outFeatures });
+  assertSizes('linear', { inFeatures, outFeatures });
   return leaf(({ table }, path) => checked(path, [2], inFeatures, layers.linear(table, path, inFeatures, outFeatures)));
 }
 
@@ -73,7 +73,7 @@ export function linear(inFeatures: number, outFeatures: number): Module {
  * nn.sequential(nn.conv2d({ inChannels: 3, outChannels: 32, kernelSize: 3, bias: false }), nn.batchNorm(32))
  */
 export function batchNorm(channels: number): Module {
-  mustBeSizes('batchNorm', { channels });
+  assertSizes('batchNorm', { channels });
   return leaf(({ table }, path) => checked(path, [2, 4], channels, layers.batchNorm(table, path, channels)));
 }
 
@@ -83,7 +83,7 @@ export function batchNorm(channels: number): Module {
  * nn.prelu(32)
  */
 export function prelu(channels: number): Module {
-  mustBeSizes('prelu', { channels });
+  assertSizes('prelu', { channels });
   return leaf(({ table }, path) => checked(path, [4], channels, layers.prelu(table, path, channels)));
 }
 
@@ -116,10 +116,10 @@ export function maxPool2d(options: {
   readonly stride?: number;
   readonly padding?: number;
 }): Module {
-  mustHaveKeys('maxPool2d', options, ['kernelSize', 'stride', 'padding']);
+  assertKeys('maxPool2d', options, ['kernelSize', 'stride', 'padding']);
   const { kernelSize: size, stride = size, padding = 0 } = options;
-  mustBeSizes('maxPool2d', { kernelSize: size, stride });
-  return leaf((_, path) => checked<tf.Tensor4D>(path, [4], null, (x) => ops.maxPool(x, { size, stride, padding })));
+  assertSizes('maxPool2d', { kernelSize: size, stride });
+  return leaf((_, path) => checked<Tensor4D>(path, [4], null, (x) => ops.maxPool(x, { size, stride, padding })));
 }
 
 /**
@@ -161,8 +161,8 @@ export function sequential(...modules: readonly ModuleLike[]): Module {
  * nn.residual(nn.sequential(nn.conv2d({ inChannels: 32, outChannels: 32, kernelSize: 3 }), nn.relu()))
  */
 export function residual(body: ModuleLike, shortcut: ModuleLike = (x) => x): Module {
-  return module({ body, shortcut }, (x, own) => {
-    const [y, skipped] = [own.body(x), own.shortcut(x)];
+  return module({ body, shortcut }, (x, children) => {
+    const [y, skipped] = [children.body(x), children.shortcut(x)];
     if (tf.util.arraysEqual(y.shape, skipped.shape)) return tf.add(y, skipped);
     throw new BackboneOptionsError('nn.residual', [
       `its body gives [${y.shape.join(', ')}] and its shortcut [${skipped.shape.join(', ')}]; pass a shortcut that gives the same shape`,
@@ -186,7 +186,7 @@ export function parameter(
   shape: readonly number[],
   initial: number | { readonly std: number } | ArrayLike<number> = 0,
 ): Parameter {
-  mustBeSizes('parameter', Object.fromEntries(shape.map((size, axis) => [`shape[${axis}]`, size])));
+  assertSizes('parameter', Object.fromEntries(shape.map((size, axis) => [`shape[${axis}]`, size])));
   if (typeof initial === 'number') return { shape, initializer: { kind: 'constant', value: initial } };
   if ('std' in initial) return { shape, initializer: { kind: 'normal', standardDeviation: initial.std } };
   if (initial.length === numElements(shape))
@@ -200,7 +200,7 @@ type Children = Readonly<Record<string, ModuleLike | Parameter>>;
 
 /** In a forward pass, a layer is a function and a parameter is its tensor. */
 type Bound<C extends Children> = {
-  readonly [Key in keyof C]: C[Key] extends Parameter ? tf.Tensor : (x: tf.Tensor) => tf.Tensor;
+  readonly [Key in keyof C]: C[Key] extends Parameter ? Tensor : (x: Tensor) => Tensor;
 };
 
 /**
@@ -210,7 +210,7 @@ type Bound<C extends Children> = {
  */
 export function module<C extends Children>(
   children: C,
-  forward: (x: tf.Tensor, children: Bound<C>, mode: { readonly training: boolean }) => tf.Tensor,
+  forward: (x: Tensor, children: Bound<C>, mode: { readonly training: boolean }) => Tensor,
 ): Module {
   if (typeof forward !== 'function') {
     throw new BackboneOptionsError('nn.module', [
@@ -219,7 +219,7 @@ export function module<C extends Children>(
   }
   return {
     declare(scope, path) {
-      const declared = Object.entries(children).map(([key, child]): [string, string | layers.Layer<tf.Tensor>] => {
+      const declared = Object.entries(children).map(([key, child]): [string, string | layers.Layer<Tensor>] => {
         const name = childPath(path, key);
         if (!isParameter(child)) return [key, scope.add(child, name)];
         return [
@@ -230,7 +230,7 @@ export function module<C extends Children>(
       return (x, context) => {
         const bound = declared.map(([key, child]) => [
           key,
-          typeof child === 'string' ? layers.parameterOf(context, child) : (input: tf.Tensor) => child(input, context),
+          typeof child === 'string' ? layers.parameterOf(context, child) : (input: Tensor) => child(input, context),
         ]);
         return forward(x, Object.fromEntries(bound) as Bound<C>, { training: context.training });
       };
@@ -247,23 +247,23 @@ function leaf(declare: Module['declare']): Module {
   return { declare: (scope, path) => declare(scope, path === '' ? '0' : path) };
 }
 
-function checked<X extends tf.Tensor>(
+function checked<X extends Tensor>(
   path: string,
   ranks: readonly number[],
   channels: number | null,
-  layer: (x: X, context: Parameters<layers.Layer>[1]) => tf.Tensor,
-): layers.Layer<tf.Tensor> {
+  layer: (x: X, context: Parameters<layers.Layer>[1]) => Tensor,
+): layers.Layer<Tensor> {
   return (x, context) => {
-    mustFit(path, x, ranks, channels);
+    assertInput(path, x, ranks, channels);
     return layer(x as X, context);
   };
 }
 
-function mustFit(path: string, x: unknown, ranks: readonly number[], channels: number | null): void {
+function assertInput(path: string, x: unknown, ranks: readonly number[], channels: number | null): void {
   if (
     x instanceof tf.Tensor &&
     ranks.includes(x.rank) &&
-    (channels === null || (x as tf.Tensor).shape.at(-1) === channels)
+    (channels === null || (x as Tensor).shape.at(-1) === channels)
   )
     return;
   const shapes = ranks.map((rank) => `[batch, ${rank === 4 ? 'height, width, ' : ''}${channels ?? 'channels'}]`);
@@ -272,14 +272,14 @@ function mustFit(path: string, x: unknown, ranks: readonly number[], channels: n
   ]);
 }
 
-function mustBeSizes(layer: string, sizes: Readonly<Record<string, number>>): void {
+function assertSizes(layer: string, sizes: Readonly<Record<string, number>>): void {
   const problems = Object.entries(sizes)
     .filter(([, size]) => !Number.isInteger(size) || size < 1)
     .map(([key, size]) => `${key} must be a positive integer, got ${describeValue(size)}`);
   if (problems.length > 0) throw new BackboneOptionsError(`nn.${layer}`, problems);
 }
 
-function mustHaveKeys(layer: string, options: unknown, keys: readonly string[]): void {
+function assertKeys(layer: string, options: unknown, keys: readonly string[]): void {
   if (typeof options === 'object' && options !== null && Object.keys(options).every((key) => keys.includes(key)))
     return;
   throw new BackboneOptionsError(`nn.${layer}`, [

@@ -1,18 +1,20 @@
 /** A stream of numbers that depends on the seed alone: the same on every worker, platform and Node version. */
 export interface RandomStream {
-  /** Uniform in (0, 1), never 0 or 1; 32 random bits. */
+  /** Returns a uniform number in the open interval (0, 1), with 32 random bits. */
   uniform(): number;
-  /** Standard normal; one uniform number each. */
+  /** Returns a standard normal number, which uses up one uniform number. */
   normal(): number;
 }
 
 /**
- * sfc32, the "small fast chaotic" generator of C. Doty-Humphrey (PractRand): 128 bits of state, a counter among them,
- * so that the period is at least 2^32 from every seed. As there, 12 numbers are drawn and dropped first.
- * @param seed whole number, at most 2^53 − 1 in size; its low and high 32 bits make two words of the state
+ * Creates sfc32, the "small fast chaotic" generator of C. Doty-Humphrey (PractRand). Its 128 bits of state include a
+ * counter, so the period is at least 2^32 for every seed. As in the original, the first 12 numbers are dropped.
+ *
+ * @param seed A safe integer. Its low and high 32 bits become two words of the state.
  */
 export function randomStream(seed: number): RandomStream {
-  // Not variables: V8 allocates a number for each that is written here and needs all of its 32 bits.
+  // The state is a typed array, because V8 would allocate a heap number for each write of 32 bits to a captured
+  // variable.
   const state = Int32Array.of(0, seed, Math.floor(seed / 2 ** 32), 1);
   const next = (): number => {
     const [a, b, c, counter] = [state[0] as number, state[1] as number, state[2] as number, state[3] as number];
@@ -72,7 +74,7 @@ function far(r: number): number {
   );
 }
 
-/** a + b·x + … + h·x⁷. Without a loop or a list: a network has up to a hundred million first values. */
+/** Evaluates a + b·x + … + h·x⁷. It avoids loops and arrays, because a network has up to 100 million initial values. */
 // prettier-ignore
 function polynomial(
   x: number, a: number, b: number, c: number, d: number, e: number, f: number, g: number, h: number,

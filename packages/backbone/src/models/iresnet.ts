@@ -1,16 +1,26 @@
-import { type Rank, reshape } from '@tensorflow/tfjs-core';
+import type { Rank } from '@tensorflow/tfjs-core';
+import * as z from 'zod';
+import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import { type ImageShape, stridedSize } from '../input-size.ts';
-import { normalisedConvolution, normalisedLinear, unlessFolded } from '../layers/folded-layers.ts';
-import { batchNorm, dropout as dropoutLayer, type Layer, prelu, recomputedLayer, sequence } from '../layers/layers.ts';
-import type { Network } from '../network.ts';
-import { networkName, networkOf, networkTable } from '../network-table.ts';
-import { sharedProblems } from '../option-checks.ts';
-import { improvedBlock, IRESNET_CONVOLUTION } from './iresnet-block.ts';
+import { convBatchNorm, linearBatchNorm, unlessFolded } from '../layers/folded-layers.ts';
+import {
+  batchNorm,
+  type BlockOptions,
+  checkpointed,
+  dropout as dropoutLayer,
+  type Layer,
+  prelu,
+  sequence,
+} from '../layers/layers.ts';
+import { networkName, networkOf, networkTable, type NetworkTable } from '../network-table.ts';
+import type { Initializer, Network } from '../network.ts';
+import { dropoutOption, sharedProblems } from '../option-checks.ts';
+import { tf } from '../runtime.ts';
 
 /**
- * Blocks per stage (insightface, recognition/arcface_torch/backbones/iresnet.py; its 200 is not the MXNet net of that name). 10 is not
- * among theirs: one block a stage, for trials and for very small sets.
+ * The number of blocks in each stage, as in insightface's arcface_torch, whose depth 200 differs from the MXNet network
+ * of that name. Depth 10 is an addition for quick experiments and very small datasets.
  */
 const STAGE_BLOCKS = {
   10: [1, 1, 1, 1],
@@ -29,13 +39,13 @@ export interface IResNetOptions {
   readonly inputShape?: ImageShape;
   /** Default 512. */
   readonly embeddingDimension?: number;
-  /** Factor on the channels 64, 128, 256, 512 of the stages. Default 1. */
+  /** A factor on the stages' 64, 128, 256 and 512 channels. Default: 1. */
   readonly widthMultiplier?: number;
-  /** Share of the flattened features dropped before the last linear layer while training. Default 0: none. */
+  /** The dropout probability before the last linear layer. Default: 0. */
   readonly dropout?: number;
   /** 1 keeps the full resolution in the first stage, for very small images (four times its work). Default 2. */
   readonly firstStageStride?: 1 | 2;
-  /** Stages, 1 to 4, whose blocks keep only their input for the backward pass and are computed again there. Default: none. */
+  /** The stages, 1 to 4, that use activation checkpointing. Default: none. */
   readonly recompute?: readonly number[];
 }
 
@@ -43,7 +53,7 @@ export interface IResNetOptions {
  * The improved residual network of face recognition (Duta et al., ICPR 2020; ArcFace's LResNet-E-IR):
  *
  *     stem      conv 3×3 stride 1, BN, PReLU; no pooling
- *     4 stages  blocks of iresnet-block.ts, the first of each with stride 2
+ *     4 stages  residual blocks, the first of each with stride 2
  *     head      BN, flatten, dropout, linear, BN with its scale frozen at 1
  *
  * Depth 100 at 112×112 and 512 dimensions: 65,156,160 parameters, 12.1 GMAC. Flattening is in HWC order.
@@ -52,55 +62,72 @@ export interface IResNetOptions {
 export function iresnet(options: IResNetOptions): Network {
   const { depth, inputShape = [112, 112, 3], embeddingDimension = 512 } = options;
   const { widthMultiplier = 1, dropout = 0, firstStageStride = 2, recompute = [] } = options;
-  mustBeBuildable({ depth, inputShape, embeddingDimension, widthMultiplier, dropout, firstStageStride, recompute });
+  assertOptions({ depth, inputShape, embeddingDimension, widthMultiplier, dropout, firstStageStride, recompute });
 
   const table = networkTable();
   const name = networkName(`iresnet${depth}`, widthMultiplier);
-  const width = 64 * widthMultiplier;
+  const stemChannels = 64 * widthMultiplier;
   const body: Layer[] = [
-    normalisedConvolution(table, 'conv1', 'bn1', {
-      from: inputShape[2],
-      to: width,
-      size: 3,
+    convBatchNorm(table, 'conv1', 'bn1', {
+      inChannels: inputShape[2],
+      outChannels: stemChannels,
+      kernelSize: 3,
       stride: 1,
       initializer: IRESNET_CONVOLUTION,
     }),
-    prelu(table, 'prelu', width),
+    prelu(table, 'prelu', stemChannels),
   ];
-  let [height, breadth] = inputShape;
-  let from = width;
+  let [height, width] = inputShape;
+  let inChannels = stemChannels;
   STAGE_BLOCKS[depth].forEach((numBlocks, stage) => {
-    const to = width * 2 ** stage;
+    const outChannels = stemChannels * 2 ** stage;
     const stride = stage === 0 ? firstStageStride : 2;
     for (let block = 0; block < numBlocks; block += 1) {
-      const options = { from, to, stride: block === 0 ? stride : 1 };
+      const options = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
       const layer = improvedBlock(table, `layer${stage + 1}.${block}`, options);
-      body.push(recompute.includes(stage + 1) ? recomputedLayer(layer) : layer);
-      from = to;
+      body.push(recompute.includes(stage + 1) ? checkpointed(layer) : layer);
+      inChannels = outChannels;
     }
     height = stridedSize(height, stride);
-    breadth = stridedSize(breadth, stride);
+    width = stridedSize(width, stride);
   });
-  const numFeatures = height * breadth * from;
-  const convolutions = sequence(...body, unlessFolded(batchNorm(table, 'bn2', from)));
+  const numFeatures = height * width * inChannels;
+  const convolutions = sequence(...body, unlessFolded(batchNorm(table, 'bn2', inChannels)));
   const embed = sequence(
     dropoutLayer(dropout),
-    normalisedLinear(table, 'fc', {
-      from: numFeatures,
-      to: embeddingDimension,
-      normBefore: { path: 'bn2', channels: from },
-      normBehind: { path: 'features', trainableScale: false },
+    linearBatchNorm(table, 'fc', {
+      inFeatures: numFeatures,
+      outFeatures: embeddingDimension,
+      normBefore: { path: 'bn2', channels: inChannels },
+      normAfter: { path: 'features', trainableScale: false },
     }),
   );
 
   return networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
-    const features_BF = reshape<Rank.R2>(convolutions(images_BHWC, context), [images_BHWC.shape[0], numFeatures]);
+    const features_BF = tf.reshape<Rank.R2>(convolutions(images_BHWC, context), [images_BHWC.shape[0], numFeatures]);
     const embeddings_BD = embed(features_BF, context);
     return { embeddings_BD, features_BD: embeddings_BD };
   });
 }
 
-function mustBeBuildable(options: Required<IResNetOptions>): void {
+export const iresnetBackbone: BuiltInBackbone = defineBuiltIn({
+  name: 'iresnet',
+  options: {
+    depth: z
+      .union([z.literal(10), z.literal(18), z.literal(34), z.literal(50), z.literal(100), z.literal(200)])
+      .default(50)
+      .describe('The depth of an IResNet. Other backbones do not use this key.'),
+    dropout: dropoutOption,
+    firstStageStride: z
+      .union([z.literal(1), z.literal(2)])
+      .default(2)
+      .describe('Stride of the first stage of an IResNet. 1 keeps the resolution of small images.'),
+  },
+  weights: { names: 'insightface' },
+  build: iresnet,
+});
+
+function assertOptions(options: Required<IResNetOptions>): void {
   const problems = sharedProblems({ ...options, reduction: 8 * options.firstStageStride });
   if (!(options.depth in STAGE_BLOCKS)) {
     problems.unshift(`depth must be one of ${Object.keys(STAGE_BLOCKS).join(', ')}, got ${String(options.depth)}`);
@@ -109,4 +136,28 @@ function mustBeBuildable(options: Required<IResNetOptions>): void {
     problems.push(`firstStageStride must be 1 or 2, got ${options.firstStageStride}`);
   }
   if (problems.length > 0) throw new BackboneOptionsError('iresnet', problems);
+}
+
+/** The reference implementations initialize every convolution from N(0, 0.1²), whatever its size. */
+const IRESNET_CONVOLUTION: Initializer = { kind: 'normal', standardDeviation: 0.1 };
+
+/**
+ * insightface's IBasicBlock: BN, conv 3×3, BN, PReLU, conv 3×3 with the stride, BN, and the sum with the input, without
+ * a final activation. The shortcut has a conv 1×1 and a BN where the shape changes.
+ */
+function improvedBlock(table: NetworkTable, path: string, { inChannels, outChannels, stride }: BlockOptions): Layer {
+  const initializer = IRESNET_CONVOLUTION;
+  const slopes = `${path}.prelu.weight`;
+  const conv1 = { inChannels, outChannels, kernelSize: 3, stride: 1, initializer, followingPRelu: slopes };
+  const conv2 = { inChannels: outChannels, outChannels, kernelSize: 3, stride, initializer, precedingPRelu: slopes };
+  const residual = sequence(
+    batchNorm(table, `${path}.bn1`, inChannels),
+    convBatchNorm(table, `${path}.conv1`, `${path}.bn2`, conv1),
+    prelu(table, `${path}.prelu`, outChannels, true),
+    convBatchNorm(table, `${path}.conv2`, `${path}.bn3`, conv2),
+  );
+  if (stride === 1 && inChannels === outChannels) return (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC);
+  const shortcutOptions = { inChannels, outChannels, kernelSize: 1, stride, initializer };
+  const shortcut = convBatchNorm(table, `${path}.downsample.0`, `${path}.downsample.1`, shortcutOptions);
+  return (x_BHWC, context) => tf.add(residual(x_BHWC, context), shortcut(x_BHWC, context));
 }

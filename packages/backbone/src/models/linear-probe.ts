@@ -1,8 +1,8 @@
-import { add, matMul, type Tensor2D } from '@tensorflow/tfjs-core';
-import { parameterOf } from '../layers/layers.ts';
-import { ofUnitLength } from '../layers/unit-length.ts';
-import type { ForwardContext, Network } from '../network.ts';
+import type { Tensor2D } from '@tensorflow/tfjs-core';
+import { l2Normalize, parameterOf } from '../layers/layers.ts';
 import { networkTable } from '../network-table.ts';
+import type { ForwardContext, Network } from '../network.ts';
+import { tf } from '../runtime.ts';
 
 /** The names of the probe's parameters begin with this. */
 export const PROBE_PREFIX = 'probe.';
@@ -19,8 +19,8 @@ export function withLinearProbe(backbone: Network): Network {
   const weight = table.parameter(`${PROBE_PREFIX}weight`, [dimension, dimension], 'weight', ZERO);
   const bias = table.parameter(`${PROBE_PREFIX}bias`, [dimension], 'bias', ZERO);
   const project = (features_BD: Tensor2D, context: ForwardContext): Tensor2D => {
-    const x_BD = ofUnitLength(features_BD);
-    return add(x_BD, add(matMul(x_BD, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias)));
+    const x_BD = l2Normalize(features_BD);
+    return tf.add(x_BD, tf.add(tf.matMul(x_BD, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias)));
   };
   return {
     ...backbone,

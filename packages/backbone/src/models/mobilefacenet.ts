@@ -1,20 +1,22 @@
-import { add, matMul, type Rank, reshape, type Tensor2D } from '@tensorflow/tfjs-core';
+import type { Rank, Tensor2D } from '@tensorflow/tfjs-core';
+import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import { type ImageShape, stridedSize } from '../input-size.ts';
-import { normalisedConvolution } from '../layers/folded-layers.ts';
+import { convBatchNorm } from '../layers/folded-layers.ts';
 import {
   batchNorm,
+  checkpointed,
   type ConvolutionOptions,
+  kaimingNormal,
   type Layer,
   parameterOf,
   prelu,
-  recomputedLayer,
   sequence,
 } from '../layers/layers.ts';
+import { networkName, networkOf, networkTable, type NetworkTable } from '../network-table.ts';
 import type { Network } from '../network.ts';
-import { networkName, networkOf, type NetworkTable, networkTable } from '../network-table.ts';
 import { sharedProblems } from '../option-checks.ts';
-import { kaimingNormal } from './bottleneck-block.ts';
+import { tf } from '../runtime.ts';
 
 export interface MobileFaceNetOptions {
   /** [height, width, channels]; any size from 16×16. Default [112, 112, 3]. */
@@ -57,32 +59,47 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
   if (problems.length > 0) throw new BackboneOptionsError('mobilefacenet', problems);
 
   const table = networkTable();
-  const inStage = (stage: number, layer: Layer): Layer => (recompute.includes(stage) ? recomputedLayer(layer) : layer);
+  const inStage = (stage: number, layer: Layer): Layer => (recompute.includes(stage) ? checkpointed(layer) : layer);
   let channels = 128 * widthMultiplier;
   const body = [
-    convBnPrelu(table, 'layers.0', { from: inputShape[2], to: channels, size: 3, stride: 2 }),
+    convBnPrelu(table, 'layers.0', { inChannels: inputShape[2], outChannels: channels, kernelSize: 3, stride: 2 }),
     inStage(
       1,
-      convBnPrelu(table, 'layers.1', { from: channels, to: channels, size: 3, stride: 1, groups: STEM_GROUPS }),
+      convBnPrelu(table, 'layers.1', {
+        inChannels: channels,
+        outChannels: channels,
+        kernelSize: 3,
+        stride: 1,
+        groups: STEM_GROUPS,
+      }),
     ),
   ];
   STAGES.forEach((stage, index) => {
-    const to = stage.channels * widthMultiplier;
-    const first = { from: channels, inner: stage.firstInner, to, stride: 2 };
+    const outChannels = stage.channels * widthMultiplier;
+    const first = { inChannels: channels, inner: stage.firstInner, outChannels, stride: 2 };
     body.push(inStage(index + 2, invertedBlock(table, `layers.${2 * index + 2}`, first)));
     for (let block = 0; block < stage.numResiduals; block += 1) {
       const path = `layers.${2 * index + 3}.layers.${block}`;
-      const residual = invertedBlock(table, path, { from: to, inner: stage.inner, to, stride: 1 });
-      body.push(inStage(index + 2, (x_BHWC, context) => add(residual(x_BHWC, context), x_BHWC)));
+      const residual = invertedBlock(table, path, {
+        inChannels: outChannels,
+        inner: stage.inner,
+        outChannels,
+        stride: 1,
+      });
+      body.push(inStage(index + 2, (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC)));
     }
-    channels = to;
+    channels = outChannels;
   });
-  const wholeMap = [stridedSize(inputShape[0], TOTAL_STRIDE), stridedSize(inputShape[1], TOTAL_STRIDE)] as const;
-  const depthwise = { from: HEAD_CHANNELS, to: HEAD_CHANNELS, groups: HEAD_CHANNELS, stride: 1 };
+  const globalKernel = [stridedSize(inputShape[0], TOTAL_STRIDE), stridedSize(inputShape[1], TOTAL_STRIDE)] as const;
+  const depthwise = { inChannels: HEAD_CHANNELS, outChannels: HEAD_CHANNELS, groups: HEAD_CHANNELS, stride: 1 };
   const convolutions = sequence(
     ...body,
-    convBnPrelu(table, 'conv_sep', { from: channels, to: HEAD_CHANNELS, size: 1, stride: 1 }),
-    convBn(table, 'features.layers.0', { ...depthwise, size: Math.sqrt(wholeMap[0] * wholeMap[1]), wholeMap }),
+    convBnPrelu(table, 'conv_sep', { inChannels: channels, outChannels: HEAD_CHANNELS, kernelSize: 1, stride: 1 }),
+    convBn(table, 'features.layers.0', {
+      ...depthwise,
+      kernelSize: Math.sqrt(globalKernel[0] * globalKernel[1]),
+      globalKernel,
+    }),
   );
   const weight = table.parameter(
     'features.layers.2.weight',
@@ -94,31 +111,48 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
 
   const name = networkName('mobilefacenet', widthMultiplier);
   return networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
-    const pooled_BC = reshape<Rank.R2>(convolutions(images_BHWC, context), [images_BHWC.shape[0], HEAD_CHANNELS]);
-    const embeddings_BD = normalise(matMul(pooled_BC, parameterOf(context, weight) as Tensor2D), context);
+    const pooled_BC = tf.reshape<Rank.R2>(convolutions(images_BHWC, context), [images_BHWC.shape[0], HEAD_CHANNELS]);
+    const embeddings_BD = normalise(tf.matMul(pooled_BC, parameterOf(context, weight) as Tensor2D), context);
     return { embeddings_BD, features_BD: embeddings_BD };
   });
 }
 
+export const mobileFaceNetBackbone: BuiltInBackbone = defineBuiltIn({
+  name: 'mobilefacenet',
+  weights: { names: 'insightface' },
+  build: mobileFaceNet,
+});
+
 type ConvOptions = Omit<ConvolutionOptions, 'initializer'>;
 
 function convBn(table: NetworkTable, path: string, options: ConvOptions): Layer {
-  const initializer = kaimingNormal(options.size, options.to);
-  return normalisedConvolution(table, `${path}.layers.0`, `${path}.layers.1`, { ...options, initializer });
+  const initializer = kaimingNormal(options.kernelSize, options.outChannels);
+  return convBatchNorm(table, `${path}.layers.0`, `${path}.layers.1`, { ...options, initializer });
 }
 
 function convBnPrelu(table: NetworkTable, path: string, options: ConvOptions): Layer {
-  return sequence(convBn(table, path, options), prelu(table, `${path}.layers.2`, options.to));
+  return sequence(convBn(table, path, options), prelu(table, `${path}.layers.2`, options.outChannels));
 }
 
 function invertedBlock(
   table: NetworkTable,
   path: string,
-  { from, inner, to, stride }: Pick<ConvOptions, 'from' | 'to' | 'stride'> & { readonly inner: number },
+  {
+    inChannels,
+    inner,
+    outChannels,
+    stride,
+  }: Pick<ConvOptions, 'inChannels' | 'outChannels' | 'stride'> & { readonly inner: number },
 ): Layer {
   return sequence(
-    convBnPrelu(table, `${path}.layers.0`, { from, to: inner, size: 1, stride: 1 }),
-    convBnPrelu(table, `${path}.layers.1`, { from: inner, to: inner, size: 3, stride, groups: inner }),
-    convBn(table, `${path}.layers.2`, { from: inner, to, size: 1, stride: 1 }),
+    convBnPrelu(table, `${path}.layers.0`, { inChannels, outChannels: inner, kernelSize: 1, stride: 1 }),
+    convBnPrelu(table, `${path}.layers.1`, {
+      inChannels: inner,
+      outChannels: inner,
+      kernelSize: 3,
+      stride,
+      groups: inner,
+    }),
+    convBn(table, `${path}.layers.2`, { inChannels: inner, outChannels, kernelSize: 1, stride: 1 }),
   );
 }

@@ -1,17 +1,31 @@
-import type { Tensor2D } from '@tensorflow/tfjs-core';
+import type { Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
+import * as z from 'zod';
+import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import type { ImageShape } from '../input-size.ts';
-import { batchNorm, type Layer, linear } from '../layers/layers.ts';
-import { globalPool, type Pooling, poolingProblems } from '../layers/pooling.ts';
+import { convBatchNorm } from '../layers/folded-layers.ts';
+import {
+  batchNorm,
+  type BlockOptions,
+  checkpointed,
+  kaimingNormal,
+  type Layer,
+  linear,
+  sequence,
+} from '../layers/layers.ts';
+import { ceilMaxPool, globalPool, type Pooling, poolingOption, poolingProblems } from '../layers/pooling.ts';
+import { networkName, networkOf, networkTable, type NetworkTable } from '../network-table.ts';
 import type { Network } from '../network.ts';
-import { networkName, networkOf, networkTable } from '../network-table.ts';
 import { sharedProblems } from '../option-checks.ts';
-import { type ResNetDepth, resnetTrunk, trunkChannels } from './resnet-trunk.ts';
+import { ops, tf } from '../runtime.ts';
 
 export interface ResNetOptions {
   /** Stride of the last stage: 1 keeps a map twice as high and wide for the same parameters. Default 1. */
   readonly lastStride?: 1 | 2;
-  /** The stem's max-pooling: 'padded' by a cell on every side (torchvision), or not, in 'ceil' mode (fast-reid). Default 'padded'. */
+  /**
+   * The stem's max pooling: 'padded' by one pixel as in torchvision, or in 'ceil' mode as in fast-reid. Default:
+   * 'padded'.
+   */
   readonly stemPool?: 'padded' | 'ceil';
   /** Batch norm with its offset frozen at 0 between features and embeddings (Luo et al., CVPRW 2019). Default true. */
   readonly bnNeck?: boolean;
@@ -21,9 +35,9 @@ export interface ResNetOptions {
   readonly pooling?: Pooling;
   /** Adds a linear layer from the pooled features (512, or 2,048 in ResNet50) to this many. Default: no such layer. */
   readonly embeddingDimension?: number;
-  /** Factor on all channels. Default 1. */
+  /** A factor on all channel counts. Default: 1. */
   readonly widthMultiplier?: number;
-  /** Stages, 1 to 4, whose blocks keep only their input for the backward pass and are computed again there. Default: none. */
+  /** The stages, 1 to 4, that use activation checkpointing. Default: none. */
   readonly recompute?: readonly number[];
 }
 
@@ -69,7 +83,7 @@ function resnet(depth: ResNetDepth, options: ResNetOptions): Network {
   } = options;
   const numPooled = trunkChannels(depth, widthMultiplier);
   const embeddingDimension = options.embeddingDimension ?? numPooled;
-  mustBeBuildable(depth, {
+  assertOptions(depth, {
     lastStride,
     stemPool,
     bnNeck,
@@ -97,7 +111,47 @@ function resnet(depth: ResNetDepth, options: ResNetOptions): Network {
   });
 }
 
-function mustBeBuildable(depth: ResNetDepth, options: Required<ResNetOptions>): void {
+const recipeOptions = {
+  lastStride: z
+    .union([z.literal(1), z.literal(2)])
+    .default(1)
+    .describe('Stride of the last stage of a ResNet. Re-ID uses 1, and ImageNet weights were trained with 2.'),
+  stemPool: z
+    .enum(['padded', 'ceil'])
+    .default('padded')
+    .describe('Max pooling in the stem of a ResNet: padded as in torchvision, or with ceil_mode as in fast-reid.'),
+  pooling: poolingOption,
+};
+
+const DEPTHS = [18, 34, 50] as const;
+
+export const resnetBackbones: readonly BuiltInBackbone[] = DEPTHS.map((depth) =>
+  defineBuiltIn({
+    name: `resnet${depth}`,
+    options: recipeOptions,
+    weights: { names: 'torchvision', newLayers: /^(fc|bottleneck|pool)\./ },
+    build({ embeddingDimension, pooling, ...options }) {
+      // Embeddings of the pooled features' size end in a BNNeck, and any others in a linear layer.
+      const hasNeck = embeddingDimension === trunkChannels(depth, options.widthMultiplier);
+      const head = hasNeck ? {} : { embeddingDimension, bnNeck: false };
+      return resnet(depth, { ...options, pooling: pooling ?? 'average', ...head });
+    },
+  }),
+);
+
+/** Returns the number of pooled features of a resnet18, resnet34 or resnet50, and null for every other backbone. */
+export function resnetFeatures({
+  backbone,
+  width,
+}: {
+  readonly backbone: string;
+  readonly width: number;
+}): number | null {
+  const depth = DEPTHS.find((known) => backbone === `resnet${known}`);
+  return depth === undefined ? null : trunkChannels(depth, width);
+}
+
+function assertOptions(depth: ResNetDepth, options: Required<ResNetOptions>): void {
   const problems = sharedProblems({ ...options, dropout: 0, reduction: 16 * options.lastStride });
   if (![1, 2].includes(options.lastStride)) problems.push(`lastStride must be 1 or 2, got ${options.lastStride}`);
   if (!['padded', 'ceil'].includes(options.stemPool)) {
@@ -105,4 +159,125 @@ function mustBeBuildable(depth: ResNetDepth, options: Required<ResNetOptions>): 
   }
   problems.push(...poolingProblems(options.pooling));
   if (problems.length > 0) throw new BackboneOptionsError(`resnet${depth}`, problems);
+}
+
+type ResNetDepth = 18 | 34 | 50;
+
+/** A bottleneck block's output has this many times the channels of its 3×3 convolution. */
+export const BOTTLENECK_EXPANSION = 4;
+
+/** Table 1 of He et al. (CVPR 2016). A block's output has `expansion` times the channels of its 3×3 convolutions. */
+const ARCHITECTURES = {
+  18: { stageBlocks: [2, 2, 2, 2], buildBlock: basicBlock, expansion: 1 },
+  34: { stageBlocks: [3, 4, 6, 3], buildBlock: basicBlock, expansion: 1 },
+  50: { stageBlocks: [3, 4, 6, 3], buildBlock: bottleneckBlock, expansion: BOTTLENECK_EXPANSION },
+} as const;
+
+interface TrunkOptions {
+  readonly inputShape: ImageShape;
+  readonly widthMultiplier: number;
+  readonly lastStride: 1 | 2;
+  readonly stemPool: 'padded' | 'ceil';
+  readonly recompute: readonly number[];
+}
+
+/** Returns the channels of the last feature map: 512 at depth 18 and 34 and 2,048 at depth 50, at full width. */
+export function trunkChannels(depth: ResNetDepth, widthMultiplier: number): number {
+  return 512 * widthMultiplier * ARCHITECTURES[depth].expansion;
+}
+
+/** Builds a ResNet up to its last feature map, which has 1/16 of the image's size with a last stride of 1. */
+export function resnetTrunk(table: NetworkTable, depth: ResNetDepth, options: TrunkOptions): Layer {
+  const { stageBlocks, buildBlock, expansion } = ARCHITECTURES[depth];
+  const { inputShape, widthMultiplier, lastStride, stemPool, recompute } = options;
+  const width = 64 * widthMultiplier;
+  const body: Layer[] = [
+    convBatchNorm(table, 'conv1', 'bn1', {
+      inChannels: inputShape[2],
+      outChannels: width,
+      kernelSize: 7,
+      stride: 2,
+      initializer: kaimingNormal(7, width),
+    }),
+    stemPool === 'ceil'
+      ? (x_BHWC) => ceilMaxPool(ops.relu(x_BHWC))
+      : (x_BHWC) => ops.maxPool(ops.relu(x_BHWC), { size: 3, stride: 2, padding: 1 }),
+  ];
+  let inChannels = width;
+  stageBlocks.forEach((numBlocks, stage) => {
+    const outChannels = width * 2 ** stage * expansion;
+    const stride = [1, 2, 2, lastStride][stage] ?? 1;
+    for (let block = 0; block < numBlocks; block += 1) {
+      const options = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
+      const layer = buildBlock(table, `layer${stage + 1}.${block}`, options);
+      body.push(recompute.includes(stage + 1) ? checkpointed(layer) : layer);
+      inChannels = outChannels;
+    }
+  });
+  return sequence(...body);
+}
+
+/** torchvision's BasicBlock: conv 3×3 with the stride, BN, ReLU, conv 3×3, BN, the sum with the input, and ReLU. */
+function basicBlock(table: NetworkTable, path: string, { inChannels, outChannels, stride }: BlockOptions): Layer {
+  const convBn = (conv: string, norm: string, inputs: number, kernelSize: number, convStride: number): Layer => {
+    const options = {
+      inChannels: inputs,
+      outChannels,
+      kernelSize,
+      stride: convStride,
+      initializer: kaimingNormal(kernelSize, outChannels),
+    };
+    return convBatchNorm(table, `${path}.${conv}`, `${path}.${norm}`, options);
+  };
+  const residual = sequence(
+    convBn('conv1', 'bn1', inChannels, 3, stride),
+    (x_BHWC) => ops.relu(x_BHWC),
+    convBn('conv2', 'bn2', outChannels, 3, 1),
+  );
+  const shortcut: Layer =
+    stride === 1 && inChannels === outChannels
+      ? (x_BHWC) => x_BHWC
+      : convBn('downsample.0', 'downsample.1', inChannels, 1, stride);
+  return (x_BHWC, context) => ops.relu(tf.add(residual(x_BHWC, context), shortcut(x_BHWC, context)));
+}
+
+/**
+ * torchvision's Bottleneck: conv 1×1, conv 3×3 with the stride, and conv 1×1 to four times the channels, each with BN.
+ * A ReLU follows the first two, and the sum with the input.
+ */
+export function bottleneckBlock(
+  table: NetworkTable,
+  path: string,
+  { inChannels, outChannels, stride }: BlockOptions,
+): Layer {
+  const inner = outChannels / BOTTLENECK_EXPANSION;
+  const convBn = (index: number, inputs: number, outputs: number, kernelSize: number, convStride: number): Layer => {
+    const options = {
+      inChannels: inputs,
+      outChannels: outputs,
+      kernelSize,
+      stride: convStride,
+      initializer: kaimingNormal(kernelSize, outputs),
+    };
+    return convBatchNorm(table, `${path}.conv${index}`, `${path}.bn${index}`, options);
+  };
+  const activate = (x_BHWC: Tensor4D): Tensor4D => ops.relu(x_BHWC);
+  const residual = sequence(
+    convBn(1, inChannels, inner, 1, 1),
+    activate,
+    convBn(2, inner, inner, 3, stride),
+    activate,
+    convBn(3, inner, outChannels, 1, 1),
+  );
+  if (stride === 1 && inChannels === outChannels)
+    return (x_BHWC, context) => ops.relu(tf.add(residual(x_BHWC, context), x_BHWC));
+  const shortcutOptions = {
+    inChannels,
+    outChannels,
+    kernelSize: 1,
+    stride,
+    initializer: kaimingNormal(1, outChannels),
+  };
+  const shortcut = convBatchNorm(table, `${path}.downsample.0`, `${path}.downsample.1`, shortcutOptions);
+  return (x_BHWC, context) => ops.relu(tf.add(residual(x_BHWC, context), shortcut(x_BHWC, context)));
 }

@@ -1,11 +1,12 @@
-import * as ops from '@circlet/ops';
-import * as tf from '@tensorflow/tfjs-core';
+import type { Tensor, Tensor1D, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
+import * as z from 'zod';
+import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import { type ImageShape, inputShapeProblems } from '../input-size.ts';
-import { bicubicWeights } from '../layers/bicubic-weights.ts';
 import { type Layer, parameterOf } from '../layers/layers.ts';
+import { networkName, networkOf, networkTable, type NetworkTable } from '../network-table.ts';
 import type { ForwardContext, Initializer, Network } from '../network.ts';
-import { networkName, networkOf, type NetworkTable, networkTable } from '../network-table.ts';
+import { ops, tf } from '../runtime.ts';
 
 // Shapes: B = images, M = the tokens of all images, D = features. Parameters have timm's names, but q, k and v are separate layers.
 
@@ -89,11 +90,65 @@ export function vit(options: VitOptions = {}): Network {
   });
 }
 
+/** The keys of a recipe's `model.vit`. */
+export type VitRecipe = Required<Omit<VitOptions, 'inputShape' | 'widthMultiplier' | 'recompute'>>;
+
+const vitSchema: z.ZodType<VitRecipe> = z.strictObject({
+  size: z
+    .enum(['tiny', 'small', 'base', 'large'])
+    .default('small')
+    .describe('The size of the ViT: 192, 384, 768 or 1,024 features, in 12 blocks (large: 24).'),
+  patchSize: z
+    .int()
+    .positive()
+    .default(14)
+    .describe('The side of a patch in pixels. It must divide the height and the width of model.inputShape.'),
+  pretrainedImageSize: z
+    .int()
+    .positive()
+    .nullable()
+    .default(null)
+    .describe(
+      'The image side in pixels that the position embeddings are stored for. They are interpolated to model.inputShape. null means 518 with patches of 14, as in DINOv2, and otherwise 224.',
+    ),
+  layerScale: z
+    .boolean()
+    .default(true)
+    .describe('Whether the blocks have LayerScale. DINOv2 has it, and the original ViT does not.'),
+  registers: z.int().min(0).default(0).describe('The number of register tokens. DINOv2 with registers has 4.'),
+  layerNormEpsilon: z
+    .number()
+    .positive()
+    .default(1e-6)
+    .describe('The epsilon of every LayerNorm. DINOv2 and timm use 1e-6, and Google’s ViTs in transformers use 1e-12.'),
+  pooling: z
+    .enum(['class', 'class-and-mean'])
+    .default('class')
+    .describe(
+      'The embedding is the class token, or the class token followed by the mean of the patch tokens, which is twice as long.',
+    ),
+});
+
+export const vitBackbone: BuiltInBackbone = defineBuiltIn({
+  name: 'vit',
+  options: {
+    vit: vitSchema.optional().describe('The options of the backbone vit. The defaults describe DINOv2 ViT-S/14.'),
+  },
+  weights: { names: 'transformers' },
+  build: (options) => vit({ ...options, ...options.vit }),
+});
+
+/** Returns the length of a ViT's pooled output. */
+export function vitFeatures(model: { readonly vit?: VitRecipe | undefined; readonly width: number }): number {
+  const { size, pooling } = vitSchema.parse(model.vit ?? {});
+  return SIZES[size].dimension * model.width * (pooling === 'class' ? 1 : 2);
+}
+
 /** The tokens and position embeddings have the role of biases, so that they take no weight decay where biases take none. */
 function tokenEmbedding(
   table: NetworkTable,
   { inputShape: [height, width, channels], patchSize, pretrainedImageSize, registers, dimension }: Settings,
-): (images_BHWC: tf.Tensor4D, context: ForwardContext) => tf.Tensor2D {
+): (images_BHWC: Tensor4D, context: ForwardContext) => Tensor2D {
   const side = pretrainedImageSize / patchSize;
   const filter = table.parameter(
     'patch_embed.proj.weight',
@@ -107,14 +162,13 @@ function tokenEmbedding(
   const registerTokens =
     registers === 0 ? null : table.parameter('register_tokens', [1, registers, dimension], 'bias', NORMAL);
   // In transformers, only the models with registers resample their position embeddings with antialiasing.
-  const resampling = (pixels: number): tf.Tensor =>
-    tf.tensor2d(bicubicWeights(side, pixels / patchSize, registers > 0));
+  const resampling = (pixels: number): Tensor => tf.tensor2d(bicubicWeights(side, pixels / patchSize, registers > 0));
   return (images_BHWC, context) => {
-    const convolved = ops.conv2d(images_BHWC, parameterOf(context, filter) as tf.Tensor4D, {
+    const convolved = ops.conv2d(images_BHWC, parameterOf(context, filter) as Tensor4D, {
       stride: patchSize,
       padding: 0,
     });
-    return ops.embedTokens(ops.biasAdd(convolved, parameterOf(context, bias) as tf.Tensor1D), {
+    return ops.embedTokens(ops.biasAdd(convolved, parameterOf(context, bias) as Tensor1D), {
       classToken_11D: parameterOf(context, classToken),
       ...(registerTokens === null ? {} : { registers_1RD: parameterOf(context, registerTokens) }),
       positions: parameterOf(context, positions),
@@ -133,10 +187,10 @@ function transformerBlock(
   path: string,
   settings: Settings,
   onlyClassToken: boolean,
-): (x_MD: tf.Tensor2D, batch: number, context: ForwardContext) => tf.Tensor2D {
+): (x_MD: Tensor2D, batch: number, context: ForwardContext) => Tensor2D {
   const { dimension } = settings;
   const { numHeads } = SIZES[settings.size];
-  const layerScale = (name: string): ((context: ForwardContext) => tf.Tensor | undefined) => {
+  const layerScale = (name: string): ((context: ForwardContext) => Tensor | undefined) => {
     if (!settings.layerScale) return () => undefined;
     const gamma = table.parameter(`${path}.${name}.gamma`, [dimension], 'norm-scale', ONES);
     return (context) => parameterOf(context, gamma);
@@ -151,11 +205,10 @@ function transformerBlock(
   const fc1 = linear(table, `${path}.mlp.fc1`, dimension, 4 * dimension);
   const fc2 = linear(table, `${path}.mlp.fc2`, 4 * dimension, dimension);
   const scale2 = layerScale('ls2');
-  const add = (branch: tf.Tensor2D, x: tf.Tensor2D): tf.Tensor2D => ops.fp32(() => tf.add(branch, x));
+  const add = (branch: Tensor2D, x: Tensor2D): Tensor2D => ops.fp32(() => tf.add(branch, x));
 
   return (x_MD, batch, context) => {
-    const kept = (tokens: tf.Tensor2D): tf.Tensor2D =>
-      onlyClassToken ? ops.meanOfTokens(tokens, batch, 0, 1) : tokens;
+    const kept = (tokens: Tensor2D): Tensor2D => (onlyClassToken ? ops.meanOfTokens(tokens, batch, 0, 1) : tokens);
     const normalised_MD = norm1(x_MD, context);
     const queries = query(kept(normalised_MD), context, tf.scalar(Math.sqrt(numHeads / dimension)));
     const attended = ops.attention(queries, key(normalised_MD, context), value(normalised_MD, context), {
@@ -172,21 +225,21 @@ function linear(
   path: string,
   inFeatures: number,
   outFeatures: number,
-): (x: tf.Tensor2D, context: ForwardContext, scale?: tf.Tensor) => tf.Tensor2D {
+): (x: Tensor2D, context: ForwardContext, scale?: Tensor) => Tensor2D {
   const weight = table.parameter(`${path}.weight`, [inFeatures, outFeatures], 'weight', NORMAL);
   const bias = table.parameter(`${path}.bias`, [outFeatures], 'bias', ZEROS);
   return (x, context, scale) =>
-    ops.linear(x, parameterOf(context, weight) as tf.Tensor2D, parameterOf(context, bias) as tf.Tensor1D, scale);
+    ops.linear(x, parameterOf(context, weight) as Tensor2D, parameterOf(context, bias) as Tensor1D, scale);
 }
 
-function layerNorm(table: NetworkTable, path: string, { dimension, layerNormEpsilon }: Settings): Layer<tf.Tensor2D> {
+function layerNorm(table: NetworkTable, path: string, { dimension, layerNormEpsilon }: Settings): Layer<Tensor2D> {
   const scale = table.parameter(`${path}.weight`, [dimension], 'norm-scale', ONES);
   const offset = table.parameter(`${path}.bias`, [dimension], 'norm-offset', ZEROS);
   return (x, context) =>
     ops.layerNorm(
       x,
-      parameterOf(context, scale) as tf.Tensor1D,
-      parameterOf(context, offset) as tf.Tensor1D,
+      parameterOf(context, scale) as Tensor1D,
+      parameterOf(context, offset) as Tensor1D,
       layerNormEpsilon,
     );
 }
@@ -229,4 +282,35 @@ function checkedSettings(options: VitOptions): Settings {
   );
   if (problems.length > 0) throw new BackboneOptionsError('vit', problems);
   return { size, patchSize, inputShape, pretrainedImageSize, layerScale, registers, layerNormEpsilon, pooling, widthMultiplier, recompute, dimension }; // prettier-ignore
+}
+
+/**
+ * Returns the matrix [outSize, inSize] that resamples one axis as PyTorch's `interpolate(mode='bicubic', align_corners=False)` does.
+ *
+ * Without antialiasing, the cubic has a = −0.75 and the edge is repeated. With it, PyTorch follows Pillow: a = −0.5, the filter
+ * widens when it shrinks an axis, and the weights that fall inside the axis are scaled to a sum of 1.
+ */
+function bicubicWeights(inSize: number, outSize: number, antialias: boolean): number[][] {
+  const ratio = inSize / outSize;
+  return Array.from({ length: outSize }, (_, out) => {
+    const centre = (out + 0.5) * ratio - 0.5;
+    if (antialias) {
+      const row = Array.from({ length: inSize }, (_, at) => cubic((at - centre) / Math.max(ratio, 1), -0.5));
+      const total = row.reduce((sum, weight) => sum + weight);
+      return row.map((weight) => weight / total);
+    }
+    const row = new Array<number>(inSize).fill(0);
+    for (let at = Math.floor(centre) - 1; at <= Math.floor(centre) + 2; at += 1) {
+      const inside = Math.min(Math.max(at, 0), inSize - 1);
+      row[inside] = (row[inside] as number) + cubic(at - centre, -0.75);
+    }
+    return row;
+  });
+}
+
+/** The cubic convolution kernel of Keys (1981). */
+function cubic(distance: number, a: number): number {
+  const x = Math.abs(distance);
+  if (x <= 1) return ((a + 2) * x - (a + 3)) * x * x + 1;
+  return x < 2 ? a * (((x - 5) * x + 8) * x - 4) : 0;
 }

@@ -1,27 +1,14 @@
 import type { PairLevelLoss, ShardableLoss } from '@circlet/loss';
 import { define, type Definition, type OptionsSchema } from '@circlet/plugins';
+import type { PairLossInputs } from '@circlet/recipe';
 import type { Tensor, Tensor1D, Tensor2D } from '@tensorflow/tfjs-core';
 
-/** What every loss of a plugin is given. B is the number of samples, and D the embedding dimension. */
-interface LossInputs {
-  /** The class index of each sample: int32 [B]. */
-  readonly labels: Tensor1D;
-}
-
-/** The inputs of a pair-level loss. They cover the global batch, whatever the number of workers. */
-export interface PairLossInputs extends LossInputs {
-  /** The embeddings [B, D], not normalised. */
-  readonly embeddings: Tensor2D;
-  /** The cosine similarity of each pair of samples, [B, B]. */
-  readonly cosines: Tensor2D;
-  /** A mask [B, B] that is 1 where two different samples have the same label, and else 0. */
-  readonly positives: Tensor2D;
-  /** A mask [B, B] that is 1 where the labels differ, and else 0. */
-  readonly negatives: Tensor2D;
-}
+export type { PairLossInputs };
 
 /** The inputs of a class-level loss. They cover one micro-batch, so a sample's loss must not depend on the other samples. */
-export interface ClassLossInputs extends LossInputs {
+export interface ClassLossInputs {
+  /** The class index of each sample: int32 [B]. */
+  readonly labels: Tensor1D;
   /** The cosine similarity of each sample with the trained weights of each class, [B, C]. */
   readonly cosines: Tensor2D;
   /** The labels as one-hot rows, float32 [B, C]. */

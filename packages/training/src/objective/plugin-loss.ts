@@ -13,6 +13,8 @@ import * as tf from '@tensorflow/tfjs-core';
 import { TrainingPlanError } from '../errors.ts';
 import type { ClassLossInputs, LossDefinition, PairLossInputs } from './define-loss.ts';
 
+type LossEntry = Pick<PluginLossRecipe, 'level' | 'options'> & { readonly kind: string };
+
 /** A plain function of a plugin, or a loss of @circlet/loss, which has a `kind`. */
 type Built = ((...inputs: unknown[]) => unknown) &
   Partial<Pick<ShardableLoss, 'logits' | 'weightsPerClass'>> & { readonly kind?: string };
@@ -23,7 +25,7 @@ type Built = ((...inputs: unknown[]) => unknown) &
  *
  * @param find Looks the definition up. It is first called when the loss is traced, so a model evaluates without its loss's plugin.
  */
-export function pluginLoss(recipe: PluginLossRecipe, find: () => LossDefinition): PairLevelLoss | ShardableLoss {
+export function pluginLoss(recipe: LossEntry, find: () => LossDefinition): PairLevelLoss | ShardableLoss {
   const { kind: name, level = 'pair' } = recipe;
   const evaluate = (
     x: tf.Tensor2D,
@@ -86,7 +88,7 @@ export function pluginLoss(recipe: PluginLossRecipe, find: () => LossDefinition)
   });
 }
 
-function buildFunction(definition: LossDefinition, { level = 'pair', options }: PluginLossRecipe): Built {
+function buildFunction(definition: LossDefinition, { level = 'pair', options }: LossEntry): Built {
   const built = callPlugin(definition, () => definition.build({ options: optionsFor(definition, options) }));
   if (typeof built !== 'function') {
     throw pluginFailure(

@@ -1,60 +1,14 @@
 import {
-  abe,
   type BackboneDefinition,
-  bier,
-  bnInception,
-  defineBackbone,
-  hdc,
-  iresnet,
-  mgn,
-  mobileFaceNet,
+  BUILT_IN_BACKBONES,
   type Network,
   networkFrom,
-  pcb,
-  resnet18,
-  resnet34,
-  resnet50,
-  type ResNetOptions,
   withLinearProbe,
-  vit,
 } from '@circlet/backbone';
 import { findDefinition, optionsFor } from '@circlet/plugins';
-import { type ModelRecipe, resnetFeatures } from '@circlet/recipe';
+import type { ModelRecipe } from '@circlet/recipe';
 
-/** The options of a built-in backbone are the keys of `model`, which the recipe's own schema has checked. */
-function builtIn(name: string, build: (model: ModelRecipe) => Network): BackboneDefinition<ModelRecipe> {
-  return defineBackbone<ModelRecipe>({ name, build: ({ options }) => build(options) });
-}
-
-const sizes = ({ inputShape, width, recompute }: ModelRecipe) => ({ inputShape, widthMultiplier: width, recompute });
-const shared = (model: ModelRecipe) => ({ ...sizes(model), embeddingDimension: model.embeddingDimension });
-const pooling = (model: ModelRecipe) => (model.pooling === null ? {} : { pooling: model.pooling });
-
-/** A ResNet whose embeddings have the size of its pooled features ends in a BNNeck, and any other in a linear layer. */
-function resnetOptions(model: ModelRecipe): ResNetOptions {
-  const { lastStride, stemPool, embeddingDimension } = model;
-  const neck = embeddingDimension === resnetFeatures(model) ? {} : { embeddingDimension, bnNeck: false };
-  return { ...sizes(model), ...pooling(model), lastStride, stemPool, ...neck };
-}
-
-const BUILT_IN: readonly BackboneDefinition[] = [
-  builtIn('iresnet', (model) =>
-    iresnet({ ...shared(model), depth: model.depth, dropout: model.dropout, firstStageStride: model.firstStageStride }),
-  ),
-  builtIn('mobilefacenet', (model) => mobileFaceNet(shared(model))),
-  builtIn('resnet18', (model) => resnet18(resnetOptions(model))),
-  builtIn('resnet34', (model) => resnet34(resnetOptions(model))),
-  builtIn('resnet50', (model) => resnet50(resnetOptions(model))),
-  builtIn('bn-inception', (model) => bnInception({ ...shared(model), ...pooling(model) })),
-  builtIn('abe', (model) => abe(shared(model))),
-  builtIn('hdc', (model) => hdc(shared(model))),
-  builtIn('bier', (model) => bier({ ...shared(model), diversityWeight: model.diversityWeight })),
-  builtIn('mgn', (model) => mgn(shared(model))),
-  builtIn('vit', (model) => vit({ ...sizes(model), ...model.vit })),
-  builtIn('pcb', (model) => pcb({ ...shared(model), dropout: model.dropout })),
-];
-
-/** Every resize plans anew, and a plugin's `build` may allocate a whole tfjs model, so its last network is kept. */
+/** Every resize builds a new training plan, and a plugin's `build` may allocate a whole tfjs model, so its last network is kept. */
 const lastBuilt = new WeakMap<BackboneDefinition, { readonly key: string; readonly network: Network }>();
 
 /**
@@ -69,8 +23,9 @@ export function buildNetwork(model: ModelRecipe, seed: number = 1): Network {
 }
 
 function buildBackbone(model: ModelRecipe, seed: number): Network {
-  const definition = findDefinition('backbone', model.backbone, BUILT_IN);
+  const definition = findDefinition<BackboneDefinition>('backbone', model.backbone, BUILT_IN_BACKBONES);
   const { inputShape, embeddingDimension } = model;
+  // A built-in backbone has no file, and reads its options directly from `model`.
   if (definition.file === undefined)
     return networkFrom(definition, { inputShape, embeddingDimension, options: model }, seed);
   const context = { inputShape, embeddingDimension, options: optionsFor(definition, model.options) };

@@ -1,0 +1,23 @@
+import * as z from 'zod';
+import { type BuiltInLoss, registerLoss } from './register.ts';
+
+export const nPair: BuiltInLoss<'n-pair', { normWeight: number }> = registerLoss({
+  name: 'n-pair',
+  description: 'N-pair loss.',
+  level: 'pair',
+  options: {
+    normWeight: z
+      .number()
+      .min(0)
+      .default(0.002)
+      .describe('Weight of the penalty on the squared L2 norm of the embeddings.'),
+  },
+  check(_options, { recipe: { data } }) {
+    const sampler = typeof data.sampler === 'object' ? `K ${data.sampler.K}` : data.sampler;
+    if (sampler === 'K 2') return [];
+    return [
+      `data.sampler: n-pair takes one anchor and one positive of each class, so use a P×K sampler with K 2 instead of ${sampler}`,
+    ];
+  },
+  build: ({ options, library }) => library.nPairLoss(options),
+});

@@ -1,0 +1,10 @@
+import { type BuiltInLoss, registerLoss } from './register.ts';
+import { scale } from './shared-options.ts';
+
+export const proxyNca: BuiltInLoss<'proxy-nca', { scale: number }> = registerLoss({
+  name: 'proxy-nca',
+  description: 'Proxy-NCA loss.',
+  level: 'class',
+  options: { scale: scale.default(1) },
+  build: ({ options, library }) => library.proxyNcaLoss(options),
+});

@@ -1,0 +1,64 @@
+import type * as Library from '@circlet/loss';
+import type { Definition } from '@circlet/plugins';
+import type * as Tf from '@tensorflow/tfjs-core';
+import type * as z from 'zod';
+import type { Recipe } from '../recipe.ts';
+
+/** The inputs of a pair-level loss. They cover the global batch of B samples, whatever the number of workers. */
+export interface PairLossInputs {
+  /** The class index of each sample: int32 [B]. */
+  readonly labels: Tf.Tensor1D;
+  /** The embeddings [B, D], not normalised. */
+  readonly embeddings: Tf.Tensor2D;
+  /** The cosine similarity of each pair of samples, [B, B]. */
+  readonly cosines: Tf.Tensor2D;
+  /** A mask [B, B] that is 1 where two different samples have the same label, and else 0. */
+  readonly positives: Tf.Tensor2D;
+  /** A mask [B, B] that is 1 where the labels differ, and else 0. */
+  readonly negatives: Tf.Tensor2D;
+}
+
+/** The trainer passes `@circlet/loss` and tfjs to a loss's `build`, so that validating a recipe loads neither. */
+interface BuildContext<Options> {
+  readonly options: Options;
+  readonly library: typeof Library;
+  readonly tf: typeof Tf;
+}
+
+/** The surroundings of one entry of a recipe's `losses`. */
+export interface CheckContext {
+  readonly recipe: Recipe;
+  /** The entry's path for messages, such as `losses[0]`. */
+  readonly path: string;
+  /** The embedding dimension that the loss sees, which is that of one part if the entry has `parts`. */
+  readonly dimension: number;
+}
+
+/** A built-in loss. It has the fields of a plugin's `defineLoss`, and a few that document it and check its recipe. */
+export interface BuiltInLoss<Name extends string = string, Options = object> extends Definition {
+  readonly name: Name;
+  readonly description: string;
+  /** A pair-level loss compares the samples of the global batch with each other, and a class-level loss with class weights. */
+  readonly level: 'pair' | 'class';
+  /** The schema of each key that a recipe may set beside `kind`. */
+  readonly options: { readonly [Key in keyof Options]: z.ZodType<Options[Key]> };
+  /** Gives the reason if the loss can train only a sharded head. It continues a sentence that begins with the loss's name. */
+  readonly needsShardedHead?: string;
+  /** Returns a message for each conflict with the rest of the recipe. */
+  check?(options: Options, context: CheckContext): string[];
+  /** Returns a loss of `@circlet/loss`. A pair-level loss may return a plain formula instead, as a plugin does. */
+  build(
+    context: BuildContext<Options>,
+  ): Library.PairLevelLoss | Library.ShardableLoss | ((inputs: PairLossInputs) => Tf.Tensor);
+}
+
+export const registeredLosses: BuiltInLoss[] = [];
+
+/** Registers a built-in loss, like timm's `register_model`. Its file needs a line in list.ts. */
+export function registerLoss<Name extends string, Options>(
+  spec: NoInfer<Omit<BuiltInLoss<Name, Options>, 'defines'>>,
+): BuiltInLoss<Name, Options> {
+  const loss = { ...spec, defines: 'loss' as const };
+  registeredLosses.push(loss as BuiltInLoss);
+  return loss;
+}
