@@ -3,7 +3,12 @@ import type { Mode, Situation } from './situation.ts';
 
 const PROBE_BATCH = 64;
 
-/** Chooses the classes (P) and the images of each (K) in a batch, and the number of workers. @throws UsageError */
+/**
+ * Chooses the number of classes in a batch (P), the images of each class (K), and the number of workers. The batch does
+ * not depend on the GPU's memory, because a run fits itself into that when it starts.
+ *
+ * @throws UsageError
+ */
 export function chooseBatch(
   { numGpus, fixed }: Situation,
   trainSizes: Int32Array,
@@ -17,10 +22,10 @@ export function chooseBatch(
   // Every worker of a probe would compute all features for itself.
   const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numGpus, sizes.length)));
   // On a CPU, the activations of 32 images take about 3 GB.
-  const wanted = isProbe ? PROBE_BATCH : numGpus === 0 ? 32 : 64 * numWorkers;
+  const targetSize = isProbe ? PROBE_BATCH : numGpus === 0 ? 32 : 64 * numWorkers;
   const { P, K } =
     fixed.batchSize === undefined
-      ? batchOfAbout(wanted, sizes.length, median, numWorkers, minK)
+      ? batchOfAbout(targetSize, sizes.length, median, numWorkers, minK)
       : batchOfExactly(fixed.batchSize, sizes.length, median, minK);
   const numSingle = trainSizes.length - sizes.length;
   const singles =
@@ -37,8 +42,8 @@ interface Batch {
 function batchOfAbout(size: number, numClasses: number, classSize: number, numWorkers: number, minK: number): Batch {
   // With few classes, more images of each fill the batch.
   const K = Math.min(classSize, Math.max(minK, Math.floor(size / numClasses)));
-  const most = Math.min(numClasses, Math.max(2, Math.floor(size / K)));
-  return { P: most < numWorkers ? most : most - (most % numWorkers), K };
+  const maxClasses = Math.min(numClasses, Math.max(2, Math.floor(size / K)));
+  return { P: maxClasses < numWorkers ? maxClasses : maxClasses - (maxClasses % numWorkers), K };
 }
 
 /** Among the factors of the size, takes the K that is nearest to the usual one. @throws UsageError if no P×K has that size */

@@ -18,7 +18,7 @@ interface Workload {
   readonly mode: Mode;
   readonly numImages: number;
   readonly batchSize: number;
-  /** The number of validation images that are not held-out images too. */
+  /** The number of training images that are set aside for validation. With 0, validation uses the held-out images. */
   readonly numSpared: number;
 }
 
@@ -38,36 +38,38 @@ export function chooseLength(situation: Situation, workload: Workload): Length {
   const { mode, numImages, batchSize, numSpared } = workload;
   const numValidated = numSpared === 0 ? split.numHeldOut : numSpared;
   const stepsPerEpoch = Math.max(1, Math.floor(numImages / batchSize));
-  const intervalOf = (steps: number): number =>
+  const validationInterval = (steps: number): number =>
     mode === 'quick' ? 0 : Math.max(1, Math.round(steps / NUM_VALIDATIONS));
-  const withFlags = (steps: number): number =>
+  const applyLengthFlags = (steps: number): number =>
     fixed.epochs === undefined
       ? Math.max(steps, fixed.steps ?? 0)
       : Math.max(1, Math.round(fixed.epochs * stepsPerEpoch));
   const numEvaluated = split.numHeldOut + Math.min(split.numHeldOut, NUM_REPORTED);
-  const passesOf = (steps: number): number => {
+  const countForwardPasses = (steps: number): number => {
     const stepsRun = Math.min(steps, fixed.steps ?? Infinity);
     if (mode === 'probe') return Math.min(numImages, stepsRun * batchSize) + split.numHeldOut + numSpared;
-    const numValidations = mode === 'quick' ? 0 : Math.floor(stepsRun / intervalOf(steps));
+    const numValidations = mode === 'quick' ? 0 : Math.floor(stepsRun / validationInterval(steps));
     // The trained and the pretrained model are both evaluated.
     return PASSES_TO_TRAIN * stepsRun * batchSize + numValidations * numValidated + 2 * numEvaluated;
   };
 
   const fullSteps = Math.max(MIN_FINE_TUNING_STEPS, FINE_TUNING_EPOCHS * stepsPerEpoch);
-  const wanted = { probe: PROBE_STEPS, quick: Math.ceil(QUICK_IMAGES / batchSize), 'fine-tune': fullSteps }[mode];
+  const targetSteps = { probe: PROBE_STEPS, quick: Math.ceil(QUICK_IMAGES / batchSize), 'fine-tune': fullSteps }[mode];
   const hasBudget = mode === 'quick' || (mode === 'probe' && numGpus === 0);
   const budget = hasBudget
-    ? { numPasses: passesOf(withFlags(wanted)), cpu: situation, isFrozen: mode === 'probe' }
+    ? { numPasses: countForwardPasses(applyLengthFlags(targetSteps)), cpu: situation, isFrozen: mode === 'probe' }
     : null;
   const resolution = chooseResolution(pretrained, imageSize, budget, fixed.inputShape);
   const seconds = passSeconds({ ...pretrained.model, inputShape: resolution.inputShape }, situation);
-  const affordable = Math.floor((BUDGET_SECONDS / seconds - 2 * numEvaluated) / (PASSES_TO_TRAIN * batchSize));
-  const steps = withFlags(mode === 'quick' ? Math.min(fullSteps, Math.max(Math.ceil(wanted / 2), affordable)) : wanted);
+  const affordableSteps = Math.floor((BUDGET_SECONDS / seconds - 2 * numEvaluated) / (PASSES_TO_TRAIN * batchSize));
+  const steps = applyLengthFlags(
+    mode === 'quick' ? Math.min(fullSteps, Math.max(Math.ceil(targetSteps / 2), affordableSteps)) : targetSteps,
+  );
   return {
     steps,
     epochs: Number((steps / stepsPerEpoch).toPrecision(6)),
-    everySteps: intervalOf(steps),
+    everySteps: validationInterval(steps),
     resolution,
-    minutes: Math.ceil((passesOf(steps) * seconds) / 60) + 1,
+    minutes: Math.ceil((countForwardPasses(steps) * seconds) / 60) + 1,
   };
 }

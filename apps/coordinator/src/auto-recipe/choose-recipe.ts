@@ -32,8 +32,8 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
   });
   const model = { ...pretrained.model, inputShape: resolution.inputShape };
   const rates = chooseRates(mode, model);
-  const lower = rates.rateFactors.length === 0 ? '' : ', lower in early layers,';
-  const kept =
+  const layerDecayNote = rates.rateFactors.length === 0 ? '' : ', lower in early layers,';
+  const checkpointNote =
     split.numHeldOut === 0
       ? ''
       : ` The ${validation === null ? 'last' : 'best'} checkpoint is kept, or the pretrained model if it is better.`;
@@ -68,7 +68,7 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
       ['Loss', 'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.'],
       [
         'Length',
-        `AdamW runs ${steps} steps (${Number(epochs.toPrecision(2))} epochs) at ${rates.learningRate}${lower} with cosine decay.${kept}`,
+        `AdamW runs ${steps} steps (${Number(epochs.toPrecision(2))} epochs) at ${rates.learningRate}${layerDecayNote} with cosine decay.${checkpointNote}`,
       ],
       ...(numGpus > 0 ? [] : [['Time', `On ${numCores} CPU cores this takes roughly ${minutes} minutes.`] as const]),
     ],
@@ -79,13 +79,16 @@ function chooseMode(
   { fixed, numGpus }: Situation,
   numImages: number,
 ): { readonly mode: Mode; readonly reason: string } {
-  const whole = 'The whole network is fine-tuned, with random crops and flips';
-  const what = {
+  const fineTuning = 'The whole network is fine-tuned, with random crops and flips';
+  const descriptions = {
     probe: 'A linear layer is trained on the frozen backbone, whose features are computed once',
-    quick: `${whole}, for as long as a CPU's time allows`,
-    'fine-tune': whole,
+    quick: `${fineTuning}, for as long as a CPU's time allows`,
+    'fine-tune': fineTuning,
   };
-  const chosen = (mode: Mode, why: string): { mode: Mode; reason: string } => ({ mode, reason: what[mode] + why });
+  const chosen = (mode: Mode, why: string): { mode: Mode; reason: string } => ({
+    mode,
+    reason: descriptions[mode] + why,
+  });
   if (fixed.mode !== undefined) return chosen(fixed.mode, '.');
   if (numImages < MIN_IMAGES_TO_FINE_TUNE) {
     return chosen('probe', `, because ${numImages} training images are few. --mode=quick trains the whole network.`);

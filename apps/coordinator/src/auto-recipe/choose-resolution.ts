@@ -52,25 +52,25 @@ export function chooseResolution(
     return [snapped(side * Math.sqrt(aspect)), snapped(side / Math.sqrt(aspect)), 3];
   };
   // Pretrained features gain from enlarging small images, up to about twice their size.
-  const useful = Math.min(MAX_SIDE, Math.max(MIN_SIDE, 2 * Math.sqrt(height * width)));
+  const maxUsefulSide = Math.min(MAX_SIDE, Math.max(MIN_SIDE, 2 * Math.sqrt(height * width)));
   const isSlow = (side: number): boolean =>
     budget !== null &&
     budget.numPasses * passSeconds({ ...model, inputShape: shapeOf(side) }, budget.cpu) > BUDGET_SECONDS;
   const minSide = MIN_SIDE_FOR_SPEED[budget?.isFrozen === true ? 'frozen' : 'trained'];
-  let side = useful;
+  let side = maxUsefulSide;
   while (isSlow(side) && side - unit >= minSide) side -= unit;
   const inputShape = fixed ?? shapeOf(side);
   const ratio = inputShape[1] / inputShape[0];
   // libvips shrinks a large JPEG while it decodes it, which PIL's exact kernels cannot.
   const kernel = data.resize.kernel === 'pil-bicubic' ? 'cubic' : data.resize.kernel;
-  const isOwnShape = ratio === model.inputShape[1] / model.inputShape[0];
-  const resize = isOwnShape ? { ...data.resize, kernel } : ({ kernel, fit: 'fill' } as const);
+  const hasPretrainedAspect = ratio === model.inputShape[1] / model.inputShape[0];
+  const resize = hasPretrainedAspect ? { ...data.resize, kernel } : ({ kernel, fit: 'fill' } as const);
   const because =
     fixed !== undefined
       ? ''
-      : side < useful
+      : side < maxUsefulSide
         ? ', which keeps the time down. The pretrained model is evaluated at this size too'
-        : useful < MAX_SIDE
+        : maxUsefulSide < MAX_SIDE
           ? ', because they are small'
           : '';
   return {

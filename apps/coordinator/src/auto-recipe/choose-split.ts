@@ -19,7 +19,7 @@ const MIN_CLASSES_FOR_VALIDATION = 100;
 const MAX_VALIDATION_IMAGES = 1500;
 
 export interface SplitChoice {
-  /** It is empty for data with splits of its own. */
+  /** The rule that holds images out. It is empty if the dataset brings its own train and test splits. */
   readonly rule: Partial<HoldOutRule>;
   /** The number of images in each class that is not held out. */
   readonly trainSizes: Int32Array;
@@ -44,10 +44,15 @@ export interface ValidationChoice {
  * @throws NothingToLearnError when no split leaves pairs on both sides
  */
 export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> = {}): SplitChoice {
-  const own = splitByParts(dataset);
-  if (own !== null) {
-    const reason = `The data has its own split, with ${describe(own.unseen)} for evaluation.`;
-    return { rule: {}, trainSizes: trainableSizes(own.train), numHeldOut: own.unseen?.items.length ?? 0, reason };
+  const givenSplit = splitByParts(dataset);
+  if (givenSplit !== null) {
+    const reason = `The data has its own split, with ${describe(givenSplit.unseen)} for evaluation.`;
+    return {
+      rule: {},
+      trainSizes: trainableSizes(givenSplit.train),
+      numHeldOut: givenSplit.unseen?.items.length ?? 0,
+      reason,
+    };
   }
   if (fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined) {
     return splitAsGiven(dataset, { unseenEvery: 4, unseenBy: 'class', ...fixed });
@@ -60,7 +65,7 @@ export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> =
   const byClass = rules('class', Math.max(4, Math.min(sparse, Math.floor(numPaired / 10))));
   const byImage = rules('image', sparse);
   for (const rule of numPaired < MIN_CLASSES_TO_HOLD_OUT ? [...byImage, ...byClass] : [...byClass, ...byImage]) {
-    const split = unlessTooFew(() => splitDataset(dataset, rule));
+    const split = trySplit(() => splitDataset(dataset, rule));
     if (split?.unseen == null || !hasPairs(classSizes(split.unseen))) continue;
     const trainSizes = classSizes(split.train);
     if (!hasPairs(trainSizes)) continue;
@@ -112,7 +117,7 @@ function halvings(first: number): number[] {
   return first <= 4 ? [4, 3, 2] : [first, ...halvings(Math.floor(first / 2))];
 }
 
-function unlessTooFew(split: () => DatasetSplit): DatasetSplit | null {
+function trySplit(split: () => DatasetSplit): DatasetSplit | null {
   try {
     return split();
   } catch (error) {

@@ -3,7 +3,7 @@ import type { ModelRecipe } from '@circlet/recipe';
 import type { PretrainedSections } from '../pretrained/pretrained-model.ts';
 import type { SplitChoice } from './choose-split.ts';
 
-/** What `circlet train` has found out. */
+/** The data, pretrained model, hardware and flags from which `circlet train` chooses a recipe. */
 export interface Situation {
   readonly split: SplitChoice;
   /** The typical size of the images. */
@@ -13,7 +13,7 @@ export interface Situation {
   readonly numCores: number;
   /** Whether the run computes with native bf16 arithmetic. */
   readonly isBf16: boolean;
-  /** What the user's flags have decided. */
+  /** The values that the user has set with flags, which the chosen recipe keeps. */
   readonly fixed: {
     readonly mode?: Mode | undefined;
     readonly workers?: number | undefined;

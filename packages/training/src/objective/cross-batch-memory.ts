@@ -4,14 +4,15 @@ import type { DeviceTensor, Engine, HostArray, Program, ProgramScope, Variable }
 import * as tf from '@tensorflow/tfjs-core';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 
-// Shapes: M = places of the memory, B = samples of the global batch, D = embedding dimension.
+// A cross-batch memory (Wang et al., 2020) is a queue of past embeddings, which gives pair-level losses more partners.
+// Shapes: M = slots of the memory, B = samples of the global batch, D = embedding dimension.
 
-/** [M, D], newest first; zeros where nothing was put yet. */
+/** This variable has shape [M, D] and holds the newest embeddings first. Unused slots are zero. */
 const EMBEDDINGS = 'memory/embeddings';
-/** [M], as float32 like every variable. */
+/** This variable has shape [M], and is float32 like all variables. */
 const LABELS = 'memory/labels';
 
-/** The memory's variables, which checkpoints, resizes and replica audits treat as all others. */
+/** Returns the memory's variables. Checkpoints, resizes and replica checks treat them like any other variable. */
 export function memorySpecs(
   { size }: MemoryRecipe,
   dimension: number,
@@ -22,7 +23,7 @@ export function memorySpecs(
   ];
 }
 
-/** The memory as losses compare with it; undefined where the recipe has none. */
+/** Returns the memory in the form that losses take, or undefined if the recipe has none. */
 export function memoryIn({ memory }: TrainingPlan, variables: ProgramScope['variables']): EmbeddingMemory | undefined {
   if (memory === null) return undefined;
   return {
@@ -31,18 +32,21 @@ export function memoryIn({ memory }: TrainingPlan, variables: ProgramScope['vari
   };
 }
 
-/** Outputs and inputs that hold the global batch of a step, in the order of its shards: on every rank the same. */
+/** These graph inputs and outputs hold the step's global batch in micro-batch order, so they are equal on all ranks. */
 export const BATCH_EMBEDDINGS = 'batchEmbeddings';
 export const BATCH_LABELS = 'batchLabels';
 
 type Values = Readonly<Record<string, DeviceTensor | HostArray>>;
 
-/** Puts the batch of a step into the memory; a step of the warm-up puts nothing. */
+/** Pushes a step's global batch into the memory. Steps of the memory's warm-up push nothing. */
 export interface MemoryStep extends Disposable {
   run(values: Values, step: number): Promise<void>;
 }
 
-/** @param variables the memory's, by name */
+/**
+ * Compiles the graph that updates the memory, or returns null if the recipe has none.
+ * @param variables - The memory's variables, by name.
+ */
 export function memoryStep(
   engine: Engine,
   plan: TrainingPlan,
@@ -50,7 +54,7 @@ export function memoryStep(
 ): MemoryStep | null {
   const { memory } = plan;
   if (memory === null) return null;
-  const program = compileRemember(engine, plan, variables);
+  const program = compileMemoryUpdate(engine, plan, variables);
   return {
     async run({ [BATCH_EMBEDDINGS]: embeddings, [BATCH_LABELS]: labels }, step) {
       if (step < memory.warmupSteps) return;
@@ -63,7 +67,11 @@ export function memoryStep(
   };
 }
 
-function compileRemember(engine: Engine, plan: TrainingPlan, variables: Readonly<Record<string, Variable>>): Program {
+function compileMemoryUpdate(
+  engine: Engine,
+  plan: TrainingPlan,
+  variables: Readonly<Record<string, Variable>>,
+): Program {
   const { recipe, model } = plan;
   const { global } = recipe.batch;
   return engine.compile({

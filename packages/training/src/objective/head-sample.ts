@@ -1,56 +1,61 @@
 import { keyedRandom, randomUse } from '@circlet/data';
 import type { HeadPlan } from '../plan/head-plan.ts';
 
-/** The rows of a sampled head that one rank uses in a step, and the labels in terms of them. */
+/**
+ * The class weights (rows of the head) that one rank uses in a step of Partial FC, and the labels renumbered to match.
+ */
 export interface HeadSample {
-  /** Indices into this rank's rows, rising. */
+  /** These ascending indices select among this rank's rows. */
   readonly rows: Int32Array;
-  /** [B]: index of each sample's class among the rows of all ranks; −1 for a class that is none. */
+  /**
+   * For each sample of the global batch, this is the index of its class among the sampled rows of all ranks, or −1 for
+   * an invalid class.
+   */
   readonly labels: Int32Array;
 }
 
 /**
- * Draws the rows of a step: the classes of the batch always, others at random up to the fixed number (Partial FC, An et al.,
- * CVPR 2022, section 3.2). A function of its arguments alone, so that a step that is run again draws the same.
+ * Samples the rows for a step: all classes of the batch, and random others up to a fixed number (Partial FC, An et al.,
+ * CVPR 2022, section 3.2). The result depends only on the arguments, so a repeated step draws the same rows.
  *
- * @param labels [B], of the global batch
+ * @param labels - The labels of the global batch.
  */
 export function sampleHead(head: HeadPlan, rank: number, labels: Int32Array, seed: number, step: number): HeadSample {
   const { firstRow, numRows, numClasses, rowsInStep } = head;
   const size = rowsInStep[rank] as number;
-  const taken = new Uint8Array(numRows);
+  const isPositiveRow = new Uint8Array(numRows);
   let numPositive = 0;
   for (const label of labels) {
     const row = label - firstRow;
-    if (row >= 0 && row < numRows && taken[row] === 0) {
-      taken[row] = 1;
+    if (row >= 0 && row < numRows && isPositiveRow[row] === 0) {
+      isPositiveRow[row] = 1;
       numPositive++;
     }
   }
   const random = keyedRandom(seed, randomUse.classSample, step, firstRow);
   const rows = new Int32Array(size);
-  const position = new Map<number, number>();
-  let filled = 0;
-  let wanted = size - numPositive;
-  let left = numRows - numPositive;
+  const sampledIndexOf = new Map<number, number>();
+  let numSampled = 0;
+  let numToDraw = size - numPositive;
+  let numCandidates = numRows - numPositive;
   for (let row = 0; row < numRows; row++) {
-    const isPositive = taken[row] === 1;
-    // Selection sampling (Knuth, TAOCP 3.4.2, algorithm S): each of those left is as likely to be among those wanted.
-    const isDrawn = !isPositive && wanted > 0 && random.unit() * left < wanted;
-    if (!isPositive) left--;
-    if (isDrawn) wanted--;
-    if (isPositive) position.set(row, filled);
-    if (isPositive || isDrawn) rows[filled++] = row;
+    const isPositive = isPositiveRow[row] === 1;
+    // In selection sampling (Knuth, TAOCP 3.4.2, algorithm S), all remaining candidates are equally likely to be drawn.
+    const isDrawn = !isPositive && numToDraw > 0 && random.unit() * numCandidates < numToDraw;
+    if (!isPositive) numCandidates--;
+    if (isDrawn) numToDraw--;
+    if (isPositive) sampledIndexOf.set(row, numSampled);
+    if (isPositive || isDrawn) rows[numSampled++] = row;
   }
-  const before = rowsInStep.slice(0, rank).reduce((sum, count) => sum + count, 0);
-  // Where another rank's class stands among its rows only that rank needs to know.
-  const elsewhere = before > 0 ? 0 : before + size;
+  const rankOffset = rowsInStep.slice(0, rank).reduce((sum, count) => sum + count, 0);
+  // Only the rank that holds a class needs its exact index. On other ranks, any index outside their own range will do.
+  const remoteLabel = rankOffset > 0 ? 0 : rankOffset + size;
   return {
     rows,
     labels: labels.map((label) => {
       if (label < 0 || label >= numClasses) return -1;
-      const at = position.get(label - firstRow);
-      return at === undefined ? elsewhere : before + at;
+      const index = sampledIndexOf.get(label - firstRow);
+      return index === undefined ? remoteLabel : rankOffset + index;
     }),
   };
 }

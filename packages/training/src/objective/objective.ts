@@ -13,25 +13,33 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { LossInput, Losses, WeightedLoss } from './losses.ts';
 import { type AnchorShard, type BatchResult, lossOfShardedAnchors } from './sharded-anchors.ts';
 
-// Shapes: B = samples of the shard or, where gathered, of the global batch; D = embedding dimension; C = classes.
+// Shapes: B = samples of the micro-batch, or of the global batch after an all-gather; D = embedding dimension; C =
+// classes.
 
-/** The four figures that are reported: mean s_p, mean s_n, share past the boundary, valid anchors. */
+/**
+ * Each step reports four statistics: the mean positive similarity, the mean negative similarity, the fraction of pairs
+ * beyond the decision boundary, and the number of valid anchors.
+ */
 export const NUM_STATISTICS = 4;
 
+/** A scalar loss, with the statistics and samples that are logged beside it. */
 export interface Objective {
-  /** What is differentiated. */
+  /** The backward pass differentiates this scalar. */
   readonly value: tf.Scalar;
-  /** [NUM_STATISTICS], without gradient; of the first loss. */
+  /** The first loss's statistics have shape [NUM_STATISTICS] and no gradient. */
   readonly statistics: tf.Tensor1D;
-  /** As LossResult has it, of the first loss; null where it is computed elsewhere. */
+  /** This is the first loss's sample of similarities (see `LossResult`), or null if another graph computes it. */
   readonly sample_2RK: tf.Tensor3D | null;
-  /** [B, D], without gradient: what of the global batch a memory is to keep, where it is gathered in the step. */
+  /**
+   * The global batch's [B, D] embeddings for the cross-batch memory, without gradient. They are present only if this
+   * graph all-gathers them.
+   */
   readonly remembered_BD?: tf.Tensor2D;
 }
 
 /**
- * Class-level losses of one shard, as its share of the global mean: shard values and gradients add up to those of the whole
- * batch, whoever computes them.
+ * Computes the class-level (classification) losses of one micro-batch, divided by the global batch size. The values and
+ * gradients of all micro-batches therefore add up to those of the global batch.
  */
 export function classObjective(
   losses: readonly WeightedLoss<ClassLevelLoss>[],
@@ -45,7 +53,7 @@ export function classObjective(
       const result = headOfParts(classHead(loss), parts)(outputs[input], head_CD, labels_B);
       return { value: tf.mul<tf.Scalar>(tf.sum(result.losses_B), weight / globalBatch), result };
     });
-    // Means add up by share; the number of anchors as it is.
+    // Means are weighted by the micro-batch's fraction of the global batch, and the number of anchors is a plain sum.
     const first = results[0]?.result;
     return {
       value: sumOf(results),
@@ -56,10 +64,11 @@ export function classObjective(
 }
 
 /**
- * Pair-level losses over the embeddings of the global batch, the same on every rank.
- * @param anchors null: this rank computes those of all anchors
- * @param numRanks how many compute it: the statistics are divided by it, so that they too can be summed over ranks
- * @param memory for the losses that have one
+ * Computes the pair-level losses over the embeddings of the global batch. All ranks get the same value.
+ *
+ * @param anchors - This rank's rows if the ranks divide the anchors among them, or null if it computes all pairs.
+ * @param numRanks - The statistics are divided by this, so that their all-reduce gives those of the batch.
+ * @param memory - The cross-batch memory, for the losses that use one.
  */
 export function pairObjective(
   losses: Losses['pairLevel'],
@@ -70,20 +79,20 @@ export function pairObjective(
   memory?: EmbeddingMemory,
 ): Objective {
   return fp32(() => {
-    const results = losses.map(({ loss: whole, weight, remembers, isPerAnchor, parts }) => {
-      const loss: MemoryLoss = parts === null ? whole : pairLossOfParts(whole, parts);
-      const past = remembers ? memory : undefined;
+    const results = losses.map(({ loss: fullLoss, weight, remembers, isPerAnchor, parts }) => {
+      const loss: MemoryLoss = parts === null ? fullLoss : pairLossOfParts(fullLoss, parts);
+      const lossMemory = remembers ? memory : undefined;
       const result =
         anchors !== null && isPerAnchor
-          ? lossOfShardedAnchors(loss, anchors, gathered_BD, labels_B, past)
-          : loss(gathered_BD, labels_B, past);
+          ? lossOfShardedAnchors(loss, anchors, gathered_BD, labels_B, lossMemory)
+          : loss(gathered_BD, labels_B, lossMemory);
       return { value: tf.mul<tf.Scalar>(result.loss, weight), result };
     });
     return shareOfRanks(results, numRanks);
   });
 }
 
-/** @param parts null: the embedding is one */
+/** Applies a classification head to each part of the embedding, or to the entire embedding if `parts` is null. */
 export function headOfParts(head: ClassHead, parts: EmbeddingParts | null): ClassHead {
   return parts === null ? head : classHeadOfParts(head, parts);
 }
@@ -93,7 +102,10 @@ interface WeightedResult {
   readonly result: BatchResult;
 }
 
-/** Of results that every rank has alike: the whole value, and statistics whose sum over ranks are those of the batch. */
+/**
+ * Sums losses that are equal on all ranks. The statistics are divided by `numRanks`, because they are all-reduced
+ * later.
+ */
 export function shareOfRanks(results: readonly WeightedResult[], numRanks: number): Objective {
   const first = results[0]?.result;
   return {
@@ -103,7 +115,7 @@ export function shareOfRanks(results: readonly WeightedResult[], numRanks: numbe
   };
 }
 
-/** The sum of the values, with the statistics of the first. */
+/** Adds up the objectives' values, and keeps the statistics of the first. */
 export function sumOfObjectives(terms: readonly Objective[]): Objective {
   const [first] = terms;
   const remembered_BD = terms.find((term) => term.remembered_BD !== undefined)?.remembered_BD;
@@ -119,13 +131,13 @@ function sumOf(results: readonly { readonly value: tf.Scalar }[]): tf.Scalar {
   return tf.addN(results.map(({ value }) => value));
 }
 
-function statisticsOf(result: BatchResult | undefined, share: number, anchors: number): tf.Tensor1D {
+function statisticsOf(result: BatchResult | undefined, meanScale: number, anchors: number): tf.Tensor1D {
   if (result === undefined) return tf.zeros([NUM_STATISTICS]);
   const { meanPositive, meanNegative, pastBoundary, validAnchors } = result.statistics;
   return tf.stack([
-    tf.mul(meanPositive, share),
-    tf.mul(meanNegative, share),
-    tf.mul(pastBoundary, share),
+    tf.mul(meanPositive, meanScale),
+    tf.mul(meanNegative, meanScale),
+    tf.mul(pastBoundary, meanScale),
     tf.mul(validAnchors, anchors),
   ]) as tf.Tensor1D;
 }

@@ -3,32 +3,41 @@ import { allGather, withSummedGradient } from '@circlet/ops';
 import type { Recipe } from '@circlet/recipe';
 import * as tf from '@tensorflow/tfjs-core';
 
-// Shapes: B = samples of the global batch, A = those of this rank, M = their partners beside themselves, D = embedding dimension.
+// Shapes: B = samples of the global batch, A = this rank's samples (its anchors), M = all other samples that they are
+// compared with, D = embedding dimension.
 
-/** Which rows of the global batch are a rank's anchors. */
+/** Names the rows of the global batch for which a rank computes the pair-level loss. */
 export interface AnchorShard {
   readonly rank: number;
-  /** Of each rank, in order; two ranks at least. */
+  /** The number of rows on each of at least two ranks, in rank order. */
   readonly rowCounts: readonly number[];
 }
 
-/** What is the same on all ranks, but for the sample. */
+/** A loss over the global batch. It is equal on all ranks, except for the sample of similarities. */
 export type BatchResult = Pick<LossResult, 'loss' | 'statistics' | 'sample_2RK'>;
 
-/** Pairs of a step from which sharing them out saves more than one more sum costs (docs/benchmarks.md). */
-const MANY_PAIRS = 1_024 * 1_024;
+/**
+ * From this many pairs in a step, dividing them among the ranks saves more time than the extra all-reduce takes
+ * (docs/benchmarks.md).
+ */
+const MIN_PAIRS_TO_SHARD = 1_024 * 1_024;
 
-/** Whether each of several ranks computes the pairs of its own anchors alone. @param capacity of the memory; 0: there is none */
+/**
+ * Returns whether each rank computes only the pairs of its own anchors.
+ *
+ * @param capacity - The size of the cross-batch memory, or 0 without one.
+ */
 export function shardsAnchors({ batch, deterministic }: Recipe, capacity: number): boolean {
-  return batch.shardAnchors ?? (!deterministic && batch.global * (batch.global + capacity) >= MANY_PAIRS);
+  return batch.shardAnchors ?? (!deterministic && batch.global * (batch.global + capacity) >= MIN_PAIRS_TO_SHARD);
 }
 
 /**
- * A loss that is a mean over anchors, of which each of N ranks computes its own: B²/N pairs instead of B². The rows of the other
- * ranks stand where a memory does, as partners that are no anchors; their gradient is summed over ranks.
+ * Computes a loss that is a mean over anchors, where each of N ranks handles only its own anchors: B²/N pairs instead
+ * of B². The other ranks' rows are passed to the loss like a cross-batch memory, so they are partners but not anchors.
+ * Their gradient is all-reduced.
  *
- * Loss and gradient are those of the whole batch. Means among the statistics are weighted by anchors and not by pairs, which is the
- * same where all classes of a batch have equally many samples.
+ * The loss and its gradient equal those of the global batch. The statistics' means are weighted by anchors and not by
+ * pairs, which is the same if all classes of a batch have equally many samples.
  */
 export function lossOfShardedAnchors(
   loss: MemoryLoss,
@@ -37,27 +46,33 @@ export function lossOfShardedAnchors(
   labels_B: tf.Tensor1D,
   memory: EmbeddingMemory | undefined,
 ): BatchResult {
-  const [own_AD, others_MD] = ownAndOthers(withSummedGradient(gathered_BD, { name: 'anchors/embeddings' }), shard);
-  const [own_A, others_M] = ownAndOthers(labels_B, shard);
+  const [local_AD, remote_MD] = splitLocalAndRemote(
+    withSummedGradient(gathered_BD, { name: 'anchors/embeddings' }),
+    shard,
+  );
+  const [localLabels_A, remoteLabels_M] = splitLocalAndRemote(labels_B, shard);
   const partners = {
-    embeddings_MD: memory === undefined ? others_MD : tf.concat([others_MD, memory.embeddings_MD]),
-    labels_M: memory === undefined ? others_M : tf.concat([others_M, memory.labels_M]),
+    embeddings_MD: memory === undefined ? remote_MD : tf.concat([remote_MD, memory.embeddings_MD]),
+    labels_M: memory === undefined ? remoteLabels_M : tf.concat([remoteLabels_M, memory.labels_M]),
   };
-  return overRanks(loss(own_AD, own_A, partners), shard);
+  return averageOverRanks(loss(local_AD, localLabels_A, partners), shard);
 }
 
-/** By the same ops on every rank, the first and the last too: ports are served in the order of their depth in the graph. */
-function ownAndOthers<X extends tf.Tensor>(rows: X, { rank, rowCounts }: AnchorShard): [X, X] {
+/**
+ * Splits the rows with the same ops on every rank, even the first and the last. Collective ops run in the order of
+ * their depth in the graph, so that depth must not depend on the rank.
+ */
+function splitLocalAndRemote<X extends tf.Tensor>(rows: X, { rank, rowCounts }: AnchorShard): [X, X] {
   const first = rowCounts.slice(0, rank).reduce((sum, count) => sum + count, 0);
-  const numOwn = rowCounts[rank] as number;
-  const numOthers = (rows.shape[0] as number) - numOwn;
-  return [tf.slice(rows, first, numOwn), tf.slice(tf.concat([rows, rows]), first + numOwn, numOthers)];
+  const numLocal = rowCounts[rank] as number;
+  const numRemote = (rows.shape[0] as number) - numLocal;
+  return [tf.slice(rows, first, numLocal), tf.slice(tf.concat([rows, rows]), first + numLocal, numRemote)];
 }
 
-function overRanks({ loss, statistics, sample_2RK }: LossResult, { rank, rowCounts }: AnchorShard): BatchResult {
+function averageOverRanks({ loss, statistics, sample_2RK }: LossResult, { rank, rowCounts }: AnchorShard): BatchResult {
   const { meanPositive, meanNegative, pastBoundary, validAnchors, zeroVectors } = statistics;
   const weighted = [loss, meanPositive, meanNegative, pastBoundary].map((mean) => tf.mul(mean, validAnchors));
-  const row = constantButFirst([...weighted, validAnchors, zeroVectors]);
+  const row = stackWithGradientOfFirst([...weighted, validAnchors, zeroVectors]);
   const sums = tf.sum(allGather(row, { name: 'anchors/sums', counts: rowCounts.map(() => 1), rank }), 0);
   const sum = (index: number): tf.Scalar => tf.reshape(tf.slice(sums, index, 1), []);
   const numValid = sum(weighted.length);
@@ -75,8 +90,11 @@ function overRanks({ loss, statistics, sample_2RK }: LossResult, { rank, rowCoun
   };
 }
 
-/** Scalars as one row, [1, K]. Statistics come of comparisons, for which tfjs would ask a gradient if it saw them lead to the loss. */
-function constantButFirst([first, ...constants]: readonly tf.Tensor[]): tf.Tensor {
+/**
+ * Stacks K scalars into a [1, K] row, and passes the gradient only to the first. The others come from comparisons,
+ * which tfjs would otherwise try to differentiate.
+ */
+function stackWithGradientOfFirst([first, ...constants]: readonly tf.Tensor[]): tf.Tensor {
   return tf.customGrad((x) => ({
     value: tf.expandDims(tf.stack([x as tf.Tensor, ...constants])),
     gradFunc: (dy: tf.Tensor) => tf.reshape(tf.slice(dy, [0, 0], [1, 1]), []),

@@ -2,29 +2,33 @@ import { classRange } from '@circlet/loss';
 import type { Recipe } from '@circlet/recipe';
 import { TrainingPlanError } from '../errors.ts';
 
-/** Which class weights a rank holds, and how many of them a step uses. */
+/**
+ * Describes which rows of the classification head (the class weights) a rank holds, and how many of them a step uses.
+ */
 export interface HeadPlan {
-  /** C, over all ranks. */
+  /** The number of classes on all ranks together. */
   readonly numClasses: number;
   /** Whether each rank holds only a range of the classes. */
   readonly sharded: boolean;
-  /** Rows that each class has, one behind the other. */
+  /** Each class has this many consecutive rows, for example the sub-centers of ArcFace. */
   readonly weightsPerClass: number;
-  /** This rank's first row among those of all ranks. */
+  /** The index of this rank's first row in the full head. */
   readonly firstRow: number;
-  /** Over all ranks. */
+  /** The number of rows in the full head. */
   readonly totalRows: number;
-  /** Rows of this rank. */
+  /** The number of rows that this rank holds. */
   readonly numRows: number;
-  /** Rows of each rank that take part in a step: all of them, or a sample. */
+  /** The number of rows that each rank uses in a step: all of its rows, or a sample. */
   readonly rowsInStep: readonly number[];
   /** Whether a step uses a sample of the rows (Partial FC, An et al., CVPR 2022). */
   readonly sampled: boolean;
 }
 
 /**
- * @param weightsPerClass of the class-level losses, which share the head
- * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) with fewer classes than ranks to spread them over
+ * Divides the head's classes evenly among the ranks if the recipe shards it, and otherwise gives each rank all of them.
+ *
+ * @param weightsPerClass - The rows for each class, on which all class-level losses agree because they share the head.
+ * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if a sharded head has fewer classes than there are ranks
  */
 export function planHead(
   recipe: Recipe,
@@ -35,8 +39,8 @@ export function planHead(
 ): HeadPlan {
   const { sharded, sampleRate } = recipe.head;
   const totalRows = numClasses * weightsPerClass;
-  const whole = { numClasses, sharded, weightsPerClass, totalRows };
-  if (!sharded) return { ...whole, firstRow: 0, numRows: totalRows, rowsInStep: [totalRows], sampled: false };
+  const common = { numClasses, sharded, weightsPerClass, totalRows };
+  if (!sharded) return { ...common, firstRow: 0, numRows: totalRows, rowsInStep: [totalRows], sampled: false };
   if (numClasses < numRanks) {
     throw new TrainingPlanError(
       `a head of ${numClasses} classes cannot be sharded over ${numRanks} workers; set head.sharded to false`,
@@ -47,11 +51,14 @@ export function planHead(
     return { firstRow: firstClass * weightsPerClass, numRows: numRows * weightsPerClass };
   });
   const rowsInStep = ranges.map(({ numRows }) => sampleSize(numRows, sampleRate, recipe.batch.global));
-  const own = ranges[rank] as (typeof ranges)[number];
-  return { ...whole, ...own, rowsInStep, sampled: sampleRate < 1 };
+  const localRange = ranges[rank] as (typeof ranges)[number];
+  return { ...common, ...localRange, rowsInStep, sampled: sampleRate < 1 };
 }
 
-/** One size for all steps, because programs have static shapes: large enough for a batch whose samples all have their classes here. */
+/**
+ * Returns how many rows a rank samples. Graphs have static shapes, so the size must suffice even if all classes of a
+ * batch are on this rank.
+ */
 function sampleSize(numRows: number, sampleRate: number, globalBatch: number): number {
   return Math.min(numRows, Math.max(Math.ceil(numRows * sampleRate), globalBatch));
 }

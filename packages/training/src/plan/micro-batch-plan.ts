@@ -1,18 +1,21 @@
-/** The shards of one rank: a contiguous run, so that the global batch keeps its order over ranks. */
+/**
+ * The micro-batches (shards) of one rank. They are consecutive, so that concatenating the ranks gives the global batch
+ * in order.
+ */
 export interface RankShards {
   readonly first: number;
   readonly count: number;
 }
 
 /**
- * Deals V shards to N ranks: ⌈V/N⌉ each for the first V mod N ranks, ⌊V/N⌋ for the others. With more ranks than shards the
- * last ones have none.
+ * Assigns V micro-batches to N ranks: ⌈V/N⌉ to each of the first V mod N ranks, and ⌊V/N⌋ to the others. If there are
+ * more ranks than micro-batches, the last ranks get none.
  */
 export function planShards(numShards: number, numRanks: number): RankShards[] {
-  const each = Math.floor(numShards / numRanks);
-  const longer = numShards % numRanks;
+  const baseCount = Math.floor(numShards / numRanks);
+  const remainder = numShards % numRanks;
   return Array.from({ length: numRanks }, (_, rank) => ({
-    first: rank * each + Math.min(rank, longer),
-    count: each + (rank < longer ? 1 : 0),
+    first: rank * baseCount + Math.min(rank, remainder),
+    count: baseCount + (rank < remainder ? 1 : 0),
   }));
 }

@@ -1,29 +1,35 @@
-/** A pass over the network on this rank; seconds since the `beginMs` of the step. */
+/** A forward or backward pass on this rank, for timelines. Its times are seconds since the step's `beginMs`. */
 export interface Pass {
-  /** Both in one where nobody can say when the loss was there: on GPUs, and in the deterministic mode. */
+  /**
+   * The two passes are reported as one where the time of the loss cannot be measured: on GPUs, and in deterministic
+   * mode.
+   */
   readonly name: 'forward' | 'backward' | 'forward and backward';
   readonly beginSeconds: number;
   readonly endSeconds: number;
 }
 
-/** When a gradient program ran, on the clock of `performance.now()`. */
+/** The times of one execution of a gradient graph, on the clock of `performance.now()`. */
 export interface RunTimes {
   readonly beginMs: number;
   readonly endMs: number;
-  /** Until its loss was there; NaN where nobody can say. */
+  /** The time until the loss was computed, or NaN where it cannot be measured. */
   readonly forwardSeconds: number;
 }
 
 export interface StepTimes {
   readonly beginMs: number;
-  /** With cached gradients: all images had been embedded and the losses differentiated, before the first run; else null. */
+  /**
+   * With gradient caching, this is when the first forward pass and the loss's gradient were finished. Otherwise it is
+   * null.
+   */
   readonly embeddedMs: number | null;
   readonly runs: readonly RunTimes[];
-  /** The last gradient was there; what was left of the last run are sums over ranks. */
+  /** This is when the last gradient was computed. After it, the last graph only waited for the all-reduce. */
   readonly backwardEndMs: number;
 }
 
-/** In the order in which they happened. */
+/** Converts a step's timestamps into its forward and backward passes, in chronological order. */
 export function passesOf({ beginMs, embeddedMs, runs, backwardEndMs }: StepTimes): Pass[] {
   const pass = (name: Pass['name'], fromMs: number, toMs: number): Pass => ({
     name,

@@ -13,38 +13,47 @@ import { type HeadPlan, planHead } from './head-plan.ts';
 import { planShards, type RankShards } from './micro-batch-plan.ts';
 import { buildModel, HEAD, type Model } from './model.ts';
 
-/** Where a rank stands among the others. */
+/** A worker's rank and the world size. */
 export type Place = Pick<Group, 'rank' | 'size'>;
 
 export interface TrainerOptions {
   readonly engine: Engine;
-  /** Null: one rank that runs all shards, or for now nobody (`place`). */
+  /** The process group. With null, this rank trains alone, or waits for `regroup` as `place` describes. */
   readonly group: Group | null;
-  /** Without a group: what to plan for until `regroup` brings one. Default: a rank of its own. */
+  /** Without a group, graphs are built for this rank and world size until `regroup` is called. Default: rank 0 of 1. */
   readonly place?: Place;
   readonly recipe: Recipe;
-  /** A backbone of the caller's own, in place of the one that `recipe.model` names. */
+  /** The caller's own backbone, which replaces the one that `recipe.model` names. */
   readonly network?: Network;
-  /** Classes of the training data. */
+  /** The number of classes in the training data. */
   readonly numClasses: number;
-  /** V: the global batch is this many shards. */
+  /** The number of micro-batches (shards) in the global batch. */
   readonly numShards: number;
-  /** Over which the schedule runs. */
+  /** The length of the learning rate schedule. */
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
-  /** Slices in which replicas are hashed. Default: by size, so that one slice costs little of a step. */
+  /**
+   * The consistency check hashes one of this many slices of the weights in each step. Default: enough slices to make
+   * that cheap.
+   */
   readonly numReplicaSlices?: number;
 }
 
 /**
- * How losses over the global batch (pair-level ones, and class-level ones with a sharded head) come to see all its embeddings.
- * `direct`: each rank runs one program a step, a gather is a port inside it, and every image goes forward once. `cached`: some
- * rank runs several, so embeddings are computed first and their gradient is fed to a second forward and backward pass (gradient
- * caching). All ranks do the same, whatever their own number of shards. `none`: there is no such loss.
+ * How the losses over the global batch (pair-level ones, and class-level ones with a sharded head) get all embeddings.
+ *
+ * `direct`: each rank executes one graph in a step, with an all-gather inside it.
+ *
+ * `cached`: some rank accumulates gradients, so all ranks use gradient caching. They compute the embeddings first, and
+ * feed the loss's gradient into a second forward and backward pass.
+ *
+ * `none`: there is no such loss.
  */
 export type Gathering = 'none' | 'direct' | 'cached';
 
-/** Everything about a training that programs are built from, the same on all ranks but for `rank` and what follows from it. */
+/**
+ * Everything that a rank's graphs are built from. It is equal on all ranks, except for `rank` and what follows from it.
+ */
 export interface TrainingPlan {
   readonly recipe: Recipe;
   readonly model: Model;
@@ -52,30 +61,42 @@ export interface TrainingPlan {
   /** Null when no loss has class weights. */
   readonly head: HeadPlan | null;
   readonly gathering: Gathering;
-  /** Of the pair-level losses; null where none has one. */
+  /** The cross-batch memory of the pair-level losses, or null if none uses one. */
   readonly memory: MemoryRecipe | null;
-  /** This rank's part of the pair-level losses; null: every rank computes all pairs. */
+  /** This rank's anchors for the pair-level losses, or null if every rank computes all pairs. */
   readonly anchors: AnchorShard | null;
+  /** The number of micro-batches in the global batch. */
   readonly numShards: number;
+  /** The micro-batch size. */
   readonly shardSize: number;
   readonly rank: number;
+  /** The micro-batches of each rank. */
   readonly ranks: readonly RankShards[];
+  /** The micro-batches of this rank. */
   readonly own: RankShards;
-  /** Programs that this rank runs one after the other in a step. */
+  /** The number of gradient accumulation steps: how often this rank executes a gradient graph (a "run") in one step. */
   readonly numRuns: number;
-  /** Samples of one run: one shard, or all local shards where batch norm is synchronised or activations are kept. */
+  /** The samples in one run: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
   readonly runSize: number;
-  /** Batches of a run that go through the network one by one, each with its own batch statistics and dropout mask. */
+  /**
+   * A run passes this many micro-batches through the network separately, each with its own batch statistics and dropout
+   * mask.
+   */
   readonly batchesInRun: number;
-  /** Rows of the global batch that each rank embeds. */
+  /** The number of samples of the global batch that each rank embeds. */
   readonly rowCounts: readonly number[];
-  /** Whether gradients leave programs to be summed with others. */
+  /** Whether the graphs contain collective ops (ports), such as the all-reduce of the gradients. */
   readonly ports: boolean;
   /** The gradients that PowerSGD compresses; null if all are all-reduced as they are. */
   readonly compression: Compression | null;
 }
 
-/** @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) when the recipe asks for what cannot be built with so many workers */
+/**
+ * Decides from the recipe and the world size how this rank computes a step: its micro-batches, its part of the head,
+ * and how the losses see the global batch.
+ *
+ * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this many workers
+ */
 export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, place: Place | null): TrainingPlan {
   const { recipe, numClasses, numShards, network = buildNetwork(recipe.model, recipe.seed) } = options;
   const { rank, size } = place ?? { rank: 0, size: 1 };
@@ -112,7 +133,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const shardSize = global / numShards;
   const synchronised = recipe.model.batchNorm === 'synchronised';
   const joined = synchronised || (recipe.batch.keepActivations && !recipe.deterministic);
-  // In the deterministic mode all programs are those of one shard, with one shard for each worker too.
+  // Deterministic mode always uses the graphs for single micro-batches, so that the bits do not depend on the world
+  // size.
   const cached = !joined && (recipe.deterministic || ranks.some(({ count }) => count > 1));
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
@@ -123,7 +145,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     );
   }
   const rowCounts = ranks.map(({ count }) => count * shardSize);
-  // Ports are ordered by their depth, which all ranks are sure to agree on only where their programs have the same ops.
+  // Collective ops are ordered by their depth in the graph, which is only certain to agree if all ranks' graphs have
+  // the same ops.
   const haveSameOps = !joined || synchronised || numShards % size === 0;
   const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head);
@@ -162,8 +185,8 @@ export function allReducedParameters({ model, head }: Pick<TrainingPlan, 'model'
 }
 
 /**
- * What all ranks must agree on before the first step. Ranks with different numbers of shards run different programs, so of the
- * programs only what crosses the wire takes part: the ports and their order.
+ * Hashes what all ranks must agree on before the first step. Ranks with different numbers of micro-batches have
+ * different graphs, so only the graphs' collective ops and their order are included.
  */
 export function planHash({ recipe, numShards, model, head }: TrainingPlan, lastOfStep: Program): string {
   const ports = lastOfStep.ports.map(({ name, kind, lane, numElements }) => [
@@ -172,7 +195,7 @@ export function planHash({ recipe, numShards, model, head }: TrainingPlan, lastO
     lane,
     kind === 'allReduce' ? numElements : 0,
   ]);
-  // Of a sharded head each rank has its own number of rows; that of all is in `numClasses`.
+  // Each rank has its own number of rows of a sharded head, so `numClasses` is hashed instead.
   const parameters = model.parameters.map(({ name, shape }) => [name, name === HEAD ? shape.slice(1) : shape]);
   const numClasses = head?.numClasses ?? 0;
   const hash = createHash('sha256').update(JSON.stringify({ recipe, numShards, numClasses, parameters, ports }));
@@ -183,11 +206,11 @@ export function planHash({ recipe, numShards, model, head }: TrainingPlan, lastO
   return hash.digest('hex');
 }
 
-/** The inputs of losses that are computed over the embeddings of the global batch. */
+/** Returns the network outputs that the losses over the global batch take. */
 export function batchLossInputs({ losses, head }: Pick<TrainingPlan, 'losses' | 'head'>): LossInput[] {
   const weighted = [...losses.pairLevel, ...(head?.sharded === true ? losses.classLevel : [])];
   return [...new Set(weighted.map(({ input }) => input))];
 }
 
-/** float32 has every whole number up to here. */
+/** float32 represents every integer up to this one exactly. */
 const MAX_REMEMBERED_CLASSES: number = 2 ** 24;

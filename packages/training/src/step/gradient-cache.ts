@@ -14,37 +14,47 @@ import { gradientName, headRowsInput, overShards, parameterInStep, SIMILARITIES 
 import { groupCollectives } from './group-collectives.ts';
 import { concatenatedFloats, readAndDispose } from './host-arrays.ts';
 
-/** What the losses over the global batch say about a step, the same bits on every rank but for the head's. */
+/**
+ * The results of the losses over the global batch. They have the same bits on all ranks, except for the head's
+ * gradient.
+ */
 export interface CachedGradients {
   readonly loss: number;
   readonly statistics: Float32Array;
-  /** The caller's to dispose. */
+  /** A sample of similarities for logging. The caller must dispose it. */
   readonly similarities: DeviceTensor;
-  /** dL/dE of this rank's own rows, run after run. */
+  /** The loss's gradient for this rank's embeddings, in micro-batch order. */
   readonly own: Float32Array;
-  /** Of a sharded head: the gradient of this rank's rows, the caller's to dispose, and its squared norm over all ranks. */
+  /**
+   * With a sharded head, this holds the gradient of this rank's rows, which the caller must dispose, and the squared
+   * norm of the full head's gradient.
+   */
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
-  /** [B, D], of the global batch. */
+  /** The [B, D] embeddings of the global batch. */
   readonly embeddings: Float32Array;
-  /** What the losses waited for, in order: sums of sharded anchors and of a sharded head. */
+  /**
+   * The timings of the collective ops that the losses waited for, in order. Sharded anchors and a sharded head need
+   * them.
+   */
   readonly ports: readonly PortTimes[];
 }
 
-/** What changes from step to step beside the samples. */
+/** The inputs besides the images that change from step to step. */
 export interface CacheInputs {
-  /** [B], of the global batch. */
+  /** The labels of the global batch. */
   readonly labels: Int32Array;
-  /** With a sampled head its rows in this step. */
+  /** With Partial FC, this holds the head's rows that were sampled for this step. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
   readonly dropoutSeeds: (run: number) => Int32Array;
 }
 
 /**
- * Gradient caching (Gao et al., "Scaling Deep Contrastive Learning Batch Size under Memory Limited Setup", 2021): losses over a
- * global batch whose shards do not run at the same time. Embed all shards, gather, differentiate the loss for the embeddings; the
- * gradient programs then run each shard again with its rows of dL/dE.
+ * Gradient caching (Gao et al., "Scaling Deep Contrastive Learning Batch Size under Memory Limited Setup", 2021)
+ * computes losses over the global batch under gradient accumulation. It embeds all micro-batches without gradients,
+ * all-gathers the embeddings, and differentiates the loss with respect to them. Each micro-batch then gets a second
+ * forward pass, and a backward pass from its rows of that gradient.
  *
- * Dropout masks and batch statistics of both passes are equal, because both are functions of the shard alone.
+ * Both passes have equal dropout masks and batch statistics, because those depend only on the micro-batch.
  */
 export interface GradientCache {
   compute(
@@ -54,7 +64,7 @@ export interface GradientCache {
   ): Promise<CachedGradients>;
 }
 
-/** Counts the time until something is there that other ranks have a part in. */
+/** Awaits a collective op, and adds the wait to the step's timings. */
 export type Waited = <T>(gathered: Promise<T>) => Promise<T>;
 
 export function gradientCache(
@@ -66,7 +76,7 @@ export function gradientCache(
   const collectives = batchLoss.ports.length > 0 && group !== null ? groupCollectives(group, 'fp32') : undefined;
   const dimension = plan.model.network.embeddingDimension;
   const counts = plan.rowCounts.map((rows) => rows * dimension);
-  const firstOwn = counts.slice(0, plan.rank).reduce((sum, count) => sum + count, 0);
+  const localOffset = counts.slice(0, plan.rank).reduce((sum, count) => sum + count, 0);
   return {
     async compute(runs, { labels, headRows, dropoutSeeds }, signal) {
       const options = signal === undefined ? {} : { signal };
@@ -91,8 +101,8 @@ export function gradientCache(
         loss: (await readAndDispose(outputs['loss']))[0] as number,
         statistics: await readAndDispose(outputs['statistics']),
         similarities: outputs[SIMILARITIES] as DeviceTensor,
-        own: gradients.slice(firstOwn, firstOwn + (counts[plan.rank] as number)),
-        head: await headOf(outputs),
+        own: gradients.slice(localOffset, localOffset + (counts[plan.rank] as number)),
+        head: await readHeadGradient(outputs),
         embeddings,
         ports,
       };
@@ -100,7 +110,7 @@ export function gradientCache(
   };
 }
 
-/** The embeddings of a shard in training mode, without gradients. */
+/** Compiles the first pass, which embeds a micro-batch in training mode without gradients. */
 export function compileTrainingEmbedding(
   engine: Engine,
   plan: TrainingPlan,
@@ -126,8 +136,10 @@ export function compileTrainingEmbedding(
 const HEAD_SQUARED_NORM = 'headSquaredNorm';
 
 /**
- * Loss and dL/dE of the gathered embeddings, and dL/dW of this rank's part of a sharded head.
- * @param memory its variables, by name; none where the recipe has none
+ * Compiles the graph that computes the loss of the gathered embeddings, its gradient for them, and its gradient for
+ * this rank's part of a sharded head.
+ *
+ * @param memory - The variables of the cross-batch memory by name, if the recipe has one.
  */
 export function compileBatchLoss(
   engine: Engine,
@@ -181,7 +193,7 @@ export function compileBatchLoss(
   });
 }
 
-async function headOf(outputs: Readonly<Record<string, DeviceTensor>>): Promise<CachedGradients['head']> {
+async function readHeadGradient(outputs: Readonly<Record<string, DeviceTensor>>): Promise<CachedGradients['head']> {
   const gradient = outputs[gradientName(HEAD)];
   if (gradient === undefined) return null;
   const [squaredNorm = NaN] = await readAndDispose(outputs[HEAD_SQUARED_NORM]);

@@ -2,31 +2,32 @@ import { addUp, type Group, type Reducer, type SubtreeSum } from '@circlet/colle
 import type { Collectives } from '@circlet/tensorflow';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 
-/** The sums of one step, port by port. */
+/** Accumulates the gradients of one step in deterministic mode, separately for each all-reduce in the graph. */
 export interface MicroBatchTree {
   /**
-   * Serves the ports of the program that runs this rank's n-th shard. What leaves is kept, and added up along the tree; the last one
-   * gets the sums over all shards of all ranks back, the others what they gave.
+   * Returns the collective ops for the graph of this rank's micro-batch number `run`. The all-reduce of an earlier
+   * micro-batch only records its input. That of the last one returns the sum over all micro-batches of all ranks.
    */
   collectives(run: number): Collectives;
 }
 
-/** Tensors of a bucket, in memory of their own or of the program that made them. */
+/** The tensors of one gradient bucket. They are either copies or views of the graph's own memory. */
 type Values = readonly Float32Array[];
 
 /**
- * Sums over shards whose bits do not depend on who runs which: along a binary tree over the shards of the global batch. A rank adds
- * up its own as far as they go, which needs memory for log₂ of their number at a time, and the tree goes on between ranks.
+ * Sums gradients along a fixed binary tree over the micro-batches of the global batch, so that the bits do not depend
+ * on the world size. A rank first adds up the subtrees that it holds, which keeps about log₂ of its micro-batches in
+ * memory. The all-reduce then completes the tree.
  *
- * All additions are made here and in the group, none by TensorFlow, which rounds numbers below 2⁻¹²⁶ to 0: with another number of
- * ranks, others would be rounded so.
+ * TensorFlow performs none of these additions, because it flushes denormal numbers to zero, and the world size would
+ * decide which ones.
  */
 export function microBatchTree(
-  { own, ranks, numShards, numRuns }: TrainingPlan,
+  { own: localShards, ranks, numShards, numRuns }: TrainingPlan,
   group: Group | null,
   reducer: Reducer,
 ): MicroBatchTree {
-  const kept = new Map<string, SubtreeSum<Values>[]>();
+  const partialSums = new Map<string, SubtreeSum<Values>[]>();
   const addInto = (target: Values, source: Values): Values => {
     target.forEach((values, index) => reducer.add(values, source[index] as Float32Array));
     return target;
@@ -34,21 +35,24 @@ export function microBatchTree(
   return {
     collectives: (run) => ({
       async allReduce({ name, lane }, buffers, signal) {
-        const shard = own.first + run;
-        const before = kept.get(name) ?? [];
+        const shard = localShards.first + run;
+        const earlierSums = partialSums.get(name) ?? [];
         const leaf = { subtree: { begin: shard, end: shard + 1 }, sum: buffers };
         if (run < numRuns - 1) {
-          // The program's memory is kept no longer than this: a shard that finds no other half yet is copied.
-          const sums = addUp<Values>(numShards, [...before, leaf], addInto);
-          kept.set(
+          // The graph's buffers are only valid during this call, so they are copied unless they were added to an
+          // earlier sum.
+          const sums = addUp<Values>(numShards, [...earlierSums, leaf], addInto);
+          partialSums.set(
             name,
-            sums.map((each) => (each.sum === buffers ? { ...each, sum: buffers.map((own) => own.slice()) } : each)),
+            sums.map((each) =>
+              each.sum === buffers ? { ...each, sum: buffers.map((buffer) => buffer.slice()) } : each,
+            ),
           );
           return;
         }
-        // The last one's memory is what goes back into the program.
-        const sums = addUp<Values>(numShards, [...before, leaf], (left, right) => addInto(right, left));
-        kept.delete(name);
+        // The sum goes into the last micro-batch's buffers, because the graph reads its result from them.
+        const sums = addUp<Values>(numShards, [...earlierSums, leaf], (left, right) => addInto(right, left));
+        partialSums.delete(name);
         await group?.allReduceTree(
           sums.map(({ sum }) => sum),
           { name, lane, signal, leaves: ranks },
