@@ -8,6 +8,7 @@ import {
   type Recipe,
   scheduledSteps,
   shardedIfLarge,
+  withMemoryPlan,
 } from '@circlet/recipe';
 import type { Page, PageAccess } from '@circlet/security';
 import {
@@ -26,6 +27,7 @@ import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
 import { createTrainer, type Trainer } from '@circlet/training';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import type { ControlLink } from './control/control-link.ts';
+import { assertPlanFits, availableGpuBytes } from './fit-memory.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
@@ -62,6 +64,8 @@ export interface BuiltWorker extends AsyncDisposable {
   readonly notes: readonly string[];
   readonly metrics: WorkerMetrics;
   readonly page: Page;
+  /** @throws PlanTooLargeError if the run should move to a plan that needs less GPU memory */
+  assertFitsGpu(): void;
   /** The trainer. With a sharded head its variables are those of the place, else of any. */
   trainerAt(place: Place): Promise<Trainer>;
 }
@@ -79,6 +83,8 @@ export async function buildWorker(
 ): Promise<BuiltWorker> {
   let recipe = parseStoredRecipe(welcome.recipe);
   mustMatchPlugins(activePlugins(), recipe);
+  const { memoryPlans = [] } = welcome;
+  if (memoryPlans[0] !== undefined) recipe = withMemoryPlan(recipe, memoryPlans[0]);
   const metrics = workerMetrics();
   metrics.setRun(basename(welcome.runDirectory));
   const { directory } = locateTensorflow();
@@ -105,8 +111,17 @@ export async function buildWorker(
   const isGpu = gpusOf(runtime).length > 0;
   metrics.setPeakFlops(await measurePeakFlops(engine, recipe.precision, isGpu));
   const gpus = isGpu ? watchGpus(device?.gpu?.board.index, metrics.parts.gpus.read) : null;
+  const availableBytes = await availableGpuBytes(runtime, device?.gpu?.uuid);
   let trainer: Trainer | undefined;
   let of: Place = { rank: -1, size: 0 };
+  const trainerOptions = {
+    engine,
+    recipe,
+    numClasses: data.split.train.classes.length,
+    // The schedule ignores `maxSteps`, so a run that ends early can be continued as if it had not.
+    totalSteps: scheduledSteps(recipe, data.sampler.stepsPerEpoch),
+    stepsPerEpoch: data.sampler.stepsPerEpoch,
+  };
   return {
     recipe,
     data,
@@ -120,6 +135,12 @@ export async function buildWorker(
     arithmetic: deterministic ? arithmeticOf(runtime) : [],
     metrics,
     page,
+    assertFitsGpu() {
+      if (availableBytes === null || memoryPlans.length <= 1 || trainer !== undefined) return;
+      setPhase(0, 'estimating the GPU memory');
+      const place = { rank: welcome.rank, size: welcome.worldSize };
+      assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
+    },
     async trainerAt(place) {
       const isOther = place.rank !== of.rank || place.size !== of.size;
       if (recipe.head.sharded && isOther) {
@@ -127,17 +148,7 @@ export async function buildWorker(
         trainer = undefined;
       }
       of = place;
-      trainer ??= createTrainer({
-        engine,
-        group: null,
-        place,
-        recipe,
-        numClasses: data.split.train.classes.length,
-        numShards: welcome.numShards,
-        // Not those of `maxSteps`: a training that ends earlier can go on as if it had not.
-        totalSteps: scheduledSteps(recipe, data.sampler.stepsPerEpoch),
-        stepsPerEpoch: data.sampler.stepsPerEpoch,
-      });
+      trainer ??= createTrainer({ ...trainerOptions, group: null, place, numShards: welcome.numShards });
       return trainer;
     },
     async [Symbol.asyncDispose]() {

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { MAX_CONTROL_BYTES } from '@circlet/protocol';
+import { type ControlBodies, MAX_CONTROL_BYTES } from '@circlet/protocol';
 import { decodeJoinToken, type JoinToken, registryText } from '@circlet/security';
 import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
 import { type BuildOptions, buildWorker, type BuiltWorker } from './build-worker.ts';
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
-import { failureOf } from './control/failure.ts';
+import { failureOf, gpuFailureOf } from './control/failure.ts';
 import { hostForPeers } from './control/host-for-peers.ts';
 import { type RejectionLog, rejectionLog } from './control/unauthorized-peers.ts';
 import { participate, type ParticipateOptions } from './elastic/participate.ts';
@@ -58,14 +58,16 @@ export async function joinRun(options: JoinOptions): Promise<number> {
       if (welcome.memberToken !== '') token = decodeJoinToken(welcome.memberToken);
       job ??= welcome.job;
       if (job !== welcome.job) throw new RunAbortedError(`another run now uses ${options.coordinator}`);
-      const isOver = await stay(options, link, async (timeline) => {
-        // Before the first generation, `precision: auto` may change with the workers that join.
-        if (welcome.recipe !== builtFor) {
+      const isOver = await stay(options, link, welcome, async (timeline) => {
+        // Before the first step, `precision: auto` and the memory plan may change with the workers that join.
+        const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0]]);
+        if (configuration !== builtFor) {
           await worker?.[Symbol.asyncDispose]();
           worker = null;
-          builtFor = welcome.recipe;
+          builtFor = configuration;
         }
         worker ??= await buildWorker(options, welcome, link);
+        worker.assertFitsGpu();
         report(rejections, worker, link);
         relayMetrics(worker, link);
         using _totals = sendTotals(worker.metrics, (totals) => link.send('totals', totals));
@@ -137,6 +139,7 @@ async function join(
 async function stay(
   { printWarning }: JoinOptions,
   link: ControlLink,
+  welcome: ControlBodies['welcome'],
   work: (timeline: (isWanted: boolean) => ReturnType<typeof stepTimeline> | null) => Promise<void>,
 ): Promise<number | string> {
   using clock = { readings: null as ClockReadings | null, [Symbol.dispose]: () => clock.readings?.[Symbol.dispose]() };
@@ -144,6 +147,7 @@ async function stay(
   link.ended.addEventListener('abort', () => {
     if (!(link.ended.reason instanceof LeftBehindError)) setTimeout(() => killSelf('SIGKILL'), LEAVE_MS).unref();
   });
+  let failure: ReturnType<typeof failureOf>;
   try {
     await work((isWanted) => {
       if (!isWanted) return null;
@@ -159,14 +163,19 @@ async function stay(
       printWarning(reason.message);
       return 1;
     }
-    const failure = failureOf(error);
+    failure = selectedDevice()?.gpu == null ? failureOf(error) : gpuFailureOf(error, welcome);
     (timeline as ReturnType<typeof stepTimeline> | null)?.flush();
     link.send('failed', { ...failure, step: 0 });
-    printWarning(failure.message);
-    return failure.userError ? 2 : 1;
+    if (failure.nextMemoryPlan === undefined) printWarning(failure.message);
   } finally {
     await link[Symbol.asyncDispose]();
   }
+  if (failure.nextMemoryPlan !== undefined) {
+    // The coordinator accepts a smaller memory plan by sending all workers away.
+    if (link.ended.reason instanceof LeftBehindError) return link.ended.reason.message;
+    printWarning(failure.message);
+  }
+  return failure.userError ? 2 : 1;
 }
 
 function clockOf(link: ControlLink): ClockReadings {

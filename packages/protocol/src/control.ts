@@ -43,7 +43,7 @@ export interface ControlBodies {
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: Fields<circlet.control.Heartbeat>;
-  readonly failed: Fields<circlet.control.Failed>;
+  readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan'>;
   readonly finished: Fields<circlet.control.Finished>;
   readonly note: Fields<circlet.control.Note>;
   readonly trace: Fields<circlet.control.Trace>;
@@ -62,7 +62,7 @@ export interface ControlBodies {
   readonly retrievals: Fields<circlet.control.Retrievals>;
   readonly fileRequest: FieldsWithId<circlet.control.FileRequest> & { readonly operation: string };
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
-  readonly welcome: Fields<circlet.control.Welcome>;
+  readonly welcome: FieldsWithOptional<circlet.control.Welcome, 'memoryPlans'>;
   readonly prepare: Fields<circlet.control.Prepare>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;

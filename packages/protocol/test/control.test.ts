@@ -88,7 +88,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   }),
   checkpointSaved: fc.record({ step: u32, path: text }),
   heartbeat: fc.record({ step: u32, phase: text, residentBytes: fc.maxSafeNat(), shareDone: double }),
-  failed: fc.record({ code: text, message: text, step: u32, userError: fc.boolean() }),
+  failed: fc.record({ code: text, message: text, step: u32, userError: fc.boolean(), nextMemoryPlan: u32 }),
   finished: fc.record({
     step: u32,
     modelPath: text,
@@ -200,6 +200,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     dataPath: text,
     runDirectory: text,
     numShards: u32,
+    memoryPlans: fc.array(fc.record({ numShards: u32, checkpointing: fc.boolean() })),
     trace: fc.boolean(),
     memberToken: text,
     coordinatorWaitSeconds: double,

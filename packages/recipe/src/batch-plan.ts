@@ -1,11 +1,13 @@
 import { RecipeBatchError } from './errors.ts';
-import { type Recipe } from './recipe.ts';
+import { isBuiltIn } from './plugins.ts';
+import type { Recipe } from './recipe.ts';
 
 /**
- * V, the number of shards of a global batch: `batch.global / batch.shardSize`, or the smallest number of equal shards of which
- * every worker at the start gets one (128 samples on 3 workers: 4 shards of 32).
- * Fixed for the whole job; a later resize changes who runs what, never a shape.
- * @throws RecipeBatchError (`CIRCLET_RECIPE_BATCH`) when the shards would not be equal, or workers are more than samples
+ * Returns the number of micro-batches (shards) in a global batch: `batch.global / batch.shardSize`, or else the fewest
+ * equal micro-batches that give each initial worker one. For example, 128 samples on 3 workers make 4 micro-batches of
+ * 32. A later resize only reassigns the micro-batches, and never changes their size.
+ *
+ * @throws RecipeBatchError (`CIRCLET_RECIPE_BATCH`) if the micro-batches would be unequal, or workers outnumber samples
  */
 export function shardCount(
   recipe: { readonly batch: Pick<Recipe['batch'], 'global' | 'shardSize'> },
@@ -26,4 +28,69 @@ export function shardCount(
   let numShards = workersAtStart;
   while (global % numShards !== 0) numShards += 1;
   return numShards;
+}
+
+/** One way to compute the global batch. The plans of a run differ in the GPU memory that they need. */
+export interface MemoryPlan {
+  /** The number of micro-batches in the global batch. */
+  readonly numShards: number;
+  /** Whether all stages of the backbone use activation checkpointing, although the recipe names none. */
+  readonly checkpointing: boolean;
+}
+
+/** Batch norm's statistics are too noisy below this many images, so no smaller micro-batch is chosen for the user. */
+const MIN_BATCH_NORM_IMAGES = 8;
+/** These backbones have BN-Inception's three stages. All other built-in ones have four. */
+const THREE_STAGES: readonly string[] = ['bn-inception', 'abe', 'hdc', 'bier'];
+
+/**
+ * Lists the plans that a run tries until one fits into its GPUs: the recipe as it is, then with activation checkpointing,
+ * and then with ever smaller micro-batches too. Checkpointing comes first, because it does not change the result.
+ *
+ * @param isRecomputeSet - Whether the user has set `model.recompute`, even to an empty list.
+ */
+export function memoryPlans(recipe: Recipe, numShards: number, isRecomputeSet: boolean): MemoryPlan[] {
+  const { model, batch } = recipe;
+  const plans = [{ numShards, checkpointing: false }];
+  if (model.linearProbe === true) return plans;
+  const checkpointing = !isRecomputeSet && model.recompute.length === 0 && isBuiltIn('backbone', model.backbone);
+  if (checkpointing) plans.push({ numShards, checkpointing });
+  if (batch.shardSize !== null || joinedBy(recipe) !== null) return plans;
+  const minSize = model.batchNorm === 'frozen' || model.backbone === 'vit' ? 1 : MIN_BATCH_NORM_IMAGES;
+  for (let count = 2 * numShards; count * minSize <= batch.global; count += 1) {
+    if (batch.global % count !== 0) continue;
+    plans.push({ numShards: count, checkpointing });
+    count = 2 * count - 1;
+  }
+  return plans;
+}
+
+/** Returns the recipe with the plan's activation checkpointing. */
+export function withMemoryPlan(recipe: Recipe, { checkpointing }: MemoryPlan): Recipe {
+  const recompute = THREE_STAGES.includes(recipe.model.backbone) ? [1, 2, 3] : [1, 2, 3, 4];
+  return checkpointing ? { ...recipe, model: { ...recipe.model, recompute } } : recipe;
+}
+
+/** Returns the changes that would save GPU memory, for a run that has no smaller plan than this one. */
+export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
+  const { model, batch } = recipe;
+  const stages = withMemoryPlan(recipe, { ...plan, checkpointing: true }).model.recompute;
+  const canCheckpoint =
+    !plan.checkpointing && model.recompute.length < stages.length && isBuiltIn('backbone', model.backbone);
+  const size = batch.global / plan.numShards;
+  const setting = joinedBy(recipe);
+  return [
+    setting !== null && `turn off ${setting}, which runs all micro-batches at once`,
+    setting === null && size > 1 && `set batch.shardSize below the present micro-batch size of ${size}`,
+    canCheckpoint && `set model.recompute to [${stages.join(',')}] for activation checkpointing`,
+    'use a smaller model or image size, or a GPU with more free memory',
+  ]
+    .filter((advice) => advice !== false)
+    .join(', or ');
+}
+
+/** Returns the setting that makes a worker run all its micro-batches at once, so that smaller ones save nothing. */
+function joinedBy({ model, batch, deterministic }: Recipe): string | null {
+  if (model.batchNorm === 'synchronised') return 'model.batchNorm: synchronised';
+  return batch.keepActivations && !deterministic ? 'batch.keepActivations' : null;
 }

@@ -1,8 +1,8 @@
 export { resnetFeatures, vitFeatures, type VitRecipe } from '@circlet/backbone/built-ins';
 export { resolveAliases } from './aliases.ts';
 export { BF16_BUCKET_MEGABYTES, withBf16Buckets } from './bf16-buckets.ts';
-export { shardCount } from './batch-plan.ts';
 export { memoryOf } from './cross-checks.ts';
+export { gpuMemoryAdvice, type MemoryPlan, memoryPlans, shardCount, withMemoryPlan } from './batch-plan.ts';
 export { RecipeBatchError, RecipeError, RecipeInvalidError, RecipeNotFoundError } from './errors.ts';
 export { isHeadLayoutOpen, shardedIfLarge } from './head-sharding.ts';
 export { recipeJsonSchema } from './json-schema.ts';

@@ -179,6 +179,8 @@ export interface Program extends Disposable {
    * without a graph.
    */
   readonly flops: number | null;
+  /** The estimated peak memory of one execution's intermediate tensors. It is absent where no graph is known. */
+  readonly peakBytes?: number;
   /**
    * Starts to optimize the graph and choose its kernels in the background, which the first run would otherwise do. A
    * run waits for it.

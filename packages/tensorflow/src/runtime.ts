@@ -35,6 +35,8 @@ export interface Device {
   /** For example `/job:localhost/replica:0/task:0/device:GPU:0`. */
   readonly name: string;
   readonly type: string;
+  /** How much TensorFlow may allocate on a GPU: the memory that was free at the start, less a reserve for CUDA. */
+  readonly memoryBytes?: number;
 }
 
 /** Returns the GPUs that TensorFlow has found. Graphs run on the first one, or on the CPU if there is none. */
@@ -171,6 +173,9 @@ function listDevices(api: CApi, context: Pointer): Device[] {
   const devices = Array.from({ length: api.TF_DeviceListCount(list) }, (_, index) => ({
     name: checked(api, 'TF_DeviceListName', (status) => api.TF_DeviceListName(list, index, status)),
     type: checked(api, 'TF_DeviceListType', (status) => api.TF_DeviceListType(list, index, status)),
+    memoryBytes: Number(
+      checked(api, 'TF_DeviceListMemoryBytes', (status) => api.TF_DeviceListMemoryBytes(list, index, status)),
+    ),
   }));
   api.TF_DeleteDeviceList(list);
   return devices;

@@ -18,6 +18,8 @@ enum {
   ALIGNMENT = 256,
   // Smaller blocks come from malloc, because a process may have only some 65,000 mappings.
   MIN_MAPPED_BYTES = 64 << 10,
+  // The peak of device memory is logged whenever it has grown by this much.
+  PEAK_STEP_BYTES = 32 << 20,
 };
 
 int gpu_of_address(const void *address) { return (int)((uintptr_t)address >> TAG_SHIFT) - 1; }
@@ -47,7 +49,7 @@ static size_t release(void *memory) {
 
 // Device memory.
 
-static atomic_size_t used_bytes[MAX_GPUS];
+static atomic_size_t used_bytes[MAX_GPUS], logged_peak_bytes[MAX_GPUS];
 
 Status cuMemAlloc_v2(void **address, size_t bytes) {
   int gpu = current_gpu();
@@ -55,7 +57,8 @@ Status cuMemAlloc_v2(void **address, size_t bytes) {
   size_t hidden_bytes = (size_t)integer_setting("NULL_GPU_HIDDEN_MIB", 0) << 20;
   void *memory = hidden_bytes + used_bytes[gpu] + bytes > gpu_free_bytes(gpu) ? NULL : allocate_zeros(bytes);
   if (memory == NULL) return ERROR_OUT_OF_MEMORY;
-  used_bytes[gpu] += bytes;
+  size_t used = used_bytes[gpu] += bytes;
+  if (used >= logged_peak_bytes[gpu] + PEAK_STEP_BYTES) log_event("peak", gpu, "\"bytes\":%zu", logged_peak_bytes[gpu] = used);
   *address = (void *)((uintptr_t)memory | (uintptr_t)(gpu + 1) << TAG_SHIFT);
   return SUCCESS;
 }

@@ -16,7 +16,7 @@ export type LogEvent =
   | CopyEvent
   | { readonly kind: 'context'; readonly gpu: number; readonly ordinal: number }
   | { readonly kind: 'launch'; readonly gpu: number; readonly kernel: string }
-  | { readonly kind: 'memset'; readonly gpu: number; readonly bytes: number }
+  | { readonly kind: 'memset' | 'peak'; readonly gpu: number; readonly bytes: number }
   | { readonly kind: 'sync'; readonly gpu: number; readonly scope: 'stream' | 'event' | 'context' | 'copy' }
   | { readonly kind: 'mark'; readonly label: string };
 
@@ -98,6 +98,11 @@ export function countEvents(events: readonly LogEvent[]): Counts {
     deviceToDevice: ofKind('deviceToDevice'),
     pageable: traffic((event) => 'pageable' in event && event.pageable),
   };
+}
+
+/** Returns the most device memory that a process had allocated at once, to within 32 MiB. */
+export function peakBytes(events: readonly LogEvent[]): number {
+  return Math.max(0, ...events.flatMap((event) => (event.kind === 'peak' ? [event.bytes] : [])));
 }
 
 /** Describes counts in one line. */

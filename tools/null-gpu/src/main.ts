@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { nullGpuEnvironment, type NullGpuOptions } from './environment.ts';
 import { NullGpuError } from './errors.ts';
 import { installNullGpu } from './install.ts';
-import { countEvents, formatCounts, readLogs } from './log.ts';
+import { countEvents, formatCounts, peakBytes, readLogs } from './log.ts';
 
 const HELP = `Runs a command on GPUs that copy memory and compute nothing.
 
@@ -69,7 +69,8 @@ async function main(): Promise<number> {
   const exitCode = await run(command, args, environment);
   for (const log of readLogs(logFolder)) {
     process.stderr.write(
-      `process ${log.pid} on GPU ${log.gpus.join(', ')}: ${formatCounts(countEvents(log.events))}\n`,
+      `process ${log.pid} on GPU ${log.gpus.join(', ')}: ${formatCounts(countEvents(log.events))}, ` +
+        `peak memory ${(peakBytes(log.events) / 1e9).toFixed(1)} GB\n`,
     );
   }
   return exitCode;

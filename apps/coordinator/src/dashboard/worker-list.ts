@@ -49,8 +49,9 @@ export function workerList(nowMs: () => number): WorkerList {
         const facts = rowOf(member, before, false);
         heartbeats.delete(member.id);
         devices.delete(member.id);
-        // When the recipe changes, the workers are sent away only to join again with the new one.
+        // When the recipe or the memory plan changes, the workers are sent away only to join again with the new one.
         if (member.isLeaving || after.phase === 'ended' || after.settings.recipe !== before.settings.recipe) continue;
+        if (after.settings.memoryPlans?.[0] !== before.settings.memoryPlans?.[0]) continue;
         lost = [...lost, { facts: { ...facts, state: 'lost' as const }, atMs: nowMs() }].slice(-MAX_LOST);
       }
     },

@@ -134,6 +134,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     ...(options.runUrl === undefined ? {} : { runUrl: options.runUrl }),
     resumePath,
     numShards,
+    memoryPlans: options.memoryPlans ?? [],
     trace: trace !== null,
     ...timeouts,
   };

@@ -1,4 +1,4 @@
-import { formatRecipe, type Recipe, type WrittenRecipe, withBf16Buckets } from '@circlet/recipe';
+import { formatRecipe, type MemoryPlan, type Recipe, type WrittenRecipe, withBf16Buckets } from '@circlet/recipe';
 import type { PageAccess } from '@circlet/security';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Timeouts } from '../membership/timeouts.ts';
@@ -28,6 +28,8 @@ export interface JobOptions {
   readonly numWorkers: number;
   /** The number of micro-batches in a global batch. */
   readonly numShards: number;
+  /** The plans that the run tries until one fits into its GPUs. Default: only the recipe as it is. */
+  readonly memoryPlans?: readonly MemoryPlan[];
   readonly membership: MembershipOptions;
   readonly timeouts: Timeouts;
   readonly runs: { readonly root: string; readonly path: string | undefined };

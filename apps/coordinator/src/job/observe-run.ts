@@ -226,6 +226,11 @@ export function observeRun(
       removedMembers(before, after).forEach(({ join }) => metrics.totals.gone(join.instance));
       const { recipe } = after.settings;
       if (recipe !== before.settings.recipe) tryWriting('recipe.yaml', () => directory.write('recipe.yaml', recipe));
+      const [plan] = after.settings.memoryPlans ?? [];
+      if (plan !== undefined && plan !== before.settings.memoryPlans?.[0]) {
+        const chosen = { shards: plan.numShards, activationCheckpointing: plan.checkpointing };
+        tryWriting('run.json', () => updateRunJson(directory, chosen));
+      }
       if (hasCommitted(before, after)) onGenerationStart(after);
       // A run can be resumed from its first checkpoint on, so `runs/latest` now points to it.
       if (before.lastCheckpoint === null && after.lastCheckpoint !== null) directory.publish();
@@ -239,7 +244,11 @@ export function observeRun(
 
 /** Adds what the workers report of their devices to run.json. @throws UsageError, SyntaxError */
 function recordDevices(directory: RunDirectory, devices: readonly WorkerDevice[]): void {
-  const text = readTextFile("a run's run.json", join(directory.path, 'run.json'), MAX_REPORT_BYTES);
   const gpus = [...new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const]))).values()];
-  directory.write('run.json', `${JSON.stringify({ ...(JSON.parse(text) as object), gpus, devices }, null, 2)}\n`);
+  updateRunJson(directory, { gpus, devices });
+}
+
+function updateRunJson(directory: RunDirectory, fields: object): void {
+  const text = readTextFile("a run's run.json", join(directory.path, 'run.json'), MAX_REPORT_BYTES);
+  directory.write('run.json', `${JSON.stringify({ ...(JSON.parse(text) as object), ...fields }, null, 2)}\n`);
 }

@@ -78,14 +78,14 @@ function admit(state: MembershipState, id: string, nowMs: number, join: ControlB
 }
 
 export function welcome(state: MembershipState, id: string, join: ControlBodies['join']): Effect {
-  const { job, recipe, runDirectory, numShards, trace, coordinatorWaitMs } = state.settings;
+  const { job, recipe, runDirectory, numShards, memoryPlans = [], trace, coordinatorWaitMs } = state.settings;
   return {
     kind: 'send',
     to: id,
     message: 'welcome',
     body: {
       ...predictRank(state, join),
-      ...{ job, recipe, runDirectory, numShards, trace },
+      ...{ job, recipe, runDirectory, numShards, memoryPlans, trace },
       dataPath: '',
       // The token is a secret, so it is filled in only when the message is sent.
       memberToken: '',

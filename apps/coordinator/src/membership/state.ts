@@ -145,6 +145,8 @@ export interface MembershipSettings {
   readonly resumePath: string;
   /** The number of micro-batches in a global batch. */
   readonly numShards: number;
+  /** The memory plan in force, followed by the smaller ones that the run may move to until its first step. */
+  readonly memoryPlans?: ControlBodies['welcome']['memoryPlans'];
   /** Whether workers send a trace of every step. */
   readonly trace: boolean;
   /** See `Timeouts`. A state file without these two stands for the defaults. */

@@ -1,6 +1,7 @@
 import { concludeIfFinished, onStop } from './ending.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed, onSuspect } from './losing.ts';
+import { retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onSettled } from './checkpoint-barrier.ts';
@@ -74,7 +75,10 @@ function onMessage(
     case 'leaving':
       return onLeaving(updated, member, nowMs, message.body.reason);
     case 'progress':
-      return { state: { ...updated, step: Math.max(updated.step, message.body.step + 1) }, effects: [] };
+      return {
+        state: { ...withFinalMemoryPlan(updated), step: Math.max(updated.step, message.body.step + 1) },
+        effects: [],
+      };
     case 'settled':
       return onSettled(updated, member, message.body);
     case 'checkpointSaved':
@@ -92,7 +96,10 @@ function onMessage(
     case 'heartbeat':
       return { state: withMember(updated, { ...member, activity: message.body.phase }), effects: [] };
     case 'failed':
-      return withGoodbye(id, onFailed(updated, member, nowMs, message.body));
+      return (
+        retryWithLessMemory(updated, member, message.body) ??
+        withGoodbye(id, onFailed(updated, member, nowMs, message.body))
+      );
     case 'finished': {
       const finished = { ...member, activity: 'finished', finished: message.body };
       return withGoodbye(id, concludeIfFinished(withMember(updated, finished)));

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import { isHeadLayoutOpen, missingWeights, type Recipe } from '@circlet/recipe';
+import { isHeadLayoutOpen, memoryPlans, missingWeights, type Recipe } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
@@ -13,6 +13,7 @@ import {
   changesOfOrder,
   effectiveRecipe,
   mustHaveInitialWeights,
+  overridesOf,
   readStoredRecipe,
   type RecipeFlags,
   shardsFor,
@@ -140,10 +141,11 @@ export async function coordinate(
     plugins: recipe.plugins,
     isPrecisionOpen,
     bf16BucketMegabytes: autoBf16BucketMegabytes(resume, gpus.length > 0 || device === 'gpu'),
-    isHeadOpen: isHeadLayoutOpen(written) && suitsShardedHead(flags, numWorkers, numShards),
+    isHeadOpen: isHeadLayoutOpen(written) && suitsShardedHead(recipe, flags, numWorkers, numShards),
     device,
     numWorkers,
     numShards,
+    memoryPlans: memoryPlans(recipe, numShards, 'model.recompute' in overridesOf(flags)),
     membership: membershipOptions(recipe, flags, numWorkers, numShards),
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
@@ -212,11 +214,17 @@ function localWorkers(
 
 /**
  * Tells whether `head.sharded: auto` may shard the head of such a run. A sharded head keeps a run from growing. Under gradient
- * accumulation it also needs a second forward pass and the logits of the whole global batch at once.
+ * accumulation it uses gradient caching, which needs all losses to take the same input.
  */
-function suitsShardedHead({ minWorkers, maxWorkers }: LaunchFlags, numWorkers: number, numShards: number): boolean {
+function suitsShardedHead(
+  { losses }: Recipe,
+  { minWorkers, maxWorkers }: LaunchFlags,
+  numWorkers: number,
+  numShards: number,
+): boolean {
   const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && limit !== numWorkers);
-  return numWorkers > 1 && numShards === numWorkers && !isElastic;
+  const hasOneInput = new Set(losses.map(({ input }) => input)).size === 1;
+  return numWorkers > 1 && !isElastic && (numShards === numWorkers || hasOneInput);
 }
 
 /** @throws UsageError when the limits leave no room for the workers of the start */

@@ -1,21 +1,39 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { LESS_MEMORY } from '@circlet/recipe';
+import { gpuMemoryAdvice, LESS_MEMORY, parseStoredRecipe } from '@circlet/recipe';
 import { isUserError, OutOfMemoryError } from '../errors.ts';
+import { PlanTooLargeError } from '../fit-memory.ts';
 
-/** What a worker tells of the error that has ended it. */
-export function failureOf(thrown: unknown): Omit<ControlBodies['failed'], 'step'> {
-  const error = isOutOfMemory(thrown) ? new OutOfMemoryError(thrown, LESS_MEMORY) : thrown;
+type Failure = Omit<ControlBodies['failed'], 'step'>;
+
+/** Describes the error that has ended a worker, for the coordinator. */
+export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): Failure {
+  const error = isOutOfMemory(thrown) ? new OutOfMemoryError(thrown, memoryAdvice) : thrown;
   const { code = 'CIRCLET_WORKER_BUG', message, stack } = error as Error & { code?: string };
   const isKnown = code.startsWith('CIRCLET_') && code !== 'CIRCLET_WORKER_BUG';
   return { code, message: isKnown ? message : (stack ?? message), userError: isUserError(error) };
 }
 
+/** Works like {@link failureOf} for a worker on a GPU. If that has too little memory, it proposes a smaller memory plan. */
+export function gpuFailureOf(
+  thrown: unknown,
+  { recipe, numShards, memoryPlans = [] }: ControlBodies['welcome'],
+): Failure {
+  if (thrown instanceof PlanTooLargeError) return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan };
+  if (!isOutOfMemory(thrown)) return failureOf(thrown);
+  const [plan = { numShards, checkpointing: false }] = memoryPlans;
+  const failure = failureOf(thrown, gpuMemoryAdvice(parseStoredRecipe(recipe), plan));
+  return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1 } : failure;
+}
+
 /**
- * As V8 refuses an array, by TensorFlow's TF_RESOURCE_EXHAUSTED (8), or by oneDNN's out_of_memory (1), of which TensorFlow makes TF_ABORTED
- * (10) as of all that oneDNN refuses.
+ * Recognizes V8's failure to allocate an array, TensorFlow's TF_RESOURCE_EXHAUSTED (8), and oneDNN's out_of_memory (1),
+ * which TensorFlow reports as TF_ABORTED (10) like every oneDNN error. A convolution for whose workspace there is no
+ * room fails with another status, and quotes the allocator.
  */
 function isOutOfMemory(error: unknown): error is Error {
   const { code, status, message } = error as Error & { readonly code?: string; readonly status?: number };
   if (code !== 'CIRCLET_TENSORFLOW_OPERATION') return message === 'Array buffer allocation failed';
-  return status === 8 || (status === 10 && /\bStatus: 1,/.test(message));
+  return (
+    status === 8 || (status === 10 && /\bStatus: 1,/.test(message)) || /out of memory|OUT_OF_MEMORY/i.test(message)
+  );
 }

@@ -133,6 +133,7 @@ export interface CApi {
   TFE_ContextListDevices: Call<[context: Pointer, status: Pointer], Pointer>;
   TF_DeviceListCount: Call<[list: Pointer], number>;
   TF_DeviceListName: Call<[list: Pointer, index: number, status: Pointer], string>;
+  TF_DeviceListMemoryBytes: Call<[list: Pointer, index: number, status: Pointer], number | bigint>;
   TF_DeviceListType: Call<[list: Pointer, index: number, status: Pointer], string>;
   TF_DeleteDeviceList: Call<[list: Pointer], void>;
   TFE_ContextAddFunction: Call<[context: Pointer, fn: Pointer, status: Pointer], void>;
@@ -289,6 +290,7 @@ export function declareCApi(declare: Declare): CApi {
     TFE_ContextListDevices: [p, [p, p]],
     TF_DeviceListCount: [i, [p]],
     TF_DeviceListName: [s, [p, i, p]],
+    TF_DeviceListMemoryBytes: [i64, [p, i, p]],
     TF_DeviceListType: [s, [p, i, p]],
     TF_DeleteDeviceList: ['void', [p]],
     TFE_ContextAddFunction: ['void', [p, p, p]],

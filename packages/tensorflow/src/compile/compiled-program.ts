@@ -62,6 +62,7 @@ export function compileProgram(
     ports: server.ports,
     hash: programHash(definition, traced),
     flops: traced.flops,
+    peakBytes: traced.graph.peakMemory.finish(),
 
     async run(inputs, options = {}) {
       if (running) {

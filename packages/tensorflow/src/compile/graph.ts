@@ -4,6 +4,7 @@ import { isList } from '../eager/op-attributes.ts';
 import { newHostTensor } from '../eager/host-tensor.ts';
 import { ATTRIBUTE, type OpAttribute, type TensorValues } from '../native-binding.ts';
 import { checked } from '../status.ts';
+import { PeakMemory } from './peak-memory.ts';
 
 /** One output of an op in a graph under construction: a symbolic tensor. */
 export interface GraphNode {
@@ -41,6 +42,7 @@ export class Graph {
   readonly pointer: Pointer;
   /** The types of the ops in the order in which they were added. Ranks compare a hash of this list. */
   readonly opTypes: string[] = [];
+  readonly peakMemory: PeakMemory = new PeakMemory();
   readonly #constants = new Map<string, GraphNode>();
   #names = 0;
 
@@ -61,7 +63,11 @@ export class Graph {
     const operands = inputs.flat() as readonly GraphNode[];
     const depth = 1 + Math.max(0, ...[...operands, ...predecessors].map((predecessor) => predecessor.depth));
     const isConstant = operands.every((input) => input.isConstant);
-    return Array.from({ length: numOutputs }, (_, index) => this.#node({ oper: operation, index }, depth, isConstant));
+    const outputs = Array.from({ length: numOutputs }, (_, index) =>
+      this.#node({ oper: operation, index }, depth, isConstant),
+    );
+    this.peakMemory.record(type, operands, outputs);
+    return outputs;
   }
 
   /** Adds an op with one output. */

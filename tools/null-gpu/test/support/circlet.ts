@@ -16,14 +16,15 @@ precision: auto
 epochs: 1
 `;
 
-/** Returns a working directory with the recipe `tiny.yaml`, and the folder `images` with one grey image for each class. */
-export function trainingFolder(): string {
+/** Returns a working directory with the recipe `tiny.yaml`, and the folder `images` with grey images of each class. */
+export function trainingFolder(imagesPerClass = 1): string {
   const folder = temporaryFolder();
   writeFileSync(join(folder, 'tiny.yaml'), TINY_RECIPE);
   for (let label = 0; label < NUM_CLASSES; label++) {
     const images = join(folder, 'images', `class-${label}`);
     mkdirSync(images, { recursive: true });
-    writeFileSync(join(images, 'grey.pgm'), Buffer.concat([Buffer.from('P5\n16 16\n255\n'), Buffer.alloc(256, label)]));
+    const image = Buffer.concat([Buffer.from('P5\n16 16\n255\n'), Buffer.alloc(256, label)]);
+    for (let index = 0; index < imagesPerClass; index++) writeFileSync(join(images, `grey-${index}.pgm`), image);
   }
   return folder;
 }

@@ -1,0 +1,42 @@
+import type { ControlBodies } from '@circlet/protocol';
+import { type Decision, type Effect, log, type MembershipState, type MemberState } from './state.ts';
+
+/**
+ * Moves the run to a plan that needs less GPU memory, when a worker finds before the first applied step that the present
+ * one does not fit. All workers must use one plan, so all of them are sent away, join again and get the new one. The
+ * worker with the least memory therefore decides, whatever the order in which they arrive.
+ *
+ * @returns Null if the failure has another cause, or no smaller plan is left.
+ */
+export function retryWithLessMemory(
+  state: MembershipState,
+  { join: { host } }: MemberState,
+  { message, nextMemoryPlan = 0 }: ControlBodies['failed'],
+): Decision | null {
+  const { settings, members, stopping } = state;
+  const memoryPlans = settings.memoryPlans?.slice(nextMemoryPlan) ?? [];
+  const [plan] = memoryPlans;
+  if (nextMemoryPlan === 0 || plan === undefined || stopping) return null;
+  const { numShards, checkpointing } = plan;
+  // The advice after the fault is for a run that cannot retry.
+  const reason = `a worker on ${host} ${message.replace(/\); [^;]*$/, ')')}`;
+  return {
+    // No step has been applied, so the run waits for all of its workers again.
+    state: {
+      ...state,
+      ...{ phase: 'forming', members: [], hasTrained: false, cause: '' },
+      settings: { ...settings, numShards, memoryPlans },
+    },
+    effects: [
+      ...members.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'leftBehind', body: { reason } })),
+      log('memory plan chosen', { microBatches: numShards, activationCheckpointing: checkpointing, reason }),
+    ],
+  };
+}
+
+/** Drops the smaller plans once a step is applied, because a retry would then discard training. */
+export function withFinalMemoryPlan(state: MembershipState): MembershipState {
+  const { memoryPlans = [] } = state.settings;
+  if (memoryPlans.length <= 1) return state;
+  return { ...state, settings: { ...state.settings, memoryPlans: memoryPlans.slice(0, 1) } };
+}

@@ -1,0 +1,63 @@
+import { CircletError } from '@circlet/common';
+import { type MemoryPlan, withMemoryPlan } from '@circlet/recipe';
+import { gpusOf, type Runtime } from '@circlet/tensorflow';
+import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
+import { estimateMemory, type TrainerOptions, TrainingPlanError } from '@circlet/training';
+
+/** Where no plan seems to fit, plans within this factor of the smallest count as equally small. */
+const SIMILAR_SIZE = 1.1;
+/** TensorFlow leaves this much of a recent GPU's free memory to CUDA and its libraries. */
+const RESERVED_MIB = 1536;
+
+/** The run's memory plan is estimated not to fit into this worker's GPU. */
+export class PlanTooLargeError extends CircletError {
+  readonly code = 'CIRCLET_WORKER_OUT_OF_MEMORY';
+  /** The index of the plan that the run should move to. */
+  readonly nextMemoryPlan: number;
+
+  constructor(neededBytes: number, availableBytes: number, nextMemoryPlan: number) {
+    const [needed, available] = [neededBytes, availableBytes].map((bytes) => (bytes / 2 ** 30).toFixed(1));
+    super(`would need about ${needed} GiB of GPU memory, and has ${available} GiB`);
+    this.nextMemoryPlan = nextMemoryPlan;
+  }
+}
+
+/** Returns how much memory TensorFlow can allocate on its GPU, or null on a CPU and where that is unknown. */
+export async function availableGpuBytes(runtime: Runtime, uuid: string | undefined): Promise<number | null> {
+  const limit = gpusOf(runtime)[0]?.memoryBytes;
+  if (limit === undefined || uuid === undefined) return null;
+  if (limit > 0) return limit;
+  // An allocator without a pool (TF_GPU_ALLOCATOR=cuda_malloc) has no limit of its own.
+  const query = [`--id=${uuid}`, '--query-gpu=memory.free', '--format=csv,noheader,nounits'];
+  const freeMiB = Number.parseInt(await runNvidiaSmi(query, process.env, {}).catch(() => ''), 10);
+  return Number.isNaN(freeMiB) ? null : Math.max(0, freeMiB - RESERVED_MIB) * 2 ** 20;
+}
+
+/**
+ * Checks that the first of the run's memory plans fits into this worker's GPU. If none seems to fit, one of the smallest
+ * is tried anyway, because the estimate is cautious.
+ *
+ * @throws PlanTooLargeError naming the plan that the run should move to
+ */
+export function assertPlanFits(
+  options: Omit<TrainerOptions, 'group' | 'numShards'>,
+  plans: readonly MemoryPlan[],
+  availableBytes: number,
+): void {
+  const estimates: number[] = [];
+  for (const plan of plans) {
+    try {
+      const recipe = withMemoryPlan(options.recipe, plan);
+      estimates.push(estimateMemory({ ...options, recipe, numShards: plan.numShards }));
+    } catch (error) {
+      // Some combinations of losses cannot use gradient accumulation.
+      if (error instanceof TrainingPlanError && estimates.length > 0) break;
+      throw error;
+    }
+    if (Math.min(...estimates) <= availableBytes) break;
+  }
+  const smallest = Math.min(...estimates);
+  const limit = smallest <= availableBytes ? availableBytes : SIMILAR_SIZE * smallest;
+  const fitting = estimates.findIndex((bytes) => bytes <= limit);
+  if (fitting > 0) throw new PlanTooLargeError(estimates[0] as number, availableBytes, fitting);
+}

@@ -1,0 +1,49 @@
+import type { Pointer } from '../c-api/declarations.ts';
+import { bytesPerElement, numElements } from '../dtypes.ts';
+import type { GraphNode } from './graph.ts';
+
+/** The output of these ops shares the memory of their first input. */
+const VIEW_OPS: ReadonlySet<string> = new Set(['Bitcast', 'ExpandDims', 'Identity', 'Reshape', 'Squeeze']);
+
+/** The memory of one tensor, with the positions of the op that creates it and of the last op that reads it. */
+interface Allocation {
+  readonly bytes: number;
+  readonly firstOp: number;
+  lastOp: number;
+}
+
+/**
+ * Estimates the peak memory of a graph's intermediate tensors. It assumes that ops run in the order in which they were
+ * added, and that a tensor is freed after its last use. Inputs, variables and the kernels' workspaces are not counted.
+ */
+export class PeakMemory {
+  readonly #outputsOf = new Map<Pointer, readonly (Allocation | undefined)[]>();
+  readonly #allocations: Allocation[] = [];
+  #numOps = 0;
+
+  record(type: string, inputs: readonly GraphNode[], outputs: readonly GraphNode[]): void {
+    const position = this.#numOps++;
+    const read = inputs.map(({ output }) => this.#outputsOf.get(output.oper)?.[output.index]);
+    for (const allocation of read) if (allocation !== undefined) allocation.lastOp = position;
+    const allocate = ({ isStatic, shape, dtype }: GraphNode): Allocation | undefined => {
+      if (VIEW_OPS.has(type)) return read[0];
+      if (!isStatic || shape.length === 0) return undefined;
+      const allocation = { bytes: numElements(shape) * bytesPerElement(dtype), firstOp: position, lastOp: position };
+      this.#allocations.push(allocation);
+      return allocation;
+    };
+    if (outputs[0] !== undefined) this.#outputsOf.set(outputs[0].output.oper, outputs.map(allocate));
+  }
+
+  /** Returns the peak in bytes, and frees the records. */
+  finish(): number {
+    const changes = new Array<number>(this.#numOps + 1).fill(0);
+    for (const { bytes, firstOp, lastOp } of this.#allocations.splice(0)) {
+      (changes[firstOp] as number) += bytes;
+      (changes[lastOp + 1] as number) -= bytes;
+    }
+    this.#outputsOf.clear();
+    let live = 0;
+    return changes.reduce((peak, change) => Math.max(peak, (live += change)), 0);
+  }
+}

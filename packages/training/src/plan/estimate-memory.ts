@@ -1,0 +1,82 @@
+import { fp32 } from '@circlet/ops';
+import type { Engine, TensorSpec } from '@circlet/tensorflow';
+import * as tf from '@tensorflow/tfjs-core';
+import { batchObjective } from '../objective/batch-loss.ts';
+import { memoryIn, memorySpecs } from '../objective/cross-batch-memory.ts';
+import { classObjective } from '../objective/objective.ts';
+import { forwardRun, imagesSpec } from '../step/forward.ts';
+import { usesXla } from './fusion.ts';
+import { HEAD, numValues } from './model.ts';
+import { planTraining, type TrainerOptions, type TrainingPlan } from './training-plan.ts';
+
+/** The estimate is raised by this factor for cuDNN's workspaces and the allocator's fragmentation. */
+const HEADROOM = 1.1;
+
+type Tensors = Readonly<Record<string, tf.Tensor>>;
+
+/**
+ * Estimates the device memory in bytes that a trainer with these options needs. It traces a forward and backward pass
+ * without allocating or running anything, so it holds for any backbone and loss.
+ *
+ * @throws TrainingPlanError as `createTrainer` does
+ */
+export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
+  const plan = planTraining(options, options.place ?? null);
+  const { recipe, model } = plan;
+  const numTrainable = numValues(model.parameters.filter(({ trainable }) => trainable));
+  const copiesPerWeight = (recipe.optimizer.kind === 'sgd' ? 1 : 2) + (recipe.movingAverage === null ? 0 : 1);
+  const numState = numValues(model.parameters) + copiesPerWeight * numTrainable;
+  // A checkpoint holds a second copy of the state while training continues. Gradients are summed or packed into a second
+  // copy, and PowerSGD keeps two more.
+  const numFloats = 2 * numState + (plan.compression === null ? 2 : 4) * numTrainable;
+  return HEADROOM * (Float32Array.BYTES_PER_ELEMENT * numFloats + activationBytes(options.engine, plan));
+}
+
+function activationBytes(engine: Engine, plan: TrainingPlan): number {
+  const { recipe, model, head, memory, rank, batchesInRun } = plan;
+  const dimension = model.network.embeddingDimension;
+  const inputs: Record<string, TensorSpec> = {
+    images: imagesSpec(plan),
+    labels: { shape: [recipe.batch.global], dtype: 'int32' },
+    dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
+  };
+  // The weights are inputs here, because variables would be allocated.
+  for (const { name, shape } of [...model.parameters, ...(memory === null ? [] : memorySpecs(memory, dimension))]) {
+    inputs[name] = { shape, dtype: 'float32' };
+  }
+  if (head?.sampled === true) inputs[HEAD] = { shape: [head.rowsInStep[rank] as number, dimension], dtype: 'float32' };
+  const trainableNames = model.parameters.filter(({ trainable }) => trainable).map(({ name }) => name);
+  using program = engine.compile({
+    name: 'memory-estimate',
+    precision: recipe.precision,
+    ports: plan.ports,
+    xla: usesXla(recipe, engine),
+    inputs,
+    variables: {},
+    body({ inputs: tensors }) {
+      const weights = trainableNames.map((name) => tensors[name] as tf.Tensor);
+      return { loss: tf.valueAndGrads(() => totalLoss(plan, tensors))(weights).value };
+    },
+  });
+  return program.peakBytes ?? 0;
+}
+
+/** Builds a loss with the tensor sizes of the real one. Zeros stand in for the rest of the global batch. */
+function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
+  const { recipe, losses, head, runSize, batchesInRun } = plan;
+  const { global } = recipe.batch;
+  const { outputs, penalties } = forwardRun(plan, Array<Tensors>(batchesInRun).fill(tensors), tensors);
+  const labels_B = tensors['labels'] as tf.Tensor1D;
+  const head_CD = tensors[HEAD] as tf.Tensor2D;
+  const terms = [...penalties];
+  if (plan.gathering !== 'none') {
+    const pad = (rows: tf.Tensor2D): tf.Tensor2D => tf.concat([rows, tf.zeros([global - runSize, rows.shape[1]])]);
+    const gathered = fp32(() => ({ embeddings: pad(outputs.embeddings), features: pad(outputs.features) }));
+    const compared = { labels_B, head_RD: head?.sharded === true ? head_CD : null, memory: memoryIn(plan, tensors) };
+    terms.push(batchObjective(plan, gathered, compared, 1).value);
+  }
+  if (head?.sharded === false) {
+    terms.push(classObjective(losses.classLevel, outputs, head_CD, tf.slice(labels_B, 0, runSize), global).value);
+  }
+  return fp32(() => tf.addN(terms));
+}
