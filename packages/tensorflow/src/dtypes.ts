@@ -1,3 +1,5 @@
+import type { ElementType } from './engine.ts';
+
 /** The values of TensorFlow's TF_DataType (tensorflow/c/tf_datatype.h) that Circlet uses. */
 export const DT: {
   readonly FLOAT: 1;
@@ -52,4 +54,15 @@ export function numElements(shape: readonly number[]): number {
 
 export function toDims(shape: readonly number[]): BigInt64Array {
   return BigInt64Array.from(shape, BigInt);
+}
+
+const ELEMENT_DTYPE: Readonly<Record<ElementType, number>> = {
+  float32: DT.FLOAT,
+  int32: DT.INT32,
+  uint8: DT.UINT8,
+  bool: DT.BOOL,
+};
+
+export function dtypeOf(type: ElementType): number {
+  return ELEMENT_DTYPE[type];
 }

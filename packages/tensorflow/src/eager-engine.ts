@@ -99,6 +99,11 @@ class EagerVariable implements Variable {
     return this.#withBackend(() => new EagerTensor(this.spec, tf.keep(tf.clone(this.tensor))));
   }
 
+  readSync(): HostArray {
+    const values = this.tensor.dataSync();
+    return this.spec.dtype === 'uint8' ? Uint8Array.from(values) : values.slice();
+  }
+
   write(value: HostArray): void {
     this.replace(this.#withBackend(() => tensorOf(this.spec, value)));
   }
@@ -150,6 +155,15 @@ function runBody(
       const values = Object.fromEntries(
         Object.entries(variables).map(([name, { tensor }]) => [name, tf.clone(tensor)]),
       );
+      for (const [vector, parts] of Object.entries(definition.parts ?? {})) {
+        const pieces = tf.split(
+          values[vector] as tf.Tensor,
+          parts.map(({ shape }) => tf.util.sizeFromShape([...shape])),
+        );
+        parts.forEach(({ name, shape }, index) => {
+          if (name !== null) values[name] = tf.reshape(pieces[index] as tf.Tensor, [...shape]);
+        });
+      }
       const returned = definition.body(scopeOf(definition, Object.fromEntries(inputs), values, updates));
       updates.forEach((tensor) => tf.keep(tensor));
       return Object.entries(returned).map(([name, tensor]) => [name, tf.keep(tf.clone(tensor))] as const);

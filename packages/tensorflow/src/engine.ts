@@ -31,6 +31,8 @@ export interface Variable extends Disposable {
   readonly spec: TensorSpec;
   /** Returns the current value. Later updates do not change it, because TensorFlow copies on write. */
   snapshot(): DeviceTensor;
+  /** Copies the value to the host, and blocks the event loop until then. */
+  readSync(): HostArray;
   write(value: HostArray): void;
 }
 
@@ -111,6 +113,13 @@ export interface ProgramDefinition {
   readonly xla?: boolean;
   /** These variables are cast to the 16-bit type as one vector, which takes two launches on a GPU instead of one for each. */
   readonly castTogether?: readonly string[];
+  /**
+   * Lists, for some vectors among `variables`, the tensors that they store end to end. The body can read each named part like a
+   * variable, and `castTogether` may name it. Only the whole vector can be updated.
+   */
+  readonly parts?: Readonly<
+    Record<string, readonly { readonly name: string | null; readonly shape: readonly number[] }[]>
+  >;
   /**
    * An ordinary synchronous tfjs function that returns the named outputs. A compiling engine runs it once or twice on
    * symbolic tensors. Reading a value, drawing random numbers in JavaScript or using `tf.train` in it is an error that

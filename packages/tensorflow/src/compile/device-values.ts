@@ -1,12 +1,12 @@
 import type { Pointer } from '../c-api/declarations.ts';
-import { newHandle, readHandle } from '../eager/eager-binding.ts';
+import { dtypeOf } from '../dtypes.ts';
+import { newHandle, readHandle, readHandleSync } from '../eager/eager-binding.ts';
 import type { DeviceTensor, HostArray, TensorSpec, Variable } from '../engine.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { call } from './call.ts';
 import { stringAttribute, typeAttribute } from './graph.ts';
 import { ATTRIBUTE } from '../native-binding.ts';
 import { checked } from '../status.ts';
-import { dtypeOf } from './traced-program.ts';
 
 /** A device tensor that owns a tensor handle of TensorFlow's eager context. */
 export class NativeTensor implements DeviceTensor {
@@ -88,6 +88,11 @@ export class NativeVariable implements Variable {
       attributes: [typeAttribute('dtype', dtypeOf(this.spec.dtype))],
     });
     return new NativeTensor(this.#runtime, this.spec, value as Pointer);
+  }
+
+  readSync(): HostArray {
+    using value = this.snapshot() as NativeTensor;
+    return readHandleSync(this.#runtime, value.handle) as HostArray;
   }
 
   write(value: HostArray): void {

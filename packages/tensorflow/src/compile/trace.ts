@@ -177,12 +177,12 @@ export class Trace implements TensorBinding {
    * Casts float32 tensors to the 16-bit type as one vector. An op that needs one of them in that type then reads its
    * slice.
    */
-  castTogether(nodes: readonly GraphNode[]): void {
+  castTogether(nodes: readonly GraphNode[], concatenated?: GraphNode): void {
     const { graph } = this;
     const lowType = this.#lowType;
     if (lowType === null || nodes.length < 2) return;
     const lengths = nodes.map(({ shape }) => numElements(shape));
-    const parts = graph.split(graph.cast(graph.concat(nodes), lowType), lengths);
+    const parts = graph.split(graph.cast(concatenated ?? graph.concat(nodes), lowType), lengths);
     nodes.forEach((node, index) => {
       // The slice gets the depth that a separate cast would have, so the order of the collective ops does not change.
       const cast = { ...graph.reshape(parts[index] as GraphNode, node.shape), depth: node.depth + 1 };

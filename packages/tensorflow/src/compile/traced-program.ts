@@ -1,11 +1,11 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
-import { DT } from '../dtypes.ts';
+import { DT, dtypeOf } from '../dtypes.ts';
 import type { ElementType, ProgramDefinition, ProgramScope, TensorSpec } from '../engine.ts';
 import { DeviceError, ProgramDefinitionError } from '../errors.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
-import { type Graph, type GraphNode, typeAttribute } from './graph.ts';
+import type { Graph, GraphNode } from './graph.ts';
 import { guarded, tracePosition } from './guards.ts';
 import { PortGraph, type PortNode, startOrder } from './port-graph.ts';
 import { type TileableConvolution, Trace, type TraceCallbacks } from './trace.ts';
@@ -43,17 +43,6 @@ export interface Retrace {
    * dependencies than the Winograd one that it replaces.
    */
   readonly first?: Pick<TracedProgram, 'hash' | 'portOrder'>;
-}
-
-const ELEMENT_DTYPE: Readonly<Record<ElementType, number>> = {
-  float32: DT.FLOAT,
-  int32: DT.INT32,
-  uint8: DT.UINT8,
-  bool: DT.BOOL,
-};
-
-export function dtypeOf(type: ElementType): number {
-  return ELEMENT_DTYPE[type];
 }
 
 /**
@@ -106,25 +95,12 @@ export function traceProgram(
         placeholders.push(placeholder);
         inputs[name] = symbolic(spec.dtype === 'uint8' ? graph.cast(placeholder, DT.FLOAT) : placeholder);
       }
-      const reads: Record<string, GraphNode> = {};
-      const resources: Record<string, GraphNode> = {};
-      const variables: Record<string, tf.Tensor> = {};
-      for (const [name, variable] of Object.entries(definition.variables)) {
-        const resource = graph.placeholder(`variable_${name}`, [], DT.RESOURCE);
-        placeholders.push(resource);
-        resources[name] = resource;
-        const dtype = dtypeOf(variable.spec.dtype);
-        const read = graph.add1('ReadVariableOp', [resource], [typeAttribute('dtype', dtype)]);
-        reads[name] = read;
-        // A read has no static shape; the Reshape costs nothing when it runs.
-        variables[name] = symbolic(graph.reshape(read, variable.spec.shape));
-      }
-      const castTogether = (definition.castTogether ?? []).map((name) => variables[name] as tf.Tensor);
-      trace.castTogether(tfjs.backend.getInputTensorIds(castTogether).map((id) => trace.node(id)));
-      const access = new VariableAccess(trace, tfjs.backend, definition, resources, reads);
+      const access = new VariableAccess(trace, tfjs.backend, definition);
+      placeholders.push(...access.resources.values());
+      const variables = Object.fromEntries([...access.values].map(([name, node]) => [name, symbolic(node)]));
       const scope: ProgramScope = {
         inputs,
-        variables: access.noting(variables),
+        variables: access.trackReads(variables),
         rowsOf: (variable, rows) => symbolic(access.rowsOf(variable, rows)),
         assign: (variable, value) => access.assign(variable, value),
         assignRows: (variable, rows, value) => access.assignRows(variable, rows, value),

@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { KernelBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
-import { DT } from '../dtypes.ts';
+import { DT, dtypeOf, numElements } from '../dtypes.ts';
 import type { AdamUpdate, MomentumUpdate, ProgramDefinition } from '../engine.ts';
 import { ProgramDefinitionError } from '../errors.ts';
 import { boolAttribute, type GraphNode, operationOf, typeAttribute } from './graph.ts';
@@ -9,63 +9,85 @@ import type { Trace } from './trace.ts';
 
 interface PendingUpdate {
   readonly type: string;
-  /** Variables the op changes: all reads of them come first. */
+  /** The op changes these variables, so it runs after all reads of them. */
   readonly changes: readonly string[];
   readonly inputs: readonly GraphNode[];
   readonly attributes: readonly ReturnType<typeof typeAttribute>[];
-  /** Subtracted from the first input's variable, in place, before the op runs. */
+  /** This value is subtracted from the first input's variable, in place, before the op runs. */
   readonly decay: GraphNode | undefined;
 }
 
 /**
- * Reads and updates of a program's variables. Updates are written into the graph after the whole body, each behind every read of
- * what it changes, so that `scope.variables` shows the values at the start of the run wherever it is used.
+ * Adds the reads and updates of a program's variables to its graph. The updates are added after the whole body, each behind every read of
+ * the variables that it changes. So `scope.variables` always shows the values from before the graph's execution.
  */
 export class VariableAccess {
+  /** The placeholders for the variables' resource handles, in the order of the definition. */
+  readonly resources: Map<string, GraphNode> = new Map();
+  /** The value of each variable, and of each named part of one. */
+  readonly values: Map<string, GraphNode> = new Map();
   readonly #trace: Trace;
   readonly #backend: KernelBackend;
   readonly #definition: ProgramDefinition;
-  readonly #resources: Readonly<Record<string, GraphNode>>;
-  readonly #reads: Readonly<Record<string, GraphNode>>;
-  /** Reads that the body has asked for, by variable. */
-  readonly #used = new Map<string, Set<GraphNode>>();
+  /** The op that reads each variable. A part has the entry of its variable. */
+  readonly #reads = new Map<string, { readonly variable: string; readonly node: GraphNode }>();
+  /** The reads that the body has used, by variable. */
+  readonly #usedReads = new Map<string, Set<GraphNode>>();
   readonly #pending: PendingUpdate[] = [];
   readonly #changed = new Set<string>();
 
-  constructor(
-    trace: Trace,
-    backend: KernelBackend,
-    definition: ProgramDefinition,
-    resources: Readonly<Record<string, GraphNode>>,
-    reads: Readonly<Record<string, GraphNode>>,
-  ) {
+  constructor(trace: Trace, backend: KernelBackend, definition: ProgramDefinition) {
     this.#trace = trace;
     this.#backend = backend;
     this.#definition = definition;
-    this.#resources = resources;
-    this.#reads = reads;
+    const { graph } = trace;
+    const toCast = new Set(definition.castTogether);
+    for (const [variable, { spec }] of Object.entries(definition.variables)) {
+      const resource = graph.placeholder(`variable_${variable}`, [], DT.RESOURCE);
+      const node = graph.add1('ReadVariableOp', [resource], [typeAttribute('dtype', dtypeOf(spec.dtype))]);
+      this.resources.set(variable, resource);
+      this.#reads.set(variable, { variable, node });
+      // A read has no static shape. The Reshape gives it one, and copies nothing.
+      const value = graph.reshape(node, spec.shape);
+      this.values.set(variable, value);
+
+      const parts = definition.parts?.[variable];
+      if (parts === undefined) continue;
+      const pieces = graph.split(
+        value,
+        parts.map(({ shape }) => numElements(shape)),
+      );
+      const partValues = parts.map(({ name, shape }, index) => {
+        // A part counts as deep as a variable, so the order of the collective ops does not depend on how variables are stored.
+        const part = { ...graph.reshape(pieces[index] as GraphNode, shape), depth: value.depth };
+        if (name !== null) {
+          this.values.set(name, part);
+          this.#reads.set(name, { variable, node });
+        }
+        return part;
+      });
+      if (parts.every(({ name }) => name !== null && toCast.has(name))) {
+        trace.castTogether(partValues, value);
+        for (const { name } of parts) toCast.delete(name as string);
+      }
+    }
+    trace.castTogether([...toCast].map((name) => this.values.get(name) as GraphNode));
   }
 
   /**
-   * The same values, whose use is noted: TensorFlow drops a read that nothing needs, and a whole read of a variable that is
-   * updated by rows would copy it.
+   * Returns the same tensors behind getters that record their use. An update waits only for the reads that are used, so TensorFlow can
+   * drop the others. That matters for a variable that is updated by rows, because reading all of it would copy it.
    */
-  noting(values: Readonly<Record<string, tf.Tensor>>): Readonly<Record<string, tf.Tensor>> {
-    return Object.defineProperties(
-      {},
-      Object.fromEntries(
-        Object.entries(values).map(([name, value]) => [
-          name,
-          {
-            enumerable: true,
-            get: () => {
-              this.#note(name, this.#reads[name] as GraphNode);
-              return value;
-            },
-          },
-        ]),
-      ),
-    ) as Readonly<Record<string, tf.Tensor>>;
+  trackReads(tensors: Readonly<Record<string, tf.Tensor>>): Readonly<Record<string, tf.Tensor>> {
+    const tracked = {};
+    for (const [name, tensor] of Object.entries(tensors)) {
+      const get = (): tf.Tensor => {
+        this.#useRead(name);
+        return tensor;
+      };
+      Object.defineProperty(tracked, name, { enumerable: true, get });
+    }
+    return tracked;
   }
 
   rowsOf(variable: string, rows: tf.Tensor1D): GraphNode {
@@ -76,7 +98,7 @@ export class VariableAccess {
       [this.#resource(variable), this.#indices(rows)],
       [typeAttribute('dtype', this.#dtype(variable)), typeAttribute('Tindices', DT.INT32)],
     );
-    this.#note(variable, gathered);
+    this.#recordRead(variable, gathered);
     return graph.reshape(gathered, [rows.shape[0], ...(spec?.shape.slice(1) ?? [])]);
   }
 
@@ -99,7 +121,8 @@ export class VariableAccess {
   }
 
   applyMomentum(update: MomentumUpdate): void {
-    // Not ResourceApplyKerasMomentum: it scales the accumulator by the rate, which differs from PyTorch when the rate changes.
+    // ResourceApplyKerasMomentum scales the accumulator by the learning rate, which differs from PyTorch when the rate
+    // changes.
     this.#add(
       'ResourceApplyMomentum',
       [update.variable, update.accumulator],
@@ -116,13 +139,14 @@ export class VariableAccess {
 
   applyAdam(update: AdamUpdate): void {
     const { beta1, beta2, epsilon, step, variable, weightDecay = 0 } = update;
-    // 1 − βᵗ = −expm1(t · ln β): in float32, 1 − 0.999ᵗ itself would have five digits. β as the op has it, in float32.
+    // 1 − βᵗ is computed as −expm1(t · ln β), because 1 − 0.999ᵗ has only five digits in float32. β is rounded as the
+    // op rounds it.
     const correction = (beta: number) => tf.neg(tf.expm1(tf.mul(step, Math.log(Math.fround(beta)))));
-    const rootOfSecond = tf.sqrt(correction(beta2));
-    // The op computes lr · √(1−β2ᵗ)/(1−β1ᵗ) · m / (√v + ε) from the powers; PyTorch has ε beside √(v/(1−β2ᵗ)). Powers of 0
-    // leave lr alone, so that the correction above is the one that counts.
-    const learningRate = tf.div(tf.mul(update.learningRate, rootOfSecond), correction(beta1));
-    const none = this.#node(tf.scalar(0));
+    const sqrtSecondCorrection = tf.sqrt(correction(beta2));
+    // The op computes lr · √(1−β2ᵗ)/(1−β1ᵗ) · m / (√v + ε) from the powers βᵗ, but PyTorch adds ε to √(v/(1−β2ᵗ)). So
+    // the op gets powers of 0, and both corrections are folded into its lr and ε.
+    const learningRate = tf.div(tf.mul(update.learningRate, sqrtSecondCorrection), correction(beta1));
+    const zero = this.#node(tf.scalar(0));
     const decay = weightDecay === 0 ? undefined : this.#scaled(variable, tf.mul(update.learningRate, weightDecay));
     this.#add(
       'ResourceApplyAdam',
@@ -131,12 +155,12 @@ export class VariableAccess {
         this.#resource(update.variable),
         this.#resource(update.firstMoment),
         this.#resource(update.secondMoment),
-        none,
-        none,
+        zero,
+        zero,
         this.#node(learningRate),
         this.#node(tf.scalar(beta1)),
         this.#node(tf.scalar(beta2)),
-        this.#node(tf.mul(rootOfSecond, epsilon)),
+        this.#node(tf.mul(sqrtSecondCorrection, epsilon)),
         this.#node(update.gradient),
       ],
       [typeAttribute('T', DT.FLOAT)],
@@ -145,15 +169,13 @@ export class VariableAccess {
   }
 
   #scaled(variable: string, factor: tf.Tensor): GraphNode {
-    const read = this.#reads[variable] as GraphNode;
-    this.#note(variable, read);
-    return this.#trace.graph.add1('Mul', [read, this.#node(factor)], [typeAttribute('T', DT.FLOAT)]);
+    return this.#trace.graph.add1('Mul', [this.#useRead(variable), this.#node(factor)], [typeAttribute('T', DT.FLOAT)]);
   }
 
-  /** Writes the updates into the graph. */
+  /** Adds the updates to the graph, and returns their ops. */
   finish(): Pointer[] {
     return this.#pending.map(({ type, changes, inputs, attributes, decay }) => {
-      const controls = changes.flatMap((name) => [...(this.#used.get(name) ?? [])].map(operationOf));
+      const controls = changes.flatMap((name) => [...(this.#usedReads.get(name) ?? [])].map(operationOf));
       const { graph } = this.#trace;
       if (decay === undefined) return graph.addOperation(type, inputs, attributes, controls);
       const operands = [inputs[0] as GraphNode, decay];
@@ -167,13 +189,18 @@ export class VariableAccess {
     });
   }
 
-  #note(variable: string, read: GraphNode): void {
-    const reads = this.#used.get(variable) ?? new Set();
-    this.#used.set(variable, reads.add(read));
+  #useRead(name: string): GraphNode {
+    const { variable, node } = this.#reads.get(name) as { variable: string; node: GraphNode };
+    this.#recordRead(variable, node);
+    return node;
+  }
+
+  #recordRead(variable: string, read: GraphNode): void {
+    this.#usedReads.set(variable, (this.#usedReads.get(variable) ?? new Set<GraphNode>()).add(read));
   }
 
   #dtype(variable: string): number {
-    return this.#reads[variable]?.dtype ?? DT.FLOAT;
+    return this.values.get(variable)?.dtype ?? DT.FLOAT;
   }
 
   #indices(rows: tf.Tensor1D): GraphNode {
@@ -201,7 +228,7 @@ export class VariableAccess {
   }
 
   #resource(name: string): GraphNode {
-    const resource = this.#resources[name];
+    const resource = this.resources.get(name);
     if (resource === undefined) {
       throw new ProgramDefinitionError(this.#definition.name, `updates '${name}', which is not among its variables`);
     }
