@@ -1,54 +1,55 @@
 import { compressionState, defaultStartStep } from './compression/compression-state.ts';
 import { embedder } from './embedder.ts';
 import { TrainingPlanError } from './errors.ts';
-import { applyStep } from './optimizer/apply-step.ts';
-import { mustNameLayers } from './optimizer/rate-factors.ts';
+import { optimizerStep } from './optimizer/optimizer-step.ts';
+import { assertRateFactorsNameLayers } from './optimizer/parameter-groups.ts';
 import { scheduleFactor } from './optimizer/schedule.ts';
 import { numValues } from './plan/model.ts';
 import { allReducedParameters, planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
 import { replicaHashes } from './replica/replica-hashes.ts';
+import { withViews } from './state/flat-variables.ts';
 import { holdVariables, isOfHead, readHeld, stateHash, writeVariables } from './state/trainer-state.ts';
 import { averageName, createVariables } from './state/variables.ts';
 import { type GradientStep, gradientStep, type StepGradients } from './step/gradient-step.ts';
 import { disposeAll } from './step/host-arrays.ts';
-import { FIRST_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
+import { INITIAL_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
 import { trainingModeEmbedder } from './step/training-mode-embedder.ts';
 import { programStore } from './step/program-store.ts';
 import { compileNext, stepPrograms, type StepPrograms } from './step/step-programs.ts';
 import type { HeldState, PendingStep, Trainer, TrainingBatch } from './trainer.ts';
 
-/** A step between gradients and apply or discard. */
+/** A step whose gradients are computed, and which is not yet applied or discarded. */
 interface Pending extends PendingStep {
   readonly tensors: StepGradients['tensors'];
   readonly headRows: StepGradients['headRows'];
   readonly batch: StepGradients['batch'];
-  /** With which its gradients were computed. */
+  /** The loss scale with which the gradients were computed. */
   readonly lossScale: number;
 }
 
 /**
- * Builds the variables and programs of one rank. Their first values follow from the recipe's seed, so that all ranks start equal
- * without a word between them.
+ * Creates one rank's trainer. The initial weights follow from the recipe's seed, so all ranks start equal without a broadcast.
  *
- * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) when the recipe asks for what cannot be built with so many workers
+ * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this number of workers
  */
 export function createTrainer(options: TrainerOptions): Trainer {
-  const { engine, group, recipe, totalSteps, stepsPerEpoch } = options;
+  const { group, recipe, totalSteps, stepsPerEpoch } = options;
+  const engine = withViews(options.engine);
   let plan = planTraining(options, group ?? options.place ?? null);
-  mustNameLayers(recipe.optimizer, plan.model);
+  assertRateFactorsNameLayers(recipe.optimizer, plan.model);
   const variables = createVariables(engine, plan.model, recipe);
   const store = programStore();
-  const needed = (planned: TrainingPlan): StepPrograms => stepPrograms(engine, planned, variables);
-  // Compiled when it is first needed: until there is a group, or where there never is one, that may be never.
-  let made: GradientStep | null = null;
-  let current = group;
-  const gradients = (): GradientStep => (made ??= gradientStep(store, plan, needed(plan), current));
-  const apply = applyStep(engine, plan, variables);
+  const programsOf = (planned: TrainingPlan): StepPrograms => stepPrograms(engine, planned, variables);
+  // The gradient graphs are compiled at their first use, because the process group may not exist yet.
+  let compiled: GradientStep | null = null;
+  let currentGroup = group;
+  const gradients = (): GradientStep => (compiled ??= gradientStep(store, plan, programsOf(plan), currentGroup));
+  const optimizer = optimizerStep(engine, plan, variables);
   const embed = embedder(engine, recipe, plan.model, variables);
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
-  const isPart = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
-  const shared = variables.all().filter(({ name }) => !isPart(name));
-  const replica = replicaHashes(engine, shared, options.numReplicaSlices);
+  const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
+  const replicated = variables.all().filter(({ name }) => !isSharded(name));
+  const replica = replicaHashes(engine, replicated, options.numReplicaSlices);
   const scaling = lossScaling(variables.scaling[LOSS_SCALING]);
   const compression = compressionState(engine, recipe.seed);
   // A frozen backbone's gradients are not applied, so they must not enter the error buffers.
@@ -58,12 +59,12 @@ export function createTrainer(options: TrainerOptions): Trainer {
   );
   let step = 0;
 
-  /** Returns the plan as the next step runs it: without compression until that starts. */
-  const inForce = (planned: TrainingPlan): TrainingPlan =>
+  /** Returns the plan for the next step, which has no compression before PowerSGD's first step. */
+  const activePlan = (planned: TrainingPlan): TrainingPlan =>
     planned.compression !== null && step < firstCompressedStep ? { ...planned, compression: null } : planned;
   let uncompressed: GradientStep | null = null;
-  const nextGradients = (now: TrainingPlan): GradientStep =>
-    now === plan ? gradients() : (uncompressed ??= gradientStep(store, now, needed(now), current));
+  const gradientStepFor = (active: TrainingPlan): GradientStep =>
+    active === plan ? gradients() : (uncompressed ??= gradientStep(store, active, programsOf(active), currentGroup));
 
   const hold = (isWanted: (name: string) => boolean = () => true): HeldState =>
     holdVariables(
@@ -72,25 +73,25 @@ export function createTrainer(options: TrainerOptions): Trainer {
       step,
     );
 
-  /** A caller that caches no features passes pixels. */
-  const withFeatures = async (shards: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
+  /** Runs a linear probe's frozen backbone on the micro-batches that hold pixels and not cached features. */
+  const withFeatures = async (microBatches: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
     const batches: TrainingBatch[] = [];
-    for (const { images, ...rest } of shards) {
+    for (const { images, ...rest } of microBatches) {
       const features = images instanceof Float32Array ? images : await embed.features(images, rest.labels.length);
       batches.push({ ...rest, images: features });
     }
     return batches;
   };
 
-  const pendingOf = ({ statistics, squaredNorms, ...made }: StepGradients, lossScale: number): Pending => {
+  const pendingOf = ({ statistics, squaredNorms, ...results }: StepGradients, lossScale: number): Pending => {
     const frozen = step < recipe.freezeBackbone.steps;
     const gradientNorm = Math.sqrt(squaredNorms.head + (frozen ? 0 : squaredNorms.backbone));
     const [meanPositive = 0, meanNegative = 0, pastBoundary = 0, validAnchors = 0] = statistics;
     return {
-      ...made,
+      ...results,
       gradientNorm,
-      // Losses and norms are sums over ranks, so that every rank sees the same.
-      finite: Number.isFinite(made.loss) && Number.isFinite(gradientNorm),
+      // The loss and the norm have the same bits on all ranks, so all skip the same steps.
+      finite: Number.isFinite(results.loss) && Number.isFinite(gradientNorm),
       learningRate:
         recipe.optimizer.learningRate * scheduleFactor(recipe.schedule, step, { totalSteps, stepsPerEpoch }),
       statistics: { meanPositive, meanNegative, pastBoundary, validAnchors },
@@ -112,39 +113,40 @@ export function createTrainer(options: TrainerOptions): Trainer {
     },
     regroup(next) {
       plan = planTraining(options, next);
-      current = next;
-      made = null;
+      currentGroup = next;
+      compiled = null;
       uncompressed = null;
     },
     compileAhead(numRanks) {
-      const { rank, ranks: now } = plan;
-      // Whoever stays moves up by one for each that is lost before it.
-      const numLost = Math.max(0, now.length - numRanks);
+      const { rank, ranks: currentRanks } = plan;
+      // A surviving worker's rank falls by one for each lost worker below it.
+      const numLost = Math.max(0, currentRanks.length - numRanks);
       const possible = Array.from({ length: numLost + 1 }, (_, numBefore) => rank - numBefore);
       const ranks = possible.filter((other) => other >= 0 && other < numRanks);
       try {
         const plans = ranks.map((other) => planTraining(options, { rank: other, size: numRanks }));
-        return compileNext(store, plans.map(inForce).map(needed));
+        return compileNext(store, plans.map(activePlan).map(programsOf));
       } catch (error) {
-        // With so many there is no plan, which whoever has to form one says.
+        // The recipe has no plan for this world size. `regroup` reports that if it ever happens.
         if (error instanceof TrainingPlanError) return false;
         throw error;
       }
     },
-    async gradients(shards, signal, ballot): Promise<Pending> {
-      const batches = plan.model.network.probe === undefined ? shards : await withFeatures(shards);
-      const now = inForce(plan);
-      const compressionInputs = now.compression === null ? {} : compression.inputs(now.compression, now.ranks.length);
+    async gradients(microBatches, signal, commitFlags): Promise<Pending> {
+      const batches = plan.model.network.probe === undefined ? microBatches : await withFeatures(microBatches);
+      const active = activePlan(plan);
+      const compressionInputs =
+        active.compression === null ? {} : compression.inputs(active.compression, active.ranks.length);
       for (let { scale } = scaling; ; scale /= 2) {
-        const made = await nextGradients(now).run(batches, {
+        const results = await gradientStepFor(active).run(batches, {
           step,
           lossScale: scale,
           compressionInputs,
           signal,
-          ballot,
+          commitFlags,
         });
-        const pending = pendingOf(made, scale);
-        // A loss that is not finite is no fault of the scale, and neither is what is left at 1.
+        const pending = pendingOf(results, scale);
+        // A smaller scale cannot help if the loss itself is not finite, or if the scale is already 1.
         if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;
         disposeAll(pending.tensors);
       }
@@ -152,8 +154,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
     async apply(pending) {
       const { headRows, batch, lossScale, learningRate, gradientNorm } = pending as Pending;
       const tensors = compression.commit((pending as Pending).tensors);
-      embed.forget('trainable');
-      await apply.run({ ...tensors, ...headRows, ...batch }, { step, learningRate, gradientNorm });
+      embed.invalidate('trainable');
+      await optimizer.run({ ...tensors, ...headRows, ...batch }, { step, learningRate, gradientNorm });
       scaling.applied(lossScale);
       disposeAll(tensors);
       step += 1;
@@ -166,7 +168,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     snapshot: () => readHeld(hold()),
     hold: () => hold(),
     restore(state) {
-      embed.forget('all');
+      embed.invalidate('all');
       writeVariables(variables.all(), state.tensors);
       scaling.restored(state.tensors);
       compression.reset();
@@ -174,7 +176,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       return Promise.resolve();
     },
     loadWeights(tensors) {
-      embed.forget('all');
+      embed.invalidate('all');
       const withAverages = new Map([
         ...[...tensors].map(([name, tensor]) => [averageName(name), tensor] as const),
         ...tensors,
@@ -185,22 +187,23 @@ export function createTrainer(options: TrainerOptions): Trainer {
       );
     },
     startOver() {
-      embed.forget('all');
+      embed.invalidate('all');
       variables.reset();
       compression.reset();
-      scaling.restored(new Map([[LOSS_SCALING, { shape: [2], values: Float32Array.from(FIRST_SCALING) }]]));
+      scaling.restored(new Map([[LOSS_SCALING, { shape: [2], values: Float32Array.from(INITIAL_SCALING) }]]));
       step = 0;
     },
     replica,
-    weightsHash: async () => stateHash(await readHeld(hold((name) => !isPart(name)))),
+    weightsHash: async () => stateHash(await readHeld(hold((name) => !isSharded(name)))),
     [Symbol.asyncDispose]() {
-      for (const part of [store, apply, embed, trainingMode, replica, compression, variables]) part[Symbol.dispose]();
+      for (const part of [store, optimizer, embed, trainingMode, replica, compression, variables])
+        part[Symbol.dispose]();
       return Promise.resolve();
     },
   };
 }
 
-/** Over all ranks. */
+/** Counts the parameters of the whole model, including other ranks' rows of a sharded head. */
 function numParameters({ model: { network }, head }: TrainingPlan): number {
   return numValues(network.parameters) + (head?.totalRows ?? 0) * network.embeddingDimension;
 }

@@ -18,8 +18,8 @@ export interface Embedder extends Disposable {
   run(input: Rows, count: number, batchSize?: number): Promise<Float32Array>;
   /** Turns pixels into the embeddings of the backbone alone, without a linear probe. */
   features(images: Uint8Array, count: number): Promise<Float32Array>;
-  /** Throws away what was folded from the trainable weights, or from all of them, because they are about to change. */
-  forget(changed: 'trainable' | 'all'): void;
+  /** Drops the cached inference weights that depend on the trainable weights, or all of them. Call it before the weights change. */
+  invalidate(changed: 'trainable' | 'all'): void;
 }
 
 /** Runs the model in evaluation mode. A frozen backbone and its linear probe are two stages, so that features can be cached. */
@@ -47,9 +47,9 @@ export function embedder(engine: Engine, recipe: Recipe, model: Model, variables
       return (await projection?.run(features, count, batchSize)) ?? features;
     },
     features: (images, count) => backbone.run(images, count),
-    forget(changed) {
-      projection?.forget();
-      if (projection === undefined || changed === 'all') backbone.forget();
+    invalidate(changed) {
+      projection?.invalidate();
+      if (projection === undefined || changed === 'all') backbone.invalidate();
     },
     [Symbol.dispose]() {
       backbone[Symbol.dispose]();
@@ -70,12 +70,12 @@ interface StageSpec {
 
 interface Stage extends Disposable {
   run(rows: Rows, count: number, batchSize?: number): Promise<Float32Array>;
-  forget(): void;
+  invalidate(): void;
 }
 
 /**
- * `fold` makes a stage's tensors from the variables, and `embed` uses them for every batch until the weights change. Both are
- * compiled when they are first needed.
+ * Runs a stage with two graphs, which are compiled at their first use. `fold` computes the inference weights, with batch norms folded into
+ * the convolutions. `embed` reuses those for every batch until the variables change.
  */
 function stage(engine: Engine, spec: StageSpec): Stage {
   let fold: Program | undefined;
@@ -83,9 +83,9 @@ function stage(engine: Engine, spec: StageSpec): Stage {
   let folded: Record<string, DeviceTensor> | undefined;
   const { dimension, input } = spec;
   const rowLength = numElements(input.shape);
-  /** The run in progress uses these, and disposes them if they were forgotten meanwhile. */
+  /** The run in progress uses these, and disposes them if they were invalidated meanwhile. */
   let inUse: Record<string, DeviceTensor> | undefined;
-  const forget = (): void => {
+  const invalidate = (): void => {
     if (folded !== inUse) disposeAll(folded ?? {});
     folded = undefined;
   };
@@ -111,9 +111,9 @@ function stage(engine: Engine, spec: StageSpec): Stage {
       }
       return result;
     },
-    forget,
+    invalidate,
     [Symbol.dispose]() {
-      forget();
+      invalidate();
       fold?.[Symbol.dispose]();
       embedBySize.forEach((embed) => embed[Symbol.dispose]());
     },

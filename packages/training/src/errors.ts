@@ -1,11 +1,11 @@
 import { CircletError, commandLine } from '@circlet/common';
 
-/** What every failure of this package (outside checkpoint/) has; docs/reference/errors.md has what to do for each code. */
+/** The base class of this package's errors. docs/reference/errors.md gives the remedy for each code. */
 export abstract class TrainingError extends CircletError {
   abstract override readonly code: `CIRCLET_TRAINING_${string}`;
 }
 
-/** A recipe asks for what cannot be built. */
+/** The recipe cannot be trained with this data or this number of workers. */
 export class TrainingPlanError extends TrainingError {
   readonly code = 'CIRCLET_TRAINING_PLAN';
 
@@ -23,7 +23,7 @@ export class BatchShapeError extends TrainingError {
   }
 }
 
-/** A state does not belong to this recipe's model: nothing was restored. */
+/** A state does not belong to this recipe's model. Nothing was restored. */
 export class TrainingStateError extends TrainingError {
   readonly code = 'CIRCLET_TRAINING_STATE';
 
@@ -36,7 +36,7 @@ export class TrainingStateError extends TrainingError {
   }
 }
 
-/** Replicas that should be the same are not. */
+/** Some ranks' weights differ from those of rank 0. */
 export class ReplicasDifferError extends TrainingError {
   readonly code = 'CIRCLET_TRAINING_REPLICAS_DIFFER';
   readonly ranks: readonly number[];
@@ -50,13 +50,13 @@ export class ReplicasDifferError extends TrainingError {
   }
 }
 
-/** A state did not arrive as it was sent: nothing was changed. */
+/** A state was corrupted on its way from another rank. Nothing was restored. */
 export class StateCopyError extends TrainingError {
   readonly code = 'CIRCLET_TRAINING_STATE_COPY';
 
-  constructor(rank: number, source: number, own: string, sent: string) {
+  constructor(rank: number, source: number, received: string, sent: string) {
     super(
-      `the state that rank ${rank} received from rank ${source} has SHA-256 ${own.slice(0, 16)}… instead of ${sent.slice(0, 16)}…; ` +
+      `the state that rank ${rank} received from rank ${source} has SHA-256 ${received.slice(0, 16)}… instead of ${sent.slice(0, 16)}…; ` +
         'restart that worker, and test the memory and network of its host if it happens again',
     );
   }
@@ -85,7 +85,7 @@ export interface DataProblem {
     | 'CIRCLET_DATA_ONE_IMAGE_PER_CLASS'
     | 'CIRCLET_DATA_TOO_FEW_CLASSES'
     | 'CIRCLET_DATA_TOO_FEW_IMAGES';
-  /** The cause and a way out. */
+  /** The message gives the cause and a remedy. */
   readonly text: string;
 }
 
@@ -93,7 +93,7 @@ export interface DataProblem {
 export class TrainingDataError extends CircletError {
   readonly code: DataProblem['code'];
 
-  /** @param warnings What would not stop the run, but is best fixed along with the problems. */
+  /** @param warnings - These would not stop the run, but are best fixed together with the problems. */
   constructor(problems: readonly DataProblem[], warnings: readonly string[]) {
     const lines = [...problems.map(({ text }) => text), ...warnings];
     super(

@@ -30,4 +30,4 @@ export {
 } from './state/trainer-checkpoint.ts';
 export type * from './trainer.ts';
 export type { TrainerOptions } from './plan/training-plan.ts';
-export { type StepBallot, stepBallot, type Vote, type Wishes } from './step/step-commit.ts';
+export { type StepBallot, stepBallot, type Vote, type Wishes } from './step/commit-flags.ts';

@@ -4,28 +4,47 @@ import type { Pass } from './plan/passes.ts';
 import type { ReplicaHashes } from './replica/replica-hashes.ts';
 
 /**
- * The training contract: what the worker's loop calls. One trainer per process, for all of its generations.
+ * Trains one rank's replica of the model. A worker creates one trainer, keeps it when the process group changes, and
+ * runs this loop:
  *
- *     data → gradients and vote (no side effect) → apply | discard
+ * ```ts
+ * const pending = await trainer.gradients(microBatches); // forward, backward and all-reduce
+ * if (pending.finite) await trainer.apply(pending); // like optimizer.step()
+ * else trainer.discard(pending);
+ * ```
+ *
+ * `gradients` changes no state, so a step that fails halfway, for example because a worker is lost, can simply be
+ * repeated.
  */
 export interface Trainer extends AsyncDisposable {
-  /** Applied steps since the start of training; the next step's number. */
+  /** The number of steps applied so far, which is also the next step's number. */
   readonly step: number;
   readonly numParameters: number;
   /** The shapes of the gradients that are all-reduced. A sharded head's is not among them. */
   readonly gradientShapes: readonly (readonly number[])[];
-  /** Floating-point operations of this rank's convolutions and matrix products in a step; null where no graph is known. */
+  /**
+   * The floating-point operations of this rank's convolutions and matrix products in one step. It is null on the eager
+   * engine.
+   */
   readonly flopsPerStep: number | null;
-  /** Compared by all ranks before the first step. */
+  /**
+   * A hash of the recipe, the parameters' shapes and the order of the collectives. All ranks compare it before the
+   * first step.
+   */
   readonly planHash: string;
   /**
-   * Forward, loss, backward and all-reduce of this rank's shards. No side effect: what comes back is either applied or discarded.
-   * In fp16 that is done again with half the loss scale while gradients overflow: all ranks see the same sums, and so do the same.
-   * @param shards this rank's micro-batches, in shard order
-   * @param ballot rides with the last bucket; of all ranks, or of none
+   * Runs the forward pass, the loss, the backward pass and the all-reduce. The caller must apply or discard the result.
+   * In fp16, a step whose gradients overflow is repeated with half the loss scale, on all ranks alike.
+   *
+   * @param shards - This rank's micro-batches, in their order in the global batch.
+   * @param ballot - The commit flags, which are summed together with the last bucket. Either all ranks pass them or
+   * none does.
    */
   gradients(shards: readonly TrainingBatch[], signal?: AbortSignal, ballot?: Ballot): Promise<PendingStep>;
-  /** Optimiser, running statistics and average in one run. Any error in it ends the worker. */
+  /**
+   * Updates the weights, the running statistics and the EMA. After an error here, the state is undefined and the worker
+   * must exit.
+   */
   apply(pending: PendingStep): Promise<void>;
   discard(pending: PendingStep): void;
   /**
@@ -37,11 +56,11 @@ export interface Trainer extends AsyncDisposable {
   features(images: Uint8Array, count: number): Promise<Float32Array>;
   /** Embeds one batch as a training step would, with the batch's own statistics, and changes nothing. */
   embedInTrainingMode(images: Uint8Array, count: number): Promise<Float32Array>;
-  /** Every variable by name, for audits and transfers; a consistent snapshot that later steps do not change. */
+  /** Copies every variable to the host. Later steps do not change the copy. */
   snapshot(): Promise<TrainerState>;
   /**
-   * Holds every variable as it is now without copying any: later steps do not change what is held, because an update of a value that
-   * somebody holds is made in a copy. To be called between two applies.
+   * Takes a copy-on-write snapshot of every variable, which stays on the device until it is read. Later steps do not
+   * change it. Call it between two optimizer steps.
    */
   hold(): HeldState;
   restore(state: TrainerState): Promise<void>;
@@ -50,21 +69,24 @@ export interface Trainer extends AsyncDisposable {
    * @throws TrainingStateError (`CIRCLET_TRAINING_STATE`) if a tensor has another shape
    */
   loadWeights(tensors: TrainerState['tensors']): void;
-  /** Puts all variables where they were before the first step. */
+  /** Resets all variables and the step number to their initial values. */
   startOver(): void;
-  /** Of what all ranks have alike. A sharded head is no part of it: its rows are each rank's own. */
+  /** Hashes the state that is replicated on all ranks, which excludes a sharded head. */
   readonly replica: ReplicaHashes;
-  /** SHA-256 over names and bits of what all ranks have alike: equal on two ranks if and only if their replicas are. */
+  /**
+   * Returns the SHA-256 of the replicated state. Two ranks have the same hash if and only if their replicas are equal.
+   */
   weightsHash(): Promise<string>;
   /**
-   * Goes on in another generation: shards are dealt anew. Programs that no generation before has needed are compiled; variables
-   * stay. With a sharded head rank and size must be the same.
-   * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) when the recipe cannot be trained by so many ranks
+   * Switches to another process group, and divides the micro-batches among its ranks. The variables keep their values.
+   * With a sharded head, the rank and the world size must stay the same.
+   *
+   * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this world size
    */
   regroup(group: Group | null): void;
   /**
-   * Compiles one program that a generation of so many ranks would need and that is not there yet.
-   * @returns whether there was one
+   * Compiles one missing graph that this world size would need, so that a resize is fast. Returns whether one was
+   * missing.
    */
   compileAhead(numRanks: number): boolean;
 }
@@ -74,25 +96,33 @@ export interface TrainingBatch extends Omit<ImageBatch, 'images'> {
   readonly images: Uint8Array | Float32Array;
 }
 
-/** What a rank brings to the vote of a step. */
+/**
+ * A rank's commit flags for one step, such as "stop after this step". The all-reduce combines all ranks' flags with a
+ * logical OR.
+ */
 export interface Ballot {
   /**
-   * 0 or 1, as many on all ranks. Once the gradients are there, each is above 0 where any rank had a 1. They are no counts: a sum in
-   * bf16 is rounded, and the deterministic mode adds a ballot for each shard.
+   * Each flag is 0 or 1, and all ranks have equally many. After the all-reduce, a flag is above 0 if any rank set it.
+   * The sums are not counts, because bf16 rounds them and the deterministic mode adds the flags once for each
+   * micro-batch.
    */
   readonly marks: Float32Array;
-  /** Writes all of this rank's marks: called as late as can be, and perhaps more than once. */
+  /**
+   * Writes this rank's flags into `marks`. It is called just before the last all-reduce, and possibly more than once.
+   */
   mark(): void;
 }
 
+/** The gradients of a step that is not yet applied, and their measurements. */
 export interface PendingStep {
-  /** Mean loss over the global batch. */
+  /** The mean loss over the global batch. */
   readonly loss: number;
-  /** L2 norm over all gradients that would be applied, before clipping. */
+  /** The L2 norm of all gradients that the step would apply, before clipping. */
   readonly gradientNorm: number;
-  /** False when loss or gradients are not finite: the step must be discarded. They are sums, so all ranks see the same. */
+  /** If the loss or a gradient is not finite, the step must be discarded. This value is the same on all ranks. */
   readonly finite: boolean;
   readonly learningRate: number;
+  /** The mean positive and negative similarity, the fraction beyond the loss's decision boundary, and the number of valid anchors. */
   readonly statistics: {
     readonly meanPositive: number;
     readonly meanNegative: number;
@@ -100,75 +130,79 @@ export interface PendingStep {
     readonly validAnchors: number;
   };
   /**
-   * Seconds of this rank: `forwardBackward` (until its last gradient was ready), `gatherWait` (of these, for labels and embeddings of
-   * the other ranks, before or between its programs), `allReduceWait` (after the last gradient), `allReduce` (in which gradients were
-   * summed over ranks), `allReduceHidden` (of these, before the last gradient was ready).
+   * This rank's timings:
+   * - `forwardBackward` lasts until its last gradient was ready.
+   * - `gatherWait` is the part of that in which it waited between graphs for other ranks' labels and embeddings.
+   * - `allReduceWait` is the wait after the last gradient.
+   * - `allReduce` is the time in which a gradient bucket was being all-reduced.
+   * - `allReduceHidden` is the part of that which overlapped with the backward pass.
    */
   readonly seconds: Readonly<
     Record<'forwardBackward' | 'gatherWait' | 'allReduceWait' | 'allReduce' | 'allReduceHidden', number>
   >;
-  /** When its gradients began, on the clock of `performance.now()`. */
+  /** The start of the step, on the clock of `performance.now()`. */
   readonly beginMs: number;
   readonly passes: readonly Pass[];
-  /** What this rank summed or gathered with others, in start order. Empty where it is alone. */
+  /** This rank's collectives in the step, in their start order. A single worker has none. */
   readonly exchanges: readonly ExchangeTimes[];
-  /** Of some anchors, about once a second; null in the other steps. */
+  /** A sample of similarities for the dashboard, taken about once a second. It is null in the other steps. */
   readonly similarities: readonly AnchorSimilarities[] | null;
 }
 
-/** What the loss compared an anchor with: of the step's first loss, and of this rank's shards or the global batch, as that loss takes them. */
+/** The similarities that the recipe's first loss computed for one anchor sample. */
 export interface AnchorSimilarities {
-  /** s_p of its positives, or of its own class. */
+  /** The similarities s_p to the anchor's positives, or to its own class weights. */
   readonly positive: readonly number[];
-  /** s_n of its negatives, or of some other classes. */
+  /** The similarities s_n to the anchor's negatives, or to some other classes' weights. */
   readonly negative: readonly number[];
 }
 
-/** When something was summed or gathered; seconds since the `beginMs` of the step. */
+/** The timing of one collective, in seconds since the step's `beginMs`. */
 export interface ExchangeTimes {
   readonly name: string;
   readonly kind: 'allReduce' | 'allGather';
-  /** bulk: the backward pass went on meanwhile; urgent: it waited. */
+  /** The stream that carried it. `bulk` overlaps with the backward pass, and `urgent` blocks the computation. */
   readonly lane: 'bulk' | 'urgent';
-  /** Of this rank, in fp32. */
+  /** The size of this rank's contribution in fp32. */
   readonly bytes: number;
-  /** This rank had made it. */
+  /** The time at which this rank's contribution was ready. */
   readonly readySeconds: number;
-  /** The result was back. */
+  /** The time at which the result arrived. */
   readonly endSeconds: number;
 }
 
+/** A trainer's complete state on the host, like the `state_dict()` of model and optimizer together. */
 export interface TrainerState {
   readonly step: number;
-  /** Parameters, running statistics, optimiser state, moving average, by name. */
+  /** The parameters, running statistics, optimizer state and EMA, by name. */
   readonly tensors: ReadonlyMap<string, StateTensor>;
 }
 
 export interface StateTensor {
-  /** Row-major. */
+  /** The values are in row-major order. */
   readonly shape: readonly number[];
   readonly values: Float32Array;
-  /** Where this rank has some rows only: of a sharded head, and of what the optimiser keeps about it. */
+  /** This is set if the rank has only some rows, as of a sharded head and its optimizer state. */
   readonly part?: RowRange;
 }
 
-/** The variables at one moment. Disposing gives back what nobody has read. */
+/** A snapshot of all variables on the device. Disposing it frees the tensors that were not read. */
 export interface HeldState extends Disposable {
   readonly step: number;
   readonly tensors: ReadonlyMap<string, HeldTensor>;
 }
 
-/** A variable's value at one moment, on the device. */
+/** A snapshot of one variable on the device. */
 export interface HeldTensor extends Pick<StateTensor, 'shape' | 'part'>, Disposable {
-  /** Brings it to the host, without blocking the event loop, and gives its memory on the device back: once. */
+  /** Copies the value to the host without blocking the event loop, and frees it on the device. Call it at most once. */
   read(): Promise<Float32Array>;
 }
 
-/** Rows of a tensor that is spread over ranks. */
+/** One rank's rows of a tensor that is sharded over the ranks. */
 export interface RowRange {
   readonly firstRow: number;
-  /** Of the whole tensor. */
+  /** The number of rows on all ranks together. */
   readonly totalRows: number;
-  /** Ranks have whole classes, which are so many rows each. */
+  /** Each class has this many rows, and they are always on the same rank. */
   readonly rowsPerClass: number;
 }

@@ -1,7 +1,7 @@
 import { describe } from 'vitest';
 
 // These files limit their tables with firstInTest(). Imported from here, they run every row.
-describe('ballot', async () => void (await import('./ballot.test.ts')));
+describe('commit-flags', async () => void (await import('./commit-flags.test.ts')));
 describe('engines', async () => void (await import('./engines.test.ts')));
 describe('loss-scaling', async () => void (await import('./loss-scaling.test.ts')));
 describe('memory', async () => void (await import('./memory.test.ts')));

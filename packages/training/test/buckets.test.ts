@@ -5,7 +5,7 @@ import { planBuckets } from '../src/plan/buckets.ts';
 const parameter = (name: string, length: number) => ({ name, shape: [length] });
 
 describe('buckets', () => {
-  it('run backwards, the first small', () => {
+  it('are in backward order, with a small first one', () => {
     const parameters = [100, 100, 100, 100, 100].map((length, i) => parameter(`p${i}`, length));
     expect(planBuckets(parameters, 400, 800)).toEqual([[4], [3, 2], [1, 0]]);
   });
@@ -14,7 +14,7 @@ describe('buckets', () => {
     expect(planBuckets([parameter('a', 1), parameter('b', 1000), parameter('c', 1)], 4, 8)).toEqual([[2], [1], [0]]);
   });
 
-  it('are none for no parameters', () => {
+  it('are empty without parameters', () => {
     expect(planBuckets([], 4, 8)).toEqual([]);
   });
 

@@ -27,8 +27,8 @@ interface Outcome {
 }
 
 /**
- * @param workersAt how many there are in each step; whoever is left over goes, the last ranks first
- * @returns what rank 0 saw and has at the end; all ranks must have seen the same
+ * @param workersAt - The world size in each step. The highest ranks leave first.
+ * @returns rank 0's measurements and final weights, which all ranks must share
  */
 async function train(workersAt: readonly number[], loss: object, deterministic = true): Promise<Outcome> {
   const recipe = tinyRecipe({
@@ -80,7 +80,7 @@ describe('the deterministic mode', () => {
     ['class-circle', [8, 7, 4, 2]],
     ['pair-circle', [3, 2, 2, 1]],
   ] as const)(
-    'has the bits of one worker in every step with others, and after resizes: %s',
+    'gives the same bits as one worker for any world size, also across resizes: %s',
     async (kind, workersAt) => {
       const alone = await train(always(1), LOSSES[kind]);
       expect(alone.steps.every((step) => Number.isFinite(step.loss) && step.gradientNorm > 0)).toBe(true);
@@ -88,7 +88,7 @@ describe('the deterministic mode', () => {
     },
   );
 
-  it('is what makes them so: without it they differ', async () => {
+  it('is needed for that: without it, one and two workers differ', async () => {
     const loss = LOSSES['class-circle'];
     const [one, two] = [await train(always(1), loss, false), await train(always(2), loss, false)];
     expect(two.hash).not.toBe(one.hash);

@@ -15,7 +15,7 @@ const networks: readonly (readonly [string, Network])[] = [
   ['ResNet50', resnet50({ inputShape: [16, 16, 3], widthMultiplier: 0.125 })],
 ];
 
-it.each(networks)('of %s with folded batch norms is that of the network as it was trained', async (_name, network) => {
+it.each(networks)('of %s is unchanged by folding the batch norms', async (_name, network) => {
   const engine = tensorflowEngine(testRuntime());
   const images = batchOf({ size: COUNT, numClasses: 4, pixels: 16 * 16 });
   const shared = { losses: [LOSSES['class-circle']], optimizer: { kind: 'sgd', learningRate: 0.01 } };

@@ -16,7 +16,7 @@ const MODELS: Readonly<Record<string, readonly [inputShape: readonly [number, nu
 };
 
 it.each(Object.entries(MODELS))(
-  'the compiled step of %s is the step run op by op',
+  'the compiled step of %s equals the eager step',
   async (backbone, [inputShape, embeddingDimension]) => {
     const model = { backbone, inputShape: [...inputShape], width: 0.0625, embeddingDimension };
     const optimizer = { kind: 'sgd', learningRate: 1e-3, clipNorm: 1 };

@@ -23,7 +23,7 @@ it.each(
       1,
     ],
   ] as const),
-)('the compiled step is the step run op by op in JavaScript: %s', async (_name, losses, numShards) => {
+)('the compiled step equals the eager step in JavaScript: %s', async (_name, losses, numShards) => {
   const optimizer = { kind: 'sgd', learningRate: 2e-3, nesterov: true, weightDecay: 5e-4, clipNorm: 5 };
   const trainers = [tensorflowEngine(testRuntime()), eagerEngine()].map((engine) =>
     createTrainer({

@@ -4,7 +4,7 @@ import type { TrainerState } from '../src/index.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 
-/** The last convolutions have more than 4,096 values, so only a GPU packs them. */
+/** The last convolutions have more than 4,096 values, so only a GPU keeps them in flat variables. */
 const RECIPE = parseRecipe(`
 name: packing
 model: { backbone: iresnet, depth: 10, width: 0.0625, inputShape: [16, 16, 3], embeddingDimension: 8 }
@@ -17,11 +17,18 @@ epochs: 1
 
 it.each([
   { kind: 'sgd', learningRate: 0.01, momentum: 0.9, weightDecay: 0.1, clipNorm: 1 },
-  { kind: 'adam', learningRate: 1e-3, weightDecay: 0.1, epsilon: 1e-3, clipNorm: 1 },
-])("updates by $kind with a GPU's packing as without it", async (optimizer) => {
+  {
+    kind: 'adam',
+    learningRate: 1e-3,
+    weightDecay: 0.1,
+    epsilon: 1e-3,
+    clipNorm: 1,
+    rateFactors: [{ layer: 'layer2', factor: 3 }],
+  },
+])("updates with $kind in a GPU's flat variables as in a CPU's separate ones", async (optimizer) => {
   const train = async (usesGpu: boolean): Promise<TrainerState> => {
     await using job = cluster({
-      recipe: applyOverrides(RECIPE, { optimizer }),
+      recipe: applyOverrides(RECIPE, { optimizer, movingAverage: { decay: 0.5 } }),
       network: null,
       numWorkers: 1,
       numShards: 1,

@@ -59,7 +59,7 @@ describe('fp16 trains as fp32 does', () => {
 });
 
 describe('the loss scale', () => {
-  it('is halved until no gradient overflows on any rank, and the batch is trained as if it had been so from the start', async () => {
+  it('is halved until no gradient overflows on any rank, and the step equals one that started with that scale', async () => {
     await using own = workers({}, 2);
     await setScale(own, 2 ** 24);
     const pending = await own.step(batch);
@@ -74,7 +74,7 @@ describe('the loss scale', () => {
     expect(await other.snapshots()).toEqual(states);
   });
 
-  it('is not blamed for a loss that is not finite, nor for gradients that overflow without it', async () => {
+  it('stays unchanged if the loss is not finite, or if the gradients overflow at scale 1', async () => {
     await using own = workers({ losses: [{ ...LOSSES['class-circle'], weight: 1e9 }] });
     const [trainer] = own.trainers as [Cluster['trainers'][0]];
     await setScale(own, 4);
@@ -88,7 +88,7 @@ describe('the loss scale', () => {
     trainer.discard(broken!);
   });
 
-  it('goes with checkpoints and to workers that join', async () => {
+  it('is stored in checkpoints and copied to joining workers', async () => {
     await using folder = await temporaryFolder();
     await using own = workers({}, 2);
     await setScale({ ...own, trainers: own.trainers.slice(0, 1) }, 2 ** 9);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { OptimizerRecipe, ParameterGroup } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
-import { applyStep } from '../src/optimizer/apply-step.ts';
+import { optimizerStep } from '../src/optimizer/optimizer-step.ts';
 import type { Model } from '../src/plan/model.ts';
 import { planTraining } from '../src/plan/training-plan.ts';
 import { createVariables } from '../src/state/variables.ts';
@@ -64,10 +64,15 @@ function goldenModel(): Model {
   return { network, parameters, buffers: [], initialValues };
 }
 
-const engines = { TensorFlow: tensorflowEngine(testRuntime()), eager: eagerEngine() };
+const engines = {
+  TensorFlow: tensorflowEngine(testRuntime()),
+  eager: eagerEngine(),
+  // A GPU flattens Adam's variables too.
+  "TensorFlow with a GPU's flat variables": { ...tensorflowEngine(testRuntime()), usesGpu: true },
+};
 
 describe.each(Object.entries(engines))(
-  'on %s, optimisers follow PyTorch under a rate that changes at every step',
+  'on %s, optimizers follow PyTorch under a rate that changes at every step',
   (_, engine) => {
     it.each(Object.keys(golden.cases))('%s', async (name) => {
       const { options, norms, parameters } = golden.cases[name] as Trajectories['cases'][string];
@@ -75,12 +80,15 @@ describe.each(Object.entries(engines))(
       const recipe = tinyRecipe({ optimizer: optimizer as never });
       const model = goldenModel();
       using variables = createVariables(engine, model, recipe);
-      using apply = applyStep(engine, { recipe, model, memory: null } as never, variables);
+      using apply = optimizerStep(engine, { recipe, model, memory: null } as never, variables);
       for (const [step, gradients] of golden.gradients.entries()) {
         const tensors = Object.fromEntries(
-          Object.entries(golden.shapes).map(([parameter, shape]) => [
-            gradientName(parameter),
-            engine.upload({ shape, dtype: 'float32' }, Float32Array.from(gradients[parameter] ?? [])),
+          variables.groups.map(({ name: group, shape, parameters: members }) => [
+            gradientName(group),
+            engine.upload(
+              { shape, dtype: 'float32' },
+              Float32Array.from(members.flatMap((member) => gradients[member.name] ?? [])),
+            ),
           ]),
         );
         tensors[TOTALS] = engine.upload({ shape: [totalsLength(model)], dtype: 'float32' }, new Float32Array(5));

@@ -7,23 +7,23 @@ function served(lane: Port['lane'], leftMs: number, beginMs: number, endMs: numb
 }
 
 describe('overlap', () => {
-  it('is nothing without ports', () => {
+  it('is null without collective ops', () => {
     expect(overlapOf([])).toBeNull();
     expect(overlapOf([served('urgent', 0, 0, 5)])).toBeNull();
   });
 
-  it('counts what was under way when the last gradient was made up to that moment', () => {
+  it('counts an all-reduce as hidden only until the last gradient is ready', () => {
     const times = [served('bulk', 0, 0, 400), served('bulk', 100, 400, 700), served('bulk', 500, 700, 800)];
     expect(overlapOf(times)).toEqual({ backwardEndMs: 500, allReduceSeconds: 0.8, hiddenSeconds: 0.5 });
   });
 
-  it('leaves out the urgent lane, which the pass itself waits for', () => {
+  it('ignores the urgent stream, which blocks the computation', () => {
     const times = [served('urgent', 0, 0, 1000), served('bulk', 10, 10, 20), served('bulk', 40, 40, 50)];
     expect(overlapOf(times)).toEqual({ backwardEndMs: 40, allReduceSeconds: 0.02, hiddenSeconds: 0.01 });
   });
 });
 
-it('an exchange is told in seconds since the step began, and in bytes', () => {
+it('reports a collective in bytes and in seconds since the start of the step', () => {
   const { port, ...times } = served('bulk', 1250, 1500, 2000);
   expect(exchangeTimes({ port: { ...port, name: 'bucket3', numElements: 25 }, ...times }, 1000)).toEqual({
     name: 'bucket3',

@@ -6,8 +6,8 @@ import { isSmall, pack, unpack } from '../src/step/packing.ts';
 
 const shapes = fc.array(fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 3 }), { minLength: 1, maxLength: 6 });
 
-describe('a pack', () => {
-  it('gives back the tensors that went in', async () => {
+describe('packing', () => {
+  it('unpacks to the original tensors', async () => {
     await tf.setBackend('cpu');
     fc.assert(
       fc.property(shapes, (given) => {
@@ -34,7 +34,7 @@ describe('a pack', () => {
     );
   });
 
-  it('is for scales and offsets, not for filters', () => {
+  it('counts norm layers as small on a CPU, and convolution filters as large', () => {
     expect(isSmall({ shape: [512] })).toBe(true);
     expect(isSmall({ shape: [3, 3, 64, 64] })).toBe(false);
   });

@@ -14,7 +14,7 @@ async function afterOneStep(optimizer: Parameters<typeof tinyRecipe>[0] & object
 }
 
 describe('a layer with a rate factor', () => {
-  it.each(['sgd', 'adamw'])('takes the step of so many times the rate, and no other does: %s', async (kind) => {
+  it.each(['sgd', 'adamw'])('is the only one whose learning rate is scaled: %s', async (kind) => {
     const rateFactors = [
       { layer: 'bn3', factor: 8 },
       { layer: 'head', factor: 8 },
@@ -36,7 +36,7 @@ describe('a layer with a rate factor', () => {
     }
   });
 
-  it('must be one of the network', async () => {
+  it('must exist in the network', async () => {
     const optimizer = { kind: 'sgd', learningRate: 0.1, rateFactors: [{ layer: 'bn', factor: 2 }] };
     await expect(afterOneStep(optimizer)).rejects.toThrow(
       failure('CIRCLET_TRAINING_PLAN', 'optimizer.rateFactors', 'bn', 'fc', 'bn3', 'head'),

@@ -58,7 +58,7 @@ function regroup(ranks: readonly Trainer[], generation: number): readonly Group[
 }
 describe('regroup', () => {
   it.each(['class-circle', 'pair-circle'] as const)(
-    'deals the shards of %s anew and trains on as one rank would, compiling nothing that was compiled ahead',
+    'redistributes the micro-batches of %s, matches a single rank, and reuses precompiled graphs',
     async (kind) => {
       const { all, compiled } = trainers(3, LOSSES[kind]);
       const {

@@ -91,7 +91,7 @@ describe('slices', () => {
 });
 
 describe('hashes of replicas', () => {
-  it('are those of the values on the host, and stay so while training goes on', async () => {
+  it('match the hashes of the values on the host, also after training steps', async () => {
     await using workers = cluster({ recipe: tinyRecipe(), numWorkers: 2, numShards: 2 });
     for (const seed of [1, 2]) {
       await workers.step(batchOf({ size: 16, numClasses: 4, seed }));
@@ -144,7 +144,7 @@ describe('hashes of replicas', () => {
 });
 
 describe('replicas', () => {
-  it('are equal from the start; a differing one is named on all ranks; any rank can be made the others', async () => {
+  it('start equal, name a diverged rank on all ranks, and can be copied from any rank', async () => {
     await using replicas = threeReplicas();
     const [first, , third] = replicas.trainers as [Trainer, Trainer, Trainer];
     expect(await replicas.areEqual()).toBe(true);
@@ -176,7 +176,7 @@ describe('replicas', () => {
     expect([first.step, second.step]).toEqual([7, 7]);
   });
 
-  it('change nothing when what arrives is not what was sent', async () => {
+  it('stay unchanged if a copy arrives corrupted', async () => {
     await using replicas = threeReplicas();
     const [first, second] = replicas.trainers as [Trainer, Trainer];
     await flipBit(second, 'fc.weight', 5, 30);

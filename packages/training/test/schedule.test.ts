@@ -17,7 +17,7 @@ const goldens = JSON.parse(
   readFileSync(join(import.meta.dirname, 'golden/schedules.json'), 'utf8'),
 ) as GoldenSchedule[];
 
-describe('schedules are those of PyTorch', () => {
+describe('schedules match PyTorch', () => {
   it.each(goldens.map((golden) => [JSON.stringify(golden.recipe), golden] as const))('%s', (_name, golden) => {
     const { schedule } = tinyRecipe({ schedule: golden.recipe as never });
     const length = { totalSteps: golden.total, stepsPerEpoch: golden.stepsPerEpoch };
@@ -28,22 +28,22 @@ describe('schedules are those of PyTorch', () => {
   });
 });
 
-describe('at the edges', () => {
+describe('edge cases', () => {
   const length = { totalSteps: 10, stepsPerEpoch: 5 };
 
-  it('the cosine stays at its end when training goes on past it', () => {
+  it('the cosine keeps its final value after the last step', () => {
     const { schedule } = tinyRecipe({ schedule: { kind: 'cosine', final: 0.25 } });
     expect(scheduleFactor(schedule, 10, length)).toBeCloseTo(0.25, 12);
     expect(scheduleFactor(schedule, 25, length)).toBeCloseTo(0.25, 12);
   });
 
-  it('a warm-up as long as the training leaves no division by zero', () => {
+  it('a warm-up as long as the training causes no division by zero', () => {
     const { schedule } = tinyRecipe({ schedule: { kind: 'cosine', warmupSteps: 10 } });
     expect(scheduleFactor(schedule, 9, length)).toBeCloseTo(0.01 + 0.99 * 0.9, 12);
     expect(scheduleFactor(schedule, 10, length)).toBe(1);
   });
 
-  it('a warm-up from 1 is none', () => {
+  it('a warm-up from 1 keeps the rate constant', () => {
     const { schedule } = tinyRecipe({ schedule: { kind: 'constant', warmupSteps: 5, warmupFrom: 1 } });
     expect([0, 3, 7].map((step) => scheduleFactor(schedule, step, length))).toEqual([1, 1, 1]);
   });

@@ -16,7 +16,7 @@ import {
   saveModel,
   type Trainer,
 } from '../src/index.ts';
-import { rowsOfAllRanks, takeOwn, wholeShape } from '../src/state/sharded-rows.ts';
+import { rowsOfAllRanks, copyLocalRows, fullShape } from '../src/state/sharded-rows.ts';
 import { type Cluster, cluster, type ClusterOptions } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
@@ -60,7 +60,7 @@ async function restore({ trainers, groups }: Cluster, path: string) {
 }
 
 describe('a checkpoint of a sharded head', () => {
-  it('is that of the whole head, to the byte, whatever the number of workers', async () => {
+  it('has the same bytes as that of a replicated head, for any world size', async () => {
     await using folder = await temporaryFolder();
     await using first = workers(ADAM, 2);
     for (const batch of batches.slice(0, 2)) await first.step(batch);
@@ -95,7 +95,7 @@ describe('a checkpoint of a sharded head', () => {
     }
   });
 
-  it('goes on with another number of workers as the whole head does', async () => {
+  it('resumes with another world size like a replicated head', async () => {
     await using folder = await temporaryFolder();
     const calm = { 'batch.global': 24, 'optimizer.learningRate': 2e-3, 'optimizer.clipNorm': 5 };
     const trained = async (sharded: boolean) => {
@@ -122,7 +122,7 @@ describe('a checkpoint of a sharded head', () => {
     }
   });
 
-  it('gives a model file with all classes, of the moving average where there is one', async () => {
+  it('gives a model file with all classes, from the EMA if there is one', async () => {
     await using folder = await temporaryFolder();
     await using sharded = workers({ ...ADAM, 'head.sharded': true }, 3);
     for (const batch of batches) await sharded.step(batch);
@@ -141,7 +141,7 @@ describe('a checkpoint of a sharded head', () => {
     expect([...tensors.keys()].some((name) => name.includes('/'))).toBe(false);
   });
 
-  it('of other classes is refused on rank 0 before anything is changed', async () => {
+  it('is rejected on rank 0, with nothing changed, if its classes differ', async () => {
     await using folder = await temporaryFolder();
     await using one = workers({ 'batch.global': 24, 'head.sharded': true }, 1);
     const path = await save(one, folder.path);
@@ -169,7 +169,7 @@ describe('a checkpoint of a sharded head', () => {
     expect(await other.snapshots()).toEqual(before);
   });
 
-  it('that cannot be written fails on the rank that writes alone, and leaves the one before', async () => {
+  it('fails only on rank 0 if it cannot be written, and keeps the previous checkpoint', async () => {
     await using folder = await temporaryFolder();
     await using sharded = workers({ 'batch.global': 24, 'head.sharded': true }, 2);
     const path = await save(sharded, folder.path);
@@ -184,7 +184,7 @@ describe('a checkpoint of a sharded head', () => {
   });
 });
 
-describe('a checkpoint that is written while training goes on', () => {
+describe('a background checkpoint', () => {
   const spread = { ...ADAM, 'head.sharded': true, 'head.sampleRate': 0.4 };
   it.each<[string, Parameters<typeof tinyRecipe>[0], number]>(
     firstInTest(2, [
@@ -219,7 +219,7 @@ describe('a checkpoint that is written while training goes on', () => {
     expect(after?.tensors.get('head.weight')?.values).not.toEqual(before?.tensors.get('head.weight')?.values);
   });
 
-  it('of which a rank is lost before its rows have come leaves nothing, and the one before is the last good one', async () => {
+  it('is removed if a rank is lost before its rows arrive, and the previous one stays valid', async () => {
     await using folder = await temporaryFolder();
     await using run = workers({ 'batch.global': 24, 'head.sharded': true }, 2);
     await save(run, folder.path);
@@ -243,7 +243,7 @@ it('a model file that cannot be written leaves nothing half-written behind', asy
   expect(await readdir(folder.path)).toEqual(['model.safetensors']);
 });
 
-describe('rows that are spread over ranks', () => {
+describe('sharded rows', () => {
   // Seven rows of three values; pieces end within rows and within parts.
   const whole = Float32Array.from({ length: 21 }, (_, index) => index);
   const rangesOf: Readonly<Record<number, readonly (readonly [first: number, rows: number])[]>> = {
@@ -270,7 +270,7 @@ describe('rows that are spread over ranks', () => {
     for (const pieceValues of [1, 2, 5, 9, 100]) {
       const seen = await Promise.all(
         partsOf(numRanks).map(async (part, rank) => {
-          expect(wholeShape(part)).toEqual([7, 3]);
+          expect(fullShape(part)).toEqual([7, 3]);
           const pieces: number[][] = [];
           for await (const piece of rowsOfAllRanks(part, groups[rank] ?? null, pieceValues)) pieces.push([...piece]);
           expect(pieces.every(({ length }) => length <= pieceValues)).toBe(true);
@@ -282,12 +282,12 @@ describe('rows that are spread over ranks', () => {
     await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
   });
 
-  it.each([1, 2, 3])('are taken from pieces of the whole: %d ranks', (numRanks) => {
+  it.each([1, 2, 3])('are copied from pieces of the complete tensor on %d ranks', (numRanks) => {
     for (const pieceValues of [1, 2, 5, 9, 100]) {
       for (const { shape, values, part } of partsOf(numRanks)) {
         const own = { shape, values: new Float32Array(values.length).fill(NaN), part };
         for (let begin = 0; begin < whole.length; begin += pieceValues) {
-          takeOwn(own, whole.subarray(begin, begin + pieceValues), begin);
+          copyLocalRows(own, whole.subarray(begin, begin + pieceValues), begin);
         }
         expect(own.values).toEqual(values);
       }

@@ -70,7 +70,7 @@ describe('training', () => {
     expect(last.statistics.meanNegative).toBeLessThan(0.3);
   });
 
-  it('tells in the first step, and then once a second, some of the similarities that its loss compared', async () => {
+  it('reports a sample of similarities in the first step, and then once a second', async () => {
     // The clock stands still, so a slow step cannot bring the next sample forward.
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
@@ -139,7 +139,7 @@ describe('training', () => {
     }
   });
 
-  it('draws dropout anew in every step, and the same for the same step', async () => {
+  it('draws a new dropout mask in every step, and the same one for a repeated step', async () => {
     const network = tinyNetwork({ dropoutRate: 0.5 });
     const losses = [];
     await using trainer = trainerOf(tinyRecipe(), { network });
@@ -155,7 +155,7 @@ describe('training', () => {
 });
 
 describe('gradients and apply', () => {
-  it('gradients change nothing, an abandoned run leaves everything usable', async () => {
+  it('computing gradients changes no state, even if it is aborted', async () => {
     await using trainer = trainerOf();
     const hash = await trainer.weightsHash();
     const pending = await trainer.gradients([batch]);
@@ -173,7 +173,7 @@ describe('gradients and apply', () => {
     expect(await trainer.weightsHash()).not.toBe(hash);
   });
 
-  it('a gradient that is not finite is said to be so, and discarding it keeps the weights', async () => {
+  it('a gradient that is not finite is reported, and discarding it keeps the weights', async () => {
     await using trainer = trainerOf();
     const state = await trainer.snapshot();
     const broken = new Map(state.tensors);
@@ -210,7 +210,7 @@ describe('gradients and apply', () => {
     expect(product / (free.norm * clipped.norm)).toBeCloseTo(1, 5);
   });
 
-  it('running statistics take the mean over shards once a step, with momentum 0.1', async () => {
+  it('running statistics take the mean over micro-batches once a step, with momentum 0.1', async () => {
     const shards = shardsOf(batch, 2);
     const recipe = tinyRecipe();
     await using both = trainerOf(recipe, { numShards: 2 });
@@ -233,7 +233,7 @@ describe('gradients and apply', () => {
     }
   });
 
-  it('a frozen backbone stays as it is while the head learns, then thaws', async () => {
+  it('a frozen backbone stays as it is while the head learns, and then trains too', async () => {
     await using trainer = trainerOf(
       tinyRecipe({ 'freezeBackbone.steps': 2, optimizer: { kind: 'adamw', learningRate: 0.01 } }),
     );
@@ -262,7 +262,7 @@ describe('gradients and apply', () => {
     expect(await trainer.snapshot()).toEqual({ step, tensors: expected });
   });
 
-  it('the moving average follows the weights, and is what embeds', async () => {
+  it('the EMA follows the weights, and is used for embedding', async () => {
     const recipe = tinyRecipe({ movingAverage: { decay: 0.75 } });
     await using trainer = trainerOf(recipe);
     let average = [...valuesOf(await trainer.snapshot(), 'fc.weight')];
@@ -285,7 +285,7 @@ describe('gradients and apply', () => {
 });
 
 describe('embedding', () => {
-  it('is that of the weights as they are: not of those before a step, or before others were restored', async () => {
+  it('uses the current weights after a step and after a restore', async () => {
     await using trainer = trainerOf();
     const initial = await trainer.snapshot();
     const before = await trainer.embed(batch.images, 16);
@@ -297,7 +297,7 @@ describe('embedding', () => {
     expect(await trainer.embed(batch.images, 16)).toEqual(before);
   });
 
-  it('is of each image alone: no matter how many there are, or which stand beside it', async () => {
+  it('does not depend on the other images of the batch', async () => {
     await using trainer = trainerOf();
     const many = batchOf({ size: 70, numClasses: 5, seed: 9 });
     const all = await trainer.embed(many.images, 70);
@@ -309,7 +309,7 @@ describe('embedding', () => {
 });
 
 describe('state', () => {
-  it('restored elsewhere goes on bit for bit', async () => {
+  it('resumes bit for bit in another trainer', async () => {
     const recipe = tinyRecipe({ optimizer: { kind: 'adamw', learningRate: 0.01 }, movingAverage: { decay: 0.9 } });
     await using first = trainerOf(recipe);
     for (let step = 0; step < 2; step += 1) await first.apply(await first.gradients([batch]));
@@ -322,7 +322,7 @@ describe('state', () => {
     expect(await second.weightsHash()).toBe(await first.weightsHash());
   });
 
-  it('of a training that starts over has the bits that it began with, and takes the same steps from there', async () => {
+  it('returns to its initial bits after startOver, and repeats the same steps', async () => {
     const recipe = tinyRecipe({ precision: 'fp16', movingAverage: { decay: 0.9 } });
     await using trainer = trainerOf(recipe);
     const begun = await trainer.weightsHash();
@@ -345,7 +345,7 @@ describe('state', () => {
     );
   });
 
-  it('of another model is refused before anything is written', async () => {
+  it('is rejected before anything is written if it belongs to another model', async () => {
     await using trainer = trainerOf();
     const state = await trainer.snapshot();
     const hash = await trainer.weightsHash();
@@ -368,10 +368,10 @@ describe('state', () => {
   });
 });
 
-describe('what does not fit', () => {
+describe('invalid plans and batches', () => {
   it.each([
     [
-      'a batch that shards do not divide',
+      'a batch that does not divide into micro-batches',
       { numShards: 3 },
       {},
       failure('CIRCLET_TRAINING_PLAN', 'batch.global', 16, 3),
@@ -392,13 +392,13 @@ describe('what does not fit', () => {
     expect(() => trainerOf(tinyRecipe(overrides), options)).toThrow(expected);
   });
 
-  it('more workers than shards are refused', () => {
+  it('rejects more workers than micro-batches', () => {
     expect(() => cluster({ recipe: tinyRecipe(), numWorkers: 3, numShards: 2 })).toThrow(
       failure('CIRCLET_TRAINING_PLAN', 3, 2),
     );
   });
 
-  it('shards of another size or number are refused', async () => {
+  it('rejects micro-batches of the wrong size or number', async () => {
     await using trainer = trainerOf(tinyRecipe(), { numShards: 2 });
     await expect(trainer.gradients([batch])).rejects.toThrow(failure('CIRCLET_TRAINING_BATCH', 2, 8, 1, 16));
   });

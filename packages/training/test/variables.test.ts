@@ -18,7 +18,7 @@ function arrayBytesAfterCollection(): number {
   return process.memoryUsage().arrayBuffers;
 }
 
-it('first values live on the device only: JavaScript keeps no copy of the model', () => {
+it('initial values live only on the device: JavaScript keeps no copy of the model', () => {
   const before = arrayBytesAfterCollection();
   const model = buildModel(
     iresnet({ depth: 18, widthMultiplier: 0.5 }),

@@ -38,7 +38,7 @@ async function step(overrides: Readonly<Record<string, OverrideValue>>, isEager:
   return { loss: pending.loss, norm: pending.gradientNorm, state: await trainer.snapshot(), embeddings };
 }
 
-it('the compiled step of a ViT is the step run op by op, also with activation checkpointing and in bf16', async () => {
+it('the compiled step of a ViT equals the eager step, also with activation checkpointing and in bf16', async () => {
   const eager = await step({}, true);
   for (const [overrides, tolerance] of [
     [{}, 1e-4],

@@ -63,7 +63,7 @@ function mustAgree(a: Outcome, b: Outcome, tolerance: Tolerance): void {
   expect(largestDifference(a.state, b.state)).toBeLessThan(tolerance.state);
 }
 
-describe('1, 2, 3 and 4 workers with 4 shards agree within rounding after ten steps, all ranks on every bit', () => {
+describe('1, 2, 3 and 4 workers with 4 micro-batches agree within rounding after ten steps, and their replicas are bit-identical', () => {
   // Three have 2, 1 and 1 shards; with four, pair-level losses gather embeddings within the step.
   it.each(
     firstInTest(2, [
@@ -95,13 +95,13 @@ describe('synchronised batch norm', () => {
     for (const numWorkers of numbers) mustAgree(whole, await tenSteps(synchronised, numWorkers), ROUNDING);
   });
 
-  it('is something else than statistics of each shard', async () => {
+  it('differs from per-micro-batch statistics', async () => {
     const whole = await tenSteps({}, 1, 1);
     expect(largestDifference(whole.state, (await tenSteps({}, 1, 4)).state)).toBeGreaterThan(2e-2);
   });
 });
 
-it('frozen batch norm keeps its statistics, and any number of workers and shards is the same as one batch', async () => {
+it('frozen batch norm keeps its statistics, and any number of workers and micro-batches equals one batch', async () => {
   const frozen = { losses: [LOSSES['pair-circle']], 'model.batchNorm': 'frozen' } as const;
   const whole = await tenSteps(frozen, 1, 1);
   for (const [numWorkers, numShards] of [

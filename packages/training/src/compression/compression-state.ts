@@ -2,7 +2,7 @@ import { statelessUniform } from '@circlet/ops';
 import type { DeviceTensor, Engine, HostArray, TensorSpec } from '@circlet/tensorflow';
 import { numValues } from '../plan/model.ts';
 import { disposeAll } from '../step/host-arrays.ts';
-import { type Compression, compressionInputs, errorName, RANK_SHARE, warmStartName } from './power-sgd.ts';
+import { type Compression, compressionInputs, errorName, INVERSE_WORLD_SIZE, warmStartName } from './power-sgd.ts';
 
 /**
  * PowerSGD's error buffers and warm starts on one worker's device. They are no part of the replica: checkpoints, state transfer
@@ -10,7 +10,7 @@ import { type Compression, compressionInputs, errorName, RANK_SHARE, warmStartNa
  * starts again after one step.
  */
 export interface CompressionState extends Disposable {
-  /** Returns the inputs of a compressed step. The tensors stay this object's. */
+  /** Returns the inputs of a compressed step. The caller must not dispose them. */
   inputs(compression: Compression, worldSize: number): Record<string, DeviceTensor | HostArray>;
   /** Takes over the next state from the outputs of a step that is applied, and returns the other outputs. */
   commit(outputs: Readonly<Record<string, DeviceTensor>>): Record<string, DeviceTensor>;
@@ -36,7 +36,7 @@ export function compressionState(engine: Engine, seed: number): CompressionState
   return {
     inputs(compression, worldSize) {
       state ??= initialState(engine, compression, seed);
-      return { ...state, [RANK_SHARE]: Float32Array.of(1 / worldSize) };
+      return { ...state, [INVERSE_WORLD_SIZE]: Float32Array.of(1 / worldSize) };
     },
     commit(outputs) {
       const entries = Object.entries(outputs);

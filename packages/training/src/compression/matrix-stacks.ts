@@ -2,7 +2,7 @@ import { numValues } from '../plan/model.ts';
 
 /** Gradients that have the same shape as matrices. PowerSGD compresses them in one batched matrix product. */
 export interface MatrixStack {
-  /** Names of the parameters. */
+  /** The names of the parameters. */
   readonly names: readonly string[];
   /** The product of all axes but the last: kernel height × width × input channels of a convolution. */
   readonly rows: number;

@@ -7,7 +7,7 @@ import type { MatrixStack } from './matrix-stacks.ts';
 // PowerSGD with error feedback and warm start: Vogels, Karimireddy and Jaggi, NeurIPS 2019, algorithms 1 and 2.
 // Shapes: K = matrices of a stack, M = rows, N = columns, R = rank. A matrix is approximated by Qᵀ P, with P [R, N] and Q [R, M].
 
-/** What a step compresses. */
+/** The rank R of the approximation, and the gradients that are compressed. */
 export interface Compression {
   readonly rank: number;
   readonly stacks: readonly MatrixStack[];
@@ -15,22 +15,25 @@ export interface Compression {
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
-/** Name of the scalar input 1 / world size. It is an input so that a resize needs no new graph. */
-export const RANK_SHARE = 'powersgd/share';
+/** This scalar input holds 1 / world size. It is an input so that a resize needs no new graph. */
+export const INVERSE_WORLD_SIZE = 'powersgd/share';
 
-/** Name of the input and output that holds what this worker has not sent yet of a stack, [K, M, N]. */
+/**
+ * Returns the name of the input and output that holds a stack's error buffer, [K, M, N]: the part of the gradients not
+ * sent yet.
+ */
 export function errorName(stack: number): string {
   return `powersgd/error/${stack}`;
 }
 
-/** Name of the input and output that holds a stack's warm start, [K, R, M]. */
+/** Returns the name of the input and output that holds a stack's warm start, [K, R, M]. */
 export function warmStartName(stack: number): string {
   return `powersgd/q/${stack}`;
 }
 
 /** Returns the inputs that {@link powerSGD} reads. */
 export function compressionInputs({ rank, stacks }: Compression): Record<string, TensorSpec> {
-  const inputs: Record<string, TensorSpec> = { [RANK_SHARE]: { shape: [], dtype: 'float32' } };
+  const inputs: Record<string, TensorSpec> = { [INVERSE_WORLD_SIZE]: { shape: [], dtype: 'float32' } };
   stacks.forEach(({ names, rows, columns }, index) => {
     inputs[errorName(index)] = { shape: [names.length, rows, columns], dtype: 'float32' };
     inputs[warmStartName(index)] = { shape: [names.length, rank, rows], dtype: 'float32' };
@@ -58,23 +61,23 @@ export function powerSGD(
       const target_KMN = tf.add(stacked_KMN, inputs[errorName(index)] as tf.Tensor);
       return { names, gradients, target_KMN, lastQ_KRM: inputs[warmStartName(index)] as tf.Tensor };
     });
-    const ownPs = local.map(({ lastQ_KRM, target_KMN }) => tf.matMul(lastQ_KRM, target_KMN));
-    // The step waits for P, so it takes the urgent lane.
-    const ps = orthonormalizeAll(unpack(allReduce(pack(ownPs), { name: 'powersgd/p' }), ownPs));
-    const ownQs = local.map(({ target_KMN }, index) => tf.matMul(ps[index] as tf.Tensor, target_KMN, false, true));
+    const localPs = local.map(({ lastQ_KRM, target_KMN }) => tf.matMul(lastQ_KRM, target_KMN));
+    // The step waits for P, so its all-reduce uses the urgent stream, which does not queue behind gradient buckets.
+    const ps = orthonormalizeAll(unpack(allReduce(pack(localPs), { name: 'powersgd/p' }), localPs));
+    const localQs = local.map(({ target_KMN }, index) => tf.matMul(ps[index] as tf.Tensor, target_KMN, false, true));
     // The last bits of P depend on a worker's threads and device. Its mean over workers does not, so replicas stay equal.
-    const shareOfPs = tf.mul(pack(ps), inputs[RANK_SHARE] as tf.Tensor);
-    const [meanPs, ...qs] = allReduceBucket([shareOfPs, ...ownQs], { name: 'powersgd/q' });
+    const scaledPs = tf.mul(pack(ps), inputs[INVERSE_WORLD_SIZE] as tf.Tensor);
+    const [meanPs, ...qs] = allReduceBucket([scaledPs, ...localQs], { name: 'powersgd/q' });
     const commonPs = unpack(meanPs as tf.Tensor1D, ps);
     const sums: Record<string, tf.Tensor> = {};
     const state: Record<string, tf.Tensor> = {};
     local.forEach(({ names, gradients, target_KMN, lastQ_KRM }, index) => {
       const [p_KRN, q_KRM] = [commonPs[index] as tf.Tensor, qs[index] as tf.Tensor];
       const sum_KMN = reproducibleProduct(q_KRM, p_KRN);
-      unpack(tf.reshape(sum_KMN, [-1]), gradients).forEach((sum, at) => (sums[names[at] as string] = sum));
+      unpack(tf.reshape(sum_KMN, [-1]), gradients).forEach((sum, position) => (sums[names[position] as string] = sum));
       // PyTorch subtracts the mean over workers here. The buffers then have the same sum, which is all that later steps depend
       // on, but they drift apart, and losing one worker's buffer would be a large error.
-      state[errorName(index)] = tf.sub(target_KMN, tf.matMul(ownQs[index] as tf.Tensor, p_KRN, true, false));
+      state[errorName(index)] = tf.sub(target_KMN, tf.matMul(localQs[index] as tf.Tensor, p_KRN, true, false));
       state[warmStartName(index)] = warmStart(q_KRM, lastQ_KRM);
     });
     return { sums, state };
@@ -88,7 +91,7 @@ export function powerSGD(
  * part with so few significant bits that the parts' products round nothing (Ozaki et al., Numerical Algorithms 59, 2012). The
  * product of the two low parts is below the rounding error of the rest, and is left out.
  */
-function reproducibleProduct(q_KRM: tf.Tensor, p_KRN: tf.Tensor): tf.Tensor {
+export function reproducibleProduct(q_KRM: tf.Tensor, p_KRN: tf.Tensor): tf.Tensor {
   // A sum of R products of two parts must fit into float32's 24 bits, and each part into TF32's 11.
   const bits = Math.min(11, Math.floor((24 - Math.log2(q_KRM.shape[1] as number)) / 2));
   const split = (factor: tf.Tensor): [high: tf.Tensor, low: tf.Tensor] => {

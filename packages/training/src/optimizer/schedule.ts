@@ -6,9 +6,9 @@ export interface TrainingLength {
 }
 
 /**
- * Factor on the learning rate at a step (0, 1, …), as PyTorch's schedulers have it when they are stepped once per step:
- * CosineAnnealingLR, MultiStepLR, PolynomialLR after LinearLR. The warm-up counts as part of the training: the schedule
- * after it runs over the remaining steps.
+ * Returns the factor on the learning rate at a step (0, 1, …). It equals PyTorch's CosineAnnealingLR, MultiStepLR or
+ * PolynomialLR after a LinearLR warm-up, stepped once per step. The warm-up counts towards the total, and the schedule
+ * spans the remaining steps.
  */
 export function scheduleFactor(
   schedule: ScheduleRecipe,
@@ -29,8 +29,8 @@ export function scheduleFactor(
     case 'polynomial':
       return (1 - progress) ** schedule.power;
     case 'step': {
-      // Milestones are shares of the whole training, warm-up included.
-      const passed = schedule.milestones.filter((at) => step >= Math.round(at * totalSteps)).length;
+      // Milestones are fractions of the whole run, including the warm-up.
+      const passed = schedule.milestones.filter((fraction) => step >= Math.round(fraction * totalSteps)).length;
       return schedule.factor ** passed;
     }
   }

@@ -1,7 +1,7 @@
 import { numElements } from '@circlet/common';
 import type { Recipe } from '@circlet/recipe';
 
-/** Something with a size, in the order in which the forward pass uses it. */
+/** A parameter's name and shape. Lists of these are in the order of the forward pass. */
 export interface Sized {
   readonly name: string;
   readonly shape: readonly number[];

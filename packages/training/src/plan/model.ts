@@ -1,10 +1,10 @@
-import { drawParameters, initialBuffers, type Network, type ParameterSpec } from '@circlet/backbone';
+import { drawParameters, initialBuffers, type Network } from '@circlet/backbone';
 import { numElements } from '@circlet/common';
 import { initialClassWeights } from '@circlet/loss';
 import type { ParameterGroup, Recipe } from '@circlet/recipe';
 import type { HeadPlan } from './head-plan.ts';
 
-/** Name of the class weights, [C, D], one row per class (or as many as its losses want); of a sharded head a rank has a range of the rows. */
+/** The name of the class weights, [C, D], with one row for each class or sub-center. If they are sharded, each rank has a range of rows. */
 export const HEAD = 'head.weight';
 
 export interface ModelParameter {
@@ -14,24 +14,25 @@ export interface ModelParameter {
   readonly trainable: boolean;
 }
 
-/** A network with its head, as a list of parameters in forward order: gradients arrive in the reverse of it. */
+/** A network and its class weights. The parameters are in forward order, and their gradients are computed in the reverse order. */
 export interface Model {
   readonly network: Network;
   readonly parameters: readonly ModelParameter[];
-  /** Running statistics, which follow the batches. Frozen ones are parameters that are not trained. */
+  /** Batch norm's running statistics. If they are frozen, they are listed as parameters that are not trainable instead. */
   readonly buffers: readonly { readonly name: string; readonly shape: readonly number[] }[];
-  /** First values of parameters and buffers by name. Each call draws them anew: nobody keeps a second copy of the model. */
+  /** Yields the initial parameters and buffers by name. Each call draws them again, so that the host keeps no copy of the model. */
   initialValues(): Iterable<readonly [name: string, values: Float32Array]>;
 }
 
-/** Number of values in tensors of these shapes. */
+/** Returns the total number of values in these tensors. */
 export function numValues(tensors: readonly { readonly shape: readonly number[] }[]): number {
   return tensors.reduce((sum, { shape }) => sum + numElements(shape), 0);
 }
 
 /**
- * First values follow from the seed alone, so that all ranks start with the same bits.
- * @param head null when no loss has one
+ * Lists a network's parameters and adds the class weights. The initial values depend only on the seed, so all ranks start equal.
+ *
+ * @param head - It is null if no loss has class weights.
  */
 export function buildModel(
   network: Network,
@@ -42,7 +43,7 @@ export function buildModel(
   const parameters: ModelParameter[] = network.parameters.map((spec) => ({
     name: spec.name,
     shape: spec.shape,
-    group: groupOf(spec),
+    group: spec.role,
     trainable: spec.trainable,
   }));
   const statistics = network.buffers.map(({ name, shape }) => ({ name, shape }));
@@ -65,8 +66,4 @@ export function buildModel(
       yield [HEAD, initialClassWeights({ dimension, seed, numClasses, firstClass, numRows })];
     },
   };
-}
-
-function groupOf({ role }: ParameterSpec): ParameterGroup {
-  return role;
 }

@@ -5,7 +5,10 @@ import type { Tensor } from '@tensorflow/tfjs-core';
 import { AllReduceCheckError } from '../errors.ts';
 import { groupCollectives } from '../step/group-collectives.ts';
 
-/** Proves that sums travel the way gradients do: from the device through a compiled graph and the process group, and back. */
+/**
+ * Checks before training that an all-reduce works on the path that gradients take: from the device through a compiled
+ * graph and the process group, and back.
+ */
 export interface AllReduceCheck extends Disposable {
   /**
    * All ranks of the group must call this at the same point.
@@ -37,7 +40,7 @@ export function allReduceCheck(engine: Engine): AllReduceCheck {
   });
   return {
     async run(group, signal) {
-      const real = groupCollectives(group, 'fp32');
+      const collectives = groupCollectives(group, 'fp32');
       using values = engine.upload(
         spec,
         Float32Array.from({ length: LENGTH }, (_, index) => inputOf(group.rank, index)),
@@ -47,20 +50,20 @@ export function allReduceCheck(engine: Engine): AllReduceCheck {
         {
           ...(signal === undefined ? {} : { signal }),
           collectives: {
-            ...real,
+            ...collectives,
             async allReduce(port, buffers, stop) {
-              await real.allReduce(port, buffers, stop);
+              await collectives.allReduce(port, buffers, stop);
               buffers.forEach((buffer) => buffer.forEach((sum, index) => (buffer[index] = sum + HOST_OFFSET)));
             },
           },
         },
       );
       using sums = outputs['sums'] as DeviceTensor;
-      const got = await sums.read();
+      const actual = await sums.read();
       const expected = expectedSums(group.size);
-      const index = got.findIndex((sum, at) => sum !== expected[at % PERIOD]);
+      const index = actual.findIndex((sum, position) => sum !== expected[position % PERIOD]);
       if (index >= 0) {
-        const values = { index, expected: expected[index % PERIOD] as number, got: got[index] as number };
+        const values = { index, expected: expected[index % PERIOD] as number, got: actual[index] as number };
         throw new AllReduceCheckError(engine.description, group.size, values);
       }
     },

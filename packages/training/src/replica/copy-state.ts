@@ -5,52 +5,56 @@ import { StateCopyError } from '../errors.ts';
 import type { Trainer } from '../trainer.ts';
 
 /**
- * Gives receivers the state of another rank, step number included, without a disk: weights, running statistics, what the
- * optimiser keeps, averages. Every rank must call it, because pieces go around the ring; those that do not receive
- * change nothing. Of a sharded head each rank has its own part, which stays as it is.
+ * Copies one rank's state to other ranks over the network: the step number, weights, running statistics, optimizer
+ * state and EMA. Every rank must call it, because a broadcast passes through all of them. A sharded head is not copied.
  *
- * Pieces of 2²⁰ values, as checkpoints have; a receiver changes nothing before all of them are there and have the source's SHA-256.
+ * The state travels in pieces of 2²⁰ values. A receiver changes nothing until it has all pieces, and their SHA-256
+ * equals the source's.
  *
- * @param source the rank whose state it is
- * @param receivers default: all others
- * @param onShare told after each piece how much has come through, 0 to 1
- * @throws StateCopyError (`CIRCLET_TRAINING_STATE_COPY`) on a receiver that got something else than was sent
+ * @param receivers - Default: all other ranks.
+ * @param onProgress - Receives the fraction that has been sent, after each piece.
+ * @throws StateCopyError (`CIRCLET_TRAINING_STATE_COPY`) on a receiver whose copy is corrupt
  */
 export async function copyState(
   trainer: Trainer,
   group: Group,
   source: number,
   receivers: readonly number[] = Array.from({ length: group.size }, (_, rank) => rank),
-  onShare: (share: number) => void = () => undefined,
+  onProgress: (broadcastPiece: number) => void = () => undefined,
 ): Promise<void> {
   if (group.size === 1) return;
   const isSource = group.rank === source;
   const isReceiver = !isSource && receivers.includes(group.rank);
-  // Its arrays take what is received; a rank that only passes pieces on needs their lengths.
+  // A receiver overwrites the snapshot's arrays. A rank that only forwards the pieces needs their lengths.
   const { step, tensors } = await trainer.snapshot();
   const digest = createHash('sha256');
-  const share = async (piece: Uint8Array | Float32Array): Promise<void> => {
+  const broadcastPiece = async (piece: Uint8Array | Float32Array): Promise<void> => {
     await group.broadcast(piece, source, { name: 'state' });
     if (isSource || isReceiver) digest.update(new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength));
   };
   const steps = Float64Array.of(step);
-  await share(new Uint8Array(steps.buffer));
-  const whole = [...tensors.values()].filter(({ part }) => part === undefined);
-  const total = whole.reduce((sum, { values }) => sum + values.length, 0);
+  await broadcastPiece(new Uint8Array(steps.buffer));
+  const replicated = [...tensors.values()].filter(({ part }) => part === undefined);
+  const total = replicated.reduce((sum, { values }) => sum + values.length, 0);
   let done = 0;
-  for (const { values } of whole) {
+  for (const { values } of replicated) {
     for (let begin = 0; begin < values.length; begin += PIECE_VALUES) {
       const piece = values.subarray(begin, begin + PIECE_VALUES);
-      await share(piece);
-      onShare((done += piece.length) / total);
+      await broadcastPiece(piece);
+      onProgress((done += piece.length) / total);
     }
   }
-  const own = digest.digest();
-  const sent = new Uint8Array(own);
-  await group.broadcast(sent, source, { name: 'state checksum' });
+  const localDigest = digest.digest();
+  const sourceDigest = new Uint8Array(localDigest);
+  await group.broadcast(sourceDigest, source, { name: 'state checksum' });
   if (!isReceiver) return;
-  if (!own.equals(sent)) {
-    throw new StateCopyError(group.rank, source, own.toString('hex'), Buffer.from(sent).toString('hex'));
+  if (!localDigest.equals(sourceDigest)) {
+    throw new StateCopyError(
+      group.rank,
+      source,
+      localDigest.toString('hex'),
+      Buffer.from(sourceDigest).toString('hex'),
+    );
   }
   await trainer.restore({ step: steps[0] as number, tensors });
 }

@@ -1,17 +1,18 @@
 import type { Group } from '@circlet/collective';
 import type { Trainer } from '../trainer.ts';
 
-/** Hashes of ranks' whole replicas, the same on every rank. */
+/** The hashes of all ranks' replicas. Every rank has the same comparison. */
 export interface ReplicaComparison {
   readonly step: number;
-  /** By rank, then by slice: 16 hexadecimal digits each; of a rank that is not compared, nothing. */
+  /** The hashes by rank and then by slice, each as 16 hexadecimal digits. A rank that is not compared has none. */
   readonly hashes: readonly (readonly string[])[];
 }
 
 /**
- * Hashes every slice. All ranks must call it, those that are compared at the same step.
+ * Hashes every slice of each rank's replica, and all-gathers the hashes. All ranks must call it, and the compared ones
+ * at the same step.
  *
- * @param isCompared default: every rank
+ * @param isCompared - Default: every rank is compared.
  */
 export async function compareReplicas(
   trainer: Trainer,
@@ -21,16 +22,16 @@ export async function compareReplicas(
 ): Promise<ReplicaComparison> {
   const { step, replica } = trainer;
   const counts = Array.from({ length: group.size }, (_, rank) => (isCompared(rank) ? 2 * replica.numSlices : 0));
-  const own = new Int32Array(counts[group.rank] ?? 0);
-  for (let at = 0; at < own.length; at += 2) own.set(await replica.hash(at / 2), at);
+  const local = new Int32Array(counts[group.rank] ?? 0);
+  for (let offset = 0; offset < local.length; offset += 2) local.set(await replica.hash(offset / 2), offset);
   const options = { name: 'replica hashes', lane: 'urgent', ...(signal === undefined ? {} : { signal }) } as const;
-  const all = await group.allGather(own, counts, options);
-  let at = 0;
-  const next = (): string => hashText(all.subarray(at, (at += 2)));
+  const all = await group.allGather(local, counts, options);
+  let offset = 0;
+  const next = (): string => hashText(all.subarray(offset, (offset += 2)));
   return { step, hashes: counts.map((length) => Array.from({ length: length / 2 }, next)) };
 }
 
-/** A hash as people read it: high word first. */
+/** Formats a hash in hexadecimal, with the high word first. */
 function hashText(hash: Int32Array): string {
   return [hash[1], hash[0]].map((word = 0) => (word >>> 0).toString(16).padStart(8, '0')).join('');
 }

@@ -4,37 +4,39 @@ import * as tf from '@tensorflow/tfjs-core';
 import { numValues } from '../plan/model.ts';
 import { numReplicaSlices, sliceReplica, type TensorRange } from './replica-slices.ts';
 
-/** Hashes of what all ranks have alike, slice by slice: equal on two ranks whose replicas are. */
+/**
+ * Hashes a replica (the state that is equal on all ranks) in slices. Each step compares one slice, which finds silent
+ * corruption cheaply.
+ */
 export interface ReplicaHashes {
-  /** K: so many hashes are of all values, each in one of them. */
+  /** The number of slices. Every value belongs to exactly one of them. */
   readonly numSlices: number;
-  /** What slice `index` is made of. The same on all ranks. */
+  /** Returns the tensor ranges of a slice, which are the same on all ranks. */
   tensorsOf(index: number): readonly TensorRange[];
-  /** Computed on the device, of the values as they are: two 32-bit words are all that leaves it. */
+  /** Hashes a slice's current values on the device, and returns two 32-bit words. */
   hash(index: number): Promise<Int32Array>;
 }
 
 /**
- * Each slice has a program of its own, compiled when it is first asked for: slices are static, and a program that reads a
- * variable holds no copy of it.
+ * Each slice has its own graph, which is compiled at its first use.
  *
- * @param variables the same on all ranks, in the same order
- * @param wantedSlices default: by size (`numReplicaSlices`)
+ * @param variables - They must be the same on all ranks, and in the same order.
+ * @param requestedSlices - Default: {@link numReplicaSlices} of their size.
  */
 export function replicaHashes(
   engine: Engine,
   variables: readonly Variable[],
-  wantedSlices?: number,
+  requestedSlices?: number,
 ): ReplicaHashes & Disposable {
   const tensors = variables.map((variable) => ({ name: variable.name, length: numValues([variable.spec]) }));
-  const numSlices = wantedSlices ?? numReplicaSlices(tensors.reduce((sum, { length }) => sum + length, 0));
+  const numSlices = requestedSlices ?? numReplicaSlices(tensors.reduce((sum, { length }) => sum + length, 0));
   const slices = sliceReplica(tensors, numSlices);
   const byName = new Map(variables.map((variable) => [variable.name, variable]));
   const programs = new Map<number, Program>();
   const programOf = (index: number): Program => {
-    const known = programs.get(index) ?? compileHash(engine, index, slices[index] ?? [], byName);
-    programs.set(index, known);
-    return known;
+    const program = programs.get(index) ?? compileHash(engine, index, slices[index] ?? [], byName);
+    programs.set(index, program);
+    return program;
   };
   return {
     numSlices,

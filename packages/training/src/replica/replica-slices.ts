@@ -1,25 +1,29 @@
-/** Values of a tensor, counted row-major from its first one. */
+/** A range of a tensor's values, in row-major order. */
 export interface TensorRange {
   readonly name: string;
   readonly begin: number;
   readonly end: number;
 }
 
-/** A slice should be worth the start of a program. */
+/** A smaller slice would not be worth the overhead of executing a graph. */
 const MIN_SLICE_VALUES = 65_536;
-/** Each is a program of its own, and bitHash takes at most 2²² values: enough for replicas of 2²⁸. */
-const MOST_SLICES = 64;
-const MOST_SLICE_VALUES = 2 ** 22;
+/** Each slice needs its own graph, so there are at most this many unless the replica has more than 2²⁸ values. */
+const MAX_SLICES = 64;
+/** `bitHash` accepts at most this many values. */
+const MAX_SLICE_VALUES = 2 ** 22;
 
-/** K: how many slices a replica of so many values is hashed in, so that one of them costs little of a step. */
+/**
+ * Returns the number of slices in which a replica of this size is hashed, so that one slice takes a small part of a
+ * step.
+ */
 export function numReplicaSlices(numValues: number): number {
-  const wanted = Math.min(MOST_SLICES, Math.ceil(numValues / MIN_SLICE_VALUES));
-  return Math.max(1, wanted, Math.ceil(numValues / MOST_SLICE_VALUES));
+  const preferred = Math.min(MAX_SLICES, Math.ceil(numValues / MIN_SLICE_VALUES));
+  return Math.max(1, preferred, Math.ceil(numValues / MAX_SLICE_VALUES));
 }
 
 /**
- * Cuts tensors, laid end to end, into slices that differ by one value at most: every value is in just one of them.
- * A slice is empty where there are more slices than values.
+ * Divides the concatenation of tensors into slices whose lengths differ by at most one. Some slices are empty if there
+ * are more slices than values.
  */
 export function sliceReplica(
   tensors: readonly { readonly name: string; readonly length: number }[],
@@ -30,8 +34,8 @@ export function sliceReplica(
   let offset = 0;
   for (const { name, length } of tensors) {
     for (let begin = 0; begin < length;) {
-      const index = sliceOf(offset + begin, total, numSlices);
-      const end = Math.min(length, firstOf(index + 1, total, numSlices) - offset);
+      const index = sliceAt(offset + begin, total, numSlices);
+      const end = Math.min(length, sliceStart(index + 1, total, numSlices) - offset);
       slices[index]?.push({ name, begin, end });
       begin = end;
     }
@@ -40,11 +44,11 @@ export function sliceReplica(
   return slices;
 }
 
-function firstOf(slice: number, total: number, numSlices: number): number {
+function sliceStart(slice: number, total: number, numSlices: number): number {
   return Math.floor((slice * total) / numSlices);
 }
 
-/** The one slice of which `firstOf(slice) ≤ position < firstOf(slice + 1)`. */
-function sliceOf(position: number, total: number, numSlices: number): number {
+/** Returns the slice for which `sliceStart(slice) ≤ position < sliceStart(slice + 1)`. */
+function sliceAt(position: number, total: number, numSlices: number): number {
   return Math.ceil(((position + 1) * numSlices) / total) - 1;
 }

@@ -6,9 +6,9 @@ import { averageName } from './variables.ts';
 
 /** The images whose embeddings are averaged. They must be the same on all ranks. */
 export interface HeadImages {
-  /** Items in a random order, so that every batch has the statistics of the whole data set. */
+  /** The images' indices in a random order, so that every batch has the statistics of the whole data set. */
   readonly items: Int32Array;
-  /** The class of each. */
+  /** The class of each image. */
   readonly labels: Int32Array;
   readonly numClasses: number;
   load(items: Int32Array): Promise<ImageBatch>;
@@ -25,16 +25,18 @@ const BATCH_SIZE = 64;
 const RANDOM_STD = 0.01;
 
 /**
- * Points each class's weights along the mean of its images' unit embeddings. Every rank must call it.
+ * Initializes each class's weights with the direction of the mean of its images' unit embeddings. Every rank must call
+ * it.
  *
- * The ranks embed whole batches in turn and add them up in the order of `items`, so the bits depend neither on the number of ranks nor
- * on whether the head is sharded. A class with sub-centres deals its images out among them. A row without a readable image stays random.
+ * The ranks take turns to embed whole batches, and every rank adds the gathered embeddings in the order of `items`. So
+ * the bits depend neither on the world size nor on whether the head is sharded. A class with sub-centers divides its
+ * images among them. A row without a readable image stays random.
  */
 export async function initializeHeadFromEmbeddings(
   trainer: Trainer,
   group: Group,
   images: HeadImages,
-  { signal, onShare }: Progress = {},
+  { signal, onShare: onProgress }: Progress = {},
 ): Promise<void> {
   const { items, labels, numClasses } = images;
   const { step, tensors } = await trainer.snapshot();
@@ -48,9 +50,9 @@ export async function initializeHeadFromEmbeddings(
     signal?.throwIfAborted();
     const starts = Array.from({ length: group.size }, (_, rank) => begin + rank * BATCH_SIZE);
     const counts = starts.map((start) => Math.min(BATCH_SIZE, Math.max(0, items.length - start)) * dimension);
-    const own = new Float32Array(counts[group.rank] as number);
-    if (own.length > 0) await embedBatch(trainer, images, starts[group.rank] as number, own);
-    const all_ND = await group.allGather(own, counts, { name: 'class means', ...(signal && { signal }) });
+    const local = new Float32Array(counts[group.rank] as number);
+    if (local.length > 0) await embedBatch(trainer, images, starts[group.rank] as number, local);
+    const all_ND = await group.allGather(local, counts, { name: 'class means', ...(signal && { signal }) });
     labels.subarray(begin, begin + group.size * BATCH_SIZE).forEach((label, index) => {
       const seen = numSeen[label] as number;
       numSeen[label] = seen + 1;
@@ -59,7 +61,7 @@ export async function initializeHeadFromEmbeddings(
       const sum = rowOf(sums_RD, row, dimension);
       rowOf(all_ND, index, dimension).forEach((value, d) => (sum[d] = (sum[d] as number) + value));
     });
-    onShare?.(Math.min(1, (begin + group.size * BATCH_SIZE) / items.length));
+    onProgress?.(Math.min(1, (begin + group.size * BATCH_SIZE) / items.length));
   }
 
   for (let row = 0; row < numRows; row++) {
@@ -73,16 +75,22 @@ export async function initializeHeadFromEmbeddings(
   await trainer.restore({ step, tensors: initialized });
 }
 
-/** Fills `into` with unit embeddings, and leaves zeros for corrupt images. The last batch is filled up from the first images. */
-async function embedBatch(trainer: Trainer, images: HeadImages, start: number, into: Float32Array): Promise<void> {
+/**
+ * Fills `output` with unit embeddings, and leaves zeros for corrupt images. The last batch is padded with the first
+ * images.
+ */
+async function embedBatch(trainer: Trainer, images: HeadImages, start: number, output: Float32Array): Promise<void> {
   const { items } = images;
-  const wanted = Int32Array.from({ length: BATCH_SIZE }, (_, index) => items[(start + index) % items.length] as number);
-  const batch = await images.load(wanted);
+  const requested = Int32Array.from(
+    { length: BATCH_SIZE },
+    (_, index) => items[(start + index) % items.length] as number,
+  );
+  const batch = await images.load(requested);
   const embeddings_BD = await trainer.embedInTrainingMode(batch.images, BATCH_SIZE);
   const dimension = embeddings_BD.length / BATCH_SIZE;
-  for (let index = 0; index < into.length / dimension; index++) {
+  for (let index = 0; index < output.length / dimension; index++) {
     const embedding = rowOf(embeddings_BD, index, dimension);
-    if (batch.items[index] === wanted[index] && rescale(embedding, 1)) into.set(embedding, index * dimension);
+    if (batch.items[index] === requested[index] && rescale(embedding, 1)) output.set(embedding, index * dimension);
   }
 }
 

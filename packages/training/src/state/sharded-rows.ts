@@ -3,16 +3,16 @@ import type { Group } from '@circlet/collective';
 import { classRange } from '@circlet/loss';
 import type { StateTensor } from '../trainer.ts';
 
-/** The shape over all ranks. */
-export function wholeShape({ shape, part }: Pick<StateTensor, 'shape' | 'part'>): readonly number[] {
+/** Returns the shape of the complete tensor, of which this rank may have only some rows. */
+export function fullShape({ shape, part }: Pick<StateTensor, 'shape' | 'part'>): readonly number[] {
   return part === undefined ? shape : [part.totalRows, ...shape.slice(1)];
 }
 
 /**
- * All rows of a tensor that is spread over ranks, in order, a piece at a time. Every rank must go through it to the end, because
- * each sends its own rows; a rank never has more in memory than its part and a piece.
+ * Yields all rows of a sharded tensor in order, in pieces. Every rank must iterate to the end, because each broadcasts
+ * its own rows. A rank never holds more than its own rows and one piece.
  *
- * @param group null: the part is the whole
+ * @param group - Null means that this rank has all rows.
  */
 export async function* rowsOfAllRanks(
   { shape, values, part }: StateTensor,
@@ -37,10 +37,11 @@ export async function* rowsOfAllRanks(
 }
 
 /**
- * Takes from a piece of a whole tensor what belongs to this rank.
- * @param begin index of the piece's first value in the whole
+ * Copies the part of a piece that belongs to this rank's rows into its tensor.
+ *
+ * @param begin - The index of the piece's first value in the complete tensor.
  */
-export function takeOwn({ shape, values, part }: StateTensor, piece: Float32Array, begin: number): void {
+export function copyLocalRows({ shape, values, part }: StateTensor, piece: Float32Array, begin: number): void {
   const first = part === undefined ? 0 : part.firstRow * (values.length / (shape[0] as number));
   const from = Math.max(begin, first);
   const to = Math.min(begin + piece.length, first + values.length);

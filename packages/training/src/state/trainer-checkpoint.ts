@@ -16,7 +16,7 @@ import { replaceFile } from '@circlet/common';
 import { broadcastJson } from '../replica/broadcast-json.ts';
 import { LOSS_SCALING } from '../step/loss-scaling.ts';
 import type { HeldState, HeldTensor, StateTensor, Trainer } from '../trainer.ts';
-import { rowsOfAllRanks, takeOwn, wholeShape } from './sharded-rows.ts';
+import { rowsOfAllRanks, copyLocalRows, fullShape } from './sharded-rows.ts';
 import { modelTensors } from './trainer-state.ts';
 import { averageName } from './variables.ts';
 
@@ -25,167 +25,181 @@ type Tensors = ReadonlyMap<string, StateTensor>;
 /** A checkpoint that is being written while training goes on. */
 export interface CheckpointWriting {
   /**
-   * Resolves when it is whole, read back and has its name; null on ranks that do not write.
-   * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`); earlier checkpoints are as they were
+   * Resolves when the checkpoint is complete, verified and renamed. It resolves to null on ranks that do not write.
+   *
+   * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`), which leaves earlier checkpoints intact
    */
   readonly written: Promise<CheckpointReference | null>;
 }
 
 /**
- * Begins to save where all ranks stand. Rank 0 writes, so that hosts need not share a disk; a checkpoint does not tell how many
- * ranks there were, nor whether the head was sharded, and goes on with any. Every rank must call it at the same step, between two
- * applies, and rank 0 only when the one before is written.
+ * Starts to save a checkpoint in the background. Every rank must call it at the same step, between two optimizer steps,
+ * and rank 0 only after its previous checkpoint is written.
  *
- * Variables are held as they are, and rank 0 reads and writes them while later steps are trained. A sharded head comes to rank 0 row
- * by row before this resolves.
+ * Only rank 0 writes, so the hosts need no shared disk. It reads a snapshot of the variables while training continues.
+ * A sharded head is gathered on rank 0 before this function resolves, so the checkpoint can be resumed with any world
+ * size, sharded or not.
  *
- * @param about what else a checkpoint holds; its step is the trainer's
- * @param recorded awaited on every rank when rank 0 has its draft's folder and nothing in it: from then on, whoever takes the
- *   folder over because rank 0 was taken for lost ends its draft too (`becomeWriter`). Default: nothing is waited for
- * @throws CollectiveError where a rank is lost before its rows have come; nothing is left of the checkpoint then
+ * @param metadata - The checkpoint's contents other than the tensors and the step.
+ * @param afterDraftCreated - Every rank awaits it once rank 0 has created the empty draft folder. From then on, a
+ * worker that takes over the run's folder because rank 0 seems lost also ends this draft (see `becomeWriter`).
+ * @throws CollectiveError if a rank is lost before its rows have arrived. The draft is then removed.
  */
 export async function beginCheckpoint(
   trainer: Trainer,
   group: Group | null,
   directory: string,
-  about: Omit<CheckpointState, 'step'>,
-  recorded: () => Promise<void> = () => Promise.resolve(),
+  metadata: Omit<CheckpointState, 'step'>,
+  afterDraftCreated: () => Promise<void> = () => Promise.resolve(),
 ): Promise<CheckpointWriting> {
-  const drafted = isWriter(group) ? await draftOf(directory, trainer.step) : null;
+  const writer = isWriter(group) ? await startDraft(directory, trainer.step) : null;
   try {
-    await recorded();
+    await afterDraftCreated();
     const held = trainer.hold();
-    await gatherRows(held, group, drafted).catch((error: unknown) => {
+    await gatherRows(held, group, writer).catch((error: unknown) => {
       held[Symbol.dispose]();
       throw error;
     });
-    if (drafted === null) {
+    if (writer === null) {
       held[Symbol.dispose]();
       return { written: Promise.resolve(null) };
     }
-    const written = writeHeld(held, about, drafted);
-    written.catch(() => undefined); // Whoever waits for it hears of it; nobody has to.
+    const written = writeHeld(held, metadata, writer);
+    // The caller need not await the write, so its failure must not be an unhandled rejection.
+    written.catch(() => undefined);
     return { written };
   } catch (error) {
-    await drafted?.discard();
+    await writer?.discard();
     throw error;
   }
 }
 
-/** The same, until it is written. @throws CheckpointWriteError on rank 0 */
+/**
+ * Saves a checkpoint like {@link beginCheckpoint}, and waits until it is written.
+ *
+ * @throws CheckpointWriteError on rank 0
+ */
 export async function saveCheckpoint(
   trainer: Trainer,
   group: Group | null,
   directory: string,
-  about: Omit<CheckpointState, 'step'>,
+  metadata: Omit<CheckpointState, 'step'>,
 ): Promise<void> {
-  const { written } = await beginCheckpoint(trainer, group, directory, about);
+  const { written } = await beginCheckpoint(trainer, group, directory, metadata);
   await written;
 }
 
-/** The draft of a checkpoint, if one could be made. A disk that is full must not keep the others waiting: what they send goes nowhere. */
-interface Drafted {
+/**
+ * Writes a checkpoint's draft, and postpones any error. Rank 0 must keep receiving rows when its disk is full, or the
+ * other ranks would hang.
+ */
+interface DraftWriter {
+  /** Runs `write` unless an earlier write has failed. It never throws. */
   unlessFailed(write: (draft: CheckpointDraft) => Promise<void>): Promise<void>;
-  /** @throws CheckpointWriteError, the first there was */
-  whole(): Promise<CheckpointDraft>;
+  /** @throws CheckpointWriteError, the first one that occurred */
+  result(): Promise<CheckpointDraft>;
   discard(): Promise<void>;
 }
 
-/** Resolves when there is one, or cannot be. */
-async function draftOf(directory: string, step: number): Promise<Drafted> {
+/** Resolves when the draft's folder is created, or when that has failed. */
+async function startDraft(directory: string, step: number): Promise<DraftWriter> {
   let draft = draftCheckpoint(directory, step);
   await draft.catch(() => undefined);
   return {
     async unlessFailed(write) {
-      draft = draft.then(async (one) => {
-        await write(one);
-        return one;
+      draft = draft.then(async (current) => {
+        await write(current);
+        return current;
       });
       await draft.catch(() => undefined);
     },
-    whole: () => draft,
-    discard: () => draft.then((one) => one.discard()).catch(() => undefined),
+    result: () => draft,
+    discard: () => draft.then((current) => current.discard()).catch(() => undefined),
   };
 }
 
-/** Brings what is spread over ranks to rank 0, tensor by tensor, where it is staged. */
-async function gatherRows(held: HeldState, group: Group | null, drafted: Drafted | null): Promise<void> {
-  const spread = fileOrder(held.tensors.keys()).filter((name) => held.tensors.get(name)?.part !== undefined);
+/** Gathers the sharded tensors on rank 0, which stages them on disk one by one. */
+async function gatherRows(held: HeldState, group: Group | null, writer: DraftWriter | null): Promise<void> {
+  const sharded = fileOrder(held.tensors.keys()).filter((name) => held.tensors.get(name)?.part !== undefined);
   if (group === null || group.size === 1) return;
-  for (const name of spread) {
+  for (const name of sharded) {
     for await (const piece of rowsOf(held.tensors.get(name) as HeldTensor, group)) {
-      await drafted?.unlessFailed((draft) => draft.stage(name, piece));
+      await writer?.unlessFailed((draft) => draft.stage(name, piece));
     }
   }
 }
 
 async function writeHeld(
   held: HeldState,
-  about: Omit<CheckpointState, 'step'>,
-  drafted: Drafted,
+  metadata: Omit<CheckpointState, 'step'>,
+  writer: DraftWriter,
 ): Promise<CheckpointReference> {
   using _held = held;
-  const draft = await drafted.whole();
+  const draft = await writer.result();
   const sources: TensorSources = new Map(
     [...held.tensors].map(([name, tensor]) => [
       name,
-      { shape: wholeShape(tensor), values: draft.staged(name) ?? rowsOf(tensor, null) },
+      { shape: fullShape(tensor), values: draft.staged(name) ?? rowsOf(tensor, null) },
     ]),
   );
   const model = modelTensors({ tensors: sources });
   const optimizer = new Map([...sources].filter(([name]) => !model.has(name)));
-  return await draft.complete({ step: held.step, ...about, model, optimizer });
+  return await draft.complete({ step: held.step, ...metadata, model, optimizer });
 }
 
 /**
- * Writes the weights that are scored as a model file: where the recipe keeps a moving average, that. Every rank must call it.
- * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`) on rank 0; nothing is left of the file then, and all ranks can try again
+ * Writes the weights that evaluation uses as a model file. These are the EMA's if the recipe keeps one. Every rank must
+ * call it.
+ *
+ * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`) on rank 0. No partial file is left, and all ranks can try
+ * again.
  */
 export async function saveModel(trainer: Trainer, group: Group | null, path: string): Promise<void> {
   using held = trainer.hold();
   const { step, tensors } = held;
-  const scored = [...modelTensors(held)].map(
+  const evaluated = [...modelTensors(held)].map(
     ([name, tensor]) => [name, tensors.get(averageName(name)) ?? tensor] as const,
   );
   if (!isWriter(group)) {
-    await passOver(new Map(scored), (_name, tensor) => rowsOf(tensor, group));
+    await drainShardedRows(new Map(evaluated), (_name, tensor) => rowsOf(tensor, group));
     return;
   }
   const model: TensorSources = new Map(
-    scored.map(([name, tensor]) => [name, { shape: wholeShape(tensor), values: continued(rowsOf(tensor, group)) }]),
+    evaluated.map(([name, tensor]) => [name, { shape: fullShape(tensor), values: resumable(rowsOf(tensor, group)) }]),
   );
   try {
     await replaceFile(path, (partial) => writeSafetensors(partial, model, { format: 'circlet', step: String(step) }));
   } catch (cause) {
-    // The others send their rows, whether somebody writes them or not.
-    await passOver(new Map(scored), (name) => model.get(name)?.values as AsyncIterable<Float32Array>);
+    // The other ranks send their rows even though the write has failed.
+    await drainShardedRows(new Map(evaluated), (name) => model.get(name)?.values as AsyncIterable<Float32Array>);
     throw new CheckpointWriteError(path, cause);
   }
 }
 
 /**
- * Puts all ranks where a checkpoint was written. Rank 0 reads and the others receive, so that all have the same bits; of a sharded
- * head each keeps its own rows. Every rank must call it. Nothing is changed on a rank before the whole checkpoint is with it.
+ * Restores a checkpoint on all ranks. Every rank must call it. Rank 0 reads and broadcasts, so that all have the same
+ * bits, and each rank keeps its own rows of a sharded head. A rank changes nothing until it has received the whole
+ * checkpoint.
  *
- * @param path the checkpoint's folder
- * @param onShare told after each piece how much has come, 0 to 1
- * @returns what the checkpoint holds beside tensors, on every rank
- * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointArchitectureError, CheckpointVersionError on rank 0; the others
- *   then wait until the group ends
+ * @param path - The checkpoint's folder.
+ * @param onProgress - Receives the fraction that has arrived, after each piece.
+ * @returns the checkpoint's contents other than the tensors, on every rank
+ * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointArchitectureError or CheckpointVersionError on rank
+ * 0. The other ranks then wait until the process group ends.
  */
 export async function restoreCheckpoint(
   trainer: Trainer,
   group: Group | null,
   path: string,
-  onShare: (share: number) => void = () => undefined,
+  onProgress: (share: number) => void = () => undefined,
 ): Promise<CheckpointState> {
-  // Its arrays take what is read.
+  // The snapshot's arrays are overwritten with the checkpoint's values.
   const { tensors } = await trainer.snapshot();
-  const take = pieceTaker(tensors, onShare);
+  const copyPiece = pieceCopier(tensors, onProgress);
   const state = isWriter(group)
-    ? await readAndSend(tensors, group, path, take)
-    : await receive(tensors, group as Group, take);
-  // By itself, because the checkpoint may have none: it may be of another precision.
+    ? await readAndSend(tensors, group, path, copyPiece)
+    : await receive(tensors, group as Group, copyPiece);
+  // The loss scale is broadcast separately, because a checkpoint of another precision has none.
   const scaling = tensors.get(LOSS_SCALING);
   if (scaling !== undefined) await group?.broadcast(scaling.values, 0, { name: 'restore' });
   await trainer.restore({ step: state.step, tensors });
@@ -196,13 +210,15 @@ function isWriter(group: Group | null): boolean {
   return group === null || group.rank === 0;
 }
 
-/** All rows, from all ranks where they are spread; read when their turn has come. */
+/**
+ * Yields a tensor's rows, from all ranks if it is sharded. It reads the tensor from the device at the first iteration.
+ */
 async function* rowsOf({ shape, part, read }: HeldTensor, group: Group | null): AsyncGenerator<Float32Array> {
   yield* rowsOfAllRanks({ shape, values: await read(), ...(part === undefined ? {} : { part }) }, group);
 }
 
-/** What a rank that does not write, or cannot, does with what is spread over ranks: in the order of the file, to the end. */
-async function passOver(
+/** Takes part in the broadcasts of all sharded tensors, in the file's order, on a rank that does not write them. */
+async function drainShardedRows(
   tensors: ReadonlyMap<string, HeldTensor>,
   rows: (name: string, tensor: HeldTensor) => AsyncIterable<Float32Array>,
 ): Promise<void> {
@@ -213,21 +229,23 @@ async function passOver(
   }
 }
 
-/** A generator ends with the first loop over it; this goes on in the next one. */
-function continued<T>(generator: AsyncGenerator<T>): AsyncIterable<T> {
+/**
+ * Leaving a `for await` loop ends a generator. This wrapper lets a second loop continue where the first one stopped.
+ */
+function resumable<T>(generator: AsyncGenerator<T>): AsyncIterable<T> {
   return { [Symbol.asyncIterator]: () => ({ next: () => generator.next() }) };
 }
 
-/** Takes what is this rank's of a piece of a whole tensor, which begins at that index. */
-type TakePiece = (name: string, piece: Float32Array, begin: number) => void;
+/** Copies this rank's part of a piece, which starts at the index `begin` of the complete tensor. */
+type CopyPiece = (name: string, piece: Float32Array, begin: number) => void;
 
-function pieceTaker(tensors: Tensors, onShare: (share: number) => void): TakePiece {
+function pieceCopier(tensors: Tensors, onProgress: (share: number) => void): CopyPiece {
   let total = 0;
-  for (const [name, tensor] of tensors) if (name !== LOSS_SCALING) total += numElements(wholeShape(tensor));
+  for (const [name, tensor] of tensors) if (name !== LOSS_SCALING) total += numElements(fullShape(tensor));
   let done = 0;
   return (name, piece, begin) => {
-    takeOwn(tensors.get(name) as StateTensor, piece, begin);
-    onShare((done += piece.length) / total);
+    copyLocalRows(tensors.get(name) as StateTensor, piece, begin);
+    onProgress((done += piece.length) / total);
   };
 }
 
@@ -235,7 +253,7 @@ async function readAndSend(
   tensors: Tensors,
   group: Group | null,
   path: string,
-  take: TakePiece,
+  copyPiece: CopyPiece,
 ): Promise<CheckpointState> {
   const { model, optimizer } = expectedTensors(tensors);
   const state = await scanCheckpoint(path, { model, optimizer }, async ({ name, pieces }) => {
@@ -246,7 +264,7 @@ async function readAndSend(
         continue;
       }
       await group?.broadcast(piece, 0, { name: 'restore' });
-      take(name, piece, begin);
+      copyPiece(name, piece, begin);
       begin += piece.length;
     }
   });
@@ -254,7 +272,7 @@ async function readAndSend(
   return state;
 }
 
-async function receive(tensors: Tensors, group: Group, take: TakePiece): Promise<CheckpointState> {
+async function receive(tensors: Tensors, group: Group, copyPiece: CopyPiece): Promise<CheckpointState> {
   const { model, optimizer } = expectedTensors(tensors);
   for (const { name, shape } of [...model, ...optimizer]) {
     if (name === LOSS_SCALING) continue;
@@ -262,20 +280,20 @@ async function receive(tensors: Tensors, group: Group, take: TakePiece): Promise
     for (let begin = 0; begin < length; begin += PIECE_VALUES) {
       const piece = new Float32Array(Math.min(PIECE_VALUES, length - begin));
       await group.broadcast(piece, 0, { name: 'restore' });
-      take(name, piece, begin);
+      copyPiece(name, piece, begin);
     }
   }
   return await broadcastJson<CheckpointState>(group, 0, null, 'restore');
 }
 
-/** In the order in which a checkpoint has them. */
+/** Lists the tensors that a checkpoint must have, in the order of its files. */
 function expectedTensors(tensors: Tensors) {
-  const isModel = modelTensors({ tensors });
-  const all = fileOrder(tensors.keys()).map((name) => ({ name, shape: wholeShape(tensors.get(name) as StateTensor) }));
+  const modelNames = modelTensors({ tensors });
+  const all = fileOrder(tensors.keys()).map((name) => ({ name, shape: fullShape(tensors.get(name) as StateTensor) }));
   return {
-    model: all.filter(({ name }) => isModel.has(name)),
+    model: all.filter(({ name }) => modelNames.has(name)),
     optimizer: [
-      ...all.filter(({ name }) => !isModel.has(name) && name !== LOSS_SCALING),
+      ...all.filter(({ name }) => !modelNames.has(name) && name !== LOSS_SCALING),
       { name: LOSS_SCALING, shape: [2], isOptional: true },
     ],
   };

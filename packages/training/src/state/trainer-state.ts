@@ -1,29 +1,31 @@
 import { createHash } from 'node:crypto';
 import type { Group } from '@circlet/collective';
-import type { Variable } from '@circlet/tensorflow';
+import type { DeviceTensor, Variable } from '@circlet/tensorflow';
 import { ReplicasDifferError, TrainingStateError } from '../errors.ts';
 import type { HeadPlan } from '../plan/head-plan.ts';
 import { HEAD } from '../plan/model.ts';
 import { readAndDispose } from '../step/host-arrays.ts';
 import type { HeldState, HeldTensor, RowRange, StateTensor, Trainer, TrainerState } from '../trainer.ts';
+import { snapshotAll, writeAll } from './flat-variables.ts';
 
 type Tensors = TrainerState['tensors'];
 
-/** What a training keeps beside the model, by the first part of its name. */
-const BESIDE_MODEL = ['optimizer/', 'average/', 'memory/'];
+/** Tensors with these prefixes are training state, and are not part of the model. */
+const TRAINING_STATE_PREFIXES = ['optimizer/', 'average/', 'memory/'];
 
-/** The tensors of a model file: weights and running statistics, without the optimiser's state, the moving average and a memory. */
+/** Returns the tensors of a model file: the weights and running statistics, without optimizer state, EMA and cross-batch memory. */
 export function modelTensors<T>({ tensors }: { readonly tensors: ReadonlyMap<string, T> }): Map<string, T> {
-  return new Map([...tensors].filter(([name]) => !BESIDE_MODEL.some((part) => name.startsWith(part))));
+  return new Map([...tensors].filter(([name]) => !TRAINING_STATE_PREFIXES.some((prefix) => name.startsWith(prefix))));
 }
 
-/** The values of variables at one moment: handles, because reading waits and later steps must not show. */
+/** Takes copy-on-write snapshots of variables, which stay on the device until they are read. */
 export function holdVariables(variables: readonly Variable[], head: HeadPlan | null, step: number): HeldState {
   const part = head?.sharded === true ? rangeOf(head) : undefined;
+  const snapshots = snapshotAll(variables);
   const tensors = new Map(
-    variables.map((variable) => {
+    variables.map((variable, index) => {
       const { name, spec } = variable;
-      const value = variable.snapshot();
+      const value = snapshots[index] as DeviceTensor;
       const held: HeldTensor = {
         shape: spec.shape,
         ...(part !== undefined && isOfHead(name) ? { part } : {}),
@@ -40,7 +42,7 @@ export function holdVariables(variables: readonly Variable[], head: HeadPlan | n
   };
 }
 
-/** Brings all of a held state to the host. */
+/** Copies a held state to the host. */
 export async function readHeld({ step, tensors: held }: HeldState): Promise<TrainerState> {
   const tensors = new Map<string, StateTensor>();
   for (const [name, { shape, part, read }] of held) {
@@ -49,12 +51,12 @@ export async function readHeld({ step, tensors: held }: HeldState): Promise<Trai
   return { step, tensors };
 }
 
-/** The class weights, or what the optimiser or the average keeps about them. */
+/** Returns whether a tensor is the class weights, one of their optimizer slots or their EMA. */
 export function isOfHead(name: string): boolean {
   return name === HEAD || name.endsWith(`/${HEAD}`);
 }
 
-/** @throws TrainingStateError (`CIRCLET_TRAINING_STATE`) before anything is written when a tensor is missing or has another shape */
+/** @throws TrainingStateError before anything is written, if a tensor is missing or has another shape */
 export function writeVariables(variables: readonly Variable[], tensors: Tensors): void {
   const wrong = variables.flatMap(({ name, spec: { shape } }) => {
     const found = tensors.get(name)?.shape;
@@ -62,10 +64,10 @@ export function writeVariables(variables: readonly Variable[], tensors: Tensors)
     return [`${name} [${shape.join(', ')}], got ${found === undefined ? 'none' : `[${found.join(', ')}]`}`];
   });
   if (wrong.length > 0) throw new TrainingStateError(wrong);
-  for (const variable of variables) variable.write((tensors.get(variable.name) as { values: Float32Array }).values);
+  writeAll(variables.map((variable) => [variable, (tensors.get(variable.name) as StateTensor).values]));
 }
 
-/** SHA-256 over step, names and bits of every tensor: equal if and only if two states are. */
+/** Returns the SHA-256 of the step number and of every tensor's name and bits. */
 export function stateHash({ step, tensors }: TrainerState): string {
   const hash = createHash('sha256').update(String(step));
   for (const [name, { values }] of [...tensors].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -75,14 +77,14 @@ export function stateHash({ step, tensors }: TrainerState): string {
 }
 
 /**
- * Compares the replicas of all ranks, bit by bit through their hashes.
+ * Checks by their hashes that the replicas of all ranks have the same bits.
  * @throws ReplicasDifferError (`CIRCLET_TRAINING_REPLICAS_DIFFER`) on every rank, naming those that differ from rank 0
  */
 export async function mustHaveEqualReplicas(trainer: Trainer, group: Group): Promise<void> {
-  const own = Buffer.from(await trainer.weightsHash(), 'hex');
-  const counts = Array.from({ length: group.size }, () => own.length);
+  const local = Buffer.from(await trainer.weightsHash(), 'hex');
+  const counts = Array.from({ length: group.size }, () => local.length);
   const all = Buffer.from(
-    await group.allGather(new Uint8Array(own), counts, { name: 'replica hashes', lane: 'urgent' }),
+    await group.allGather(new Uint8Array(local), counts, { name: 'replica hashes', lane: 'urgent' }),
   );
   const hashes = counts.map((length, rank) => all.subarray(rank * length, (rank + 1) * length).toString('hex'));
   const differing = hashes.flatMap((hash, rank) => (hash === hashes[0] ? [] : [rank]));

@@ -1,26 +1,39 @@
 import { memoryOf, type Recipe } from '@circlet/recipe';
 import type { Engine, Variable } from '@circlet/tensorflow';
 import { memorySpecs } from '../objective/cross-batch-memory.ts';
+import { type ParameterGroup, parameterGroups } from '../optimizer/parameter-groups.ts';
 import { type Model, numValues } from '../plan/model.ts';
-import { FIRST_SCALING, LOSS_SCALING } from '../step/loss-scaling.ts';
+import { INITIAL_SCALING, LOSS_SCALING } from '../step/loss-scaling.ts';
+import { FlatVariable, writeAll } from './flat-variables.ts';
 
-/** Everything of a training that lives on the device, by the name it has in checkpoints. */
+type Variables = Readonly<Record<string, Variable>>;
+
+/** All training state on the device, by its names in checkpoints. Many of these variables are views of flat variables. */
 export interface TrainingVariables extends Disposable {
-  readonly parameters: Readonly<Record<string, Variable>>;
-  readonly buffers: Readonly<Record<string, Variable>>;
-  /** `optimizer/momentum/…`, or `optimizer/first/…` and `optimizer/second/…`. */
-  readonly optimizer: Readonly<Record<string, Variable>>;
-  /** `average/…`, where the recipe keeps one. */
-  readonly averages: Readonly<Record<string, Variable>>;
-  /** `memory/…`, where a loss has one. */
-  readonly memory: Readonly<Record<string, Variable>>;
+  readonly parameters: Variables;
+  /** The running statistics of batch norm. */
+  readonly buffers: Variables;
+  /** `optimizer/momentum/…` for SGD, or `optimizer/first/…` and `optimizer/second/…` for Adam's moments. */
+  readonly optimizer: Variables;
+  /** `average/…`, if the recipe keeps an EMA of the weights. */
+  readonly averages: Variables;
+  /** `memory/…`, if a loss has a cross-batch memory. */
+  readonly memory: Variables;
   /** `optimizer/loss-scaling`, in fp16. */
-  readonly scaling: Readonly<Record<string, Variable>>;
+  readonly scaling: Variables;
+  readonly groups: readonly ParameterGroup[];
+  /** Returns the variables that really hold memory, by these names: those of the groups, of their slots and EMA, and {@link BUFFERS}. */
+  storage(names: readonly string[]): Variables;
+  /** Returns the variables of a checkpoint, in an order that is the same on all ranks. */
   all(): Variable[];
-  /** Gives all of them their first values again. */
+  /** Writes the initial values again. */
   reset(): void;
 }
 
+/** The name of the flat variable that stores all running statistics, in the model's order. */
+export const BUFFERS = 'flat/buffers';
+
+/** A slot is a tensor that the optimizer keeps for each parameter. */
 const SLOTS: Readonly<Record<Recipe['optimizer']['kind'], readonly string[]>> = {
   sgd: ['momentum'],
   adam: ['first', 'second'],
@@ -31,37 +44,86 @@ export function slotName(slot: string, parameter: string): string {
   return `optimizer/${slot}/${parameter}`;
 }
 
+export function slotNames({ kind }: Recipe['optimizer'], parameter: string): string[] {
+  return SLOTS[kind].map((slot) => slotName(slot, parameter));
+}
+
 export function averageName(parameter: string): string {
   return `average/${parameter}`;
 }
 
+/** Creates all variables with their initial values. */
 export function createVariables(engine: Engine, model: Model, recipe: Recipe): TrainingVariables {
-  const created = new Map<string, Variable>();
-  for (const { name, shape, values } of firstValues(model, recipe)) {
-    created.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
+  const groups = parameterGroups(model, recipe.optimizer, engine);
+  const flats = createFlatVariables(engine, model, recipe, groups);
+  const views = new Map(flats.flatMap((flat) => flat.views.map((view) => [view.name, view])));
+  const storage = new Map(flats.map((flat) => [flat.storage.name, flat.storage]));
+  const byName = new Map<string, Variable>();
+  const viewValues: [Variable, Float32Array][] = [];
+  for (const { name, shape, values } of initialValues(model, recipe)) {
+    const view = views.get(name);
+    if (view === undefined) storage.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
+    else viewValues.push([view, values]);
+    byName.set(name, view ?? (storage.get(name) as Variable));
   }
-  const groups = inGroups(created, model);
-  const all = (): Variable[] => Object.values(groups).flatMap((group) => Object.values(group));
+  writeAll(viewValues);
+
+  const named = (tensors: readonly { readonly name: string }[]): Variables =>
+    Object.fromEntries(tensors.map(({ name }) => [name, byName.get(name) as Variable]));
+  const matching = (test: (name: string) => boolean): Variables =>
+    Object.fromEntries([...byName].filter(([name]) => test(name)));
+  const byKind = {
+    parameters: named(model.parameters),
+    buffers: named(model.buffers),
+    optimizer: matching((name) => name.startsWith('optimizer/') && name !== LOSS_SCALING),
+    averages: matching((name) => name.startsWith('average/')),
+    memory: matching((name) => name.startsWith('memory/')),
+    scaling: matching((name) => name === LOSS_SCALING),
+  };
+  function* resetValues(): Generator<[Variable, Float32Array]> {
+    for (const { name, values } of initialValues(model, recipe)) yield [byName.get(name) as Variable, values];
+  }
   return {
-    ...groups,
-    all,
-    reset() {
-      for (const { name, values } of firstValues(model, recipe)) created.get(name)?.write(values);
-    },
-    [Symbol.dispose]() {
-      all().forEach((variable) => variable[Symbol.dispose]());
-    },
+    ...byKind,
+    groups,
+    storage: (names) => Object.fromEntries(names.map((name) => [name, storage.get(name) as Variable])),
+    all: () => Object.values(byKind).flatMap((variables) => Object.values(variables)),
+    reset: () => writeAll(resetValues()),
+    [Symbol.dispose]: () => storage.forEach((variable) => variable[Symbol.dispose]()),
   };
 }
 
-interface FirstValue {
+/** Creates a flat variable for each flat group, for each of its slots and its EMA, and for the running statistics. */
+function createFlatVariables(
+  engine: Engine,
+  { buffers }: Model,
+  recipe: Recipe,
+  groups: readonly ParameterGroup[],
+): FlatVariable[] {
+  const prefixes = [
+    '',
+    ...slotNames(recipe.optimizer, ''),
+    ...(recipe.movingAverage === null ? [] : [averageName('')]),
+  ];
+  const flats = groups
+    .filter(({ isFlat }) => isFlat)
+    .flatMap((group) =>
+      prefixes.map((prefix) => {
+        const tensors = group.parameters.map(({ name, shape }) => ({ name: prefix + name, shape }));
+        return new FlatVariable(engine, prefix + group.name, tensors);
+      }),
+    );
+  return buffers.length === 0 ? flats : [...flats, new FlatVariable(engine, BUFFERS, buffers)];
+}
+
+interface InitialValue {
   readonly name: string;
   readonly shape: readonly number[];
   readonly values: Float32Array;
 }
 
-/** One after the other: those of a large head are made when their turn has come. */
-function* firstValues(model: Model, recipe: Recipe): Generator<FirstValue> {
+/** Yields the initial values lazily, so that the host holds one large tensor at a time. */
+function* initialValues(model: Model, recipe: Recipe): Generator<InitialValue> {
   const trainable = model.parameters.filter((parameter) => parameter.trainable);
   const averaged = new Set(recipe.movingAverage === null ? [] : trainable.map(({ name }) => name));
   const shapes = new Map([...model.parameters, ...model.buffers].map(({ name, shape }) => [name, shape]));
@@ -71,36 +133,14 @@ function* firstValues(model: Model, recipe: Recipe): Generator<FirstValue> {
     if (averaged.has(name)) yield { name: averageName(name), shape, values };
   }
   const memory = memoryOf(recipe);
-  const zeros = [
-    ...trainable.flatMap(({ name, shape }) =>
-      SLOTS[recipe.optimizer.kind].map((slot) => ({ name: slotName(slot, name), shape })),
-    ),
+  const zeroed = [
+    ...trainable.flatMap(({ name, shape }) => slotNames(recipe.optimizer, name).map((slot) => ({ name: slot, shape }))),
     ...(memory === null ? [] : memorySpecs(memory, model.network.embeddingDimension)),
   ];
-  // Variables copy their first values, so one array serves all. An array for each would start many garbage collections.
-  const shared = new Float32Array(zeros.reduce((most, tensor) => Math.max(most, numValues([tensor])), 0));
-  for (const tensor of zeros) {
-    yield { name: tensor.name, shape: tensor.shape, values: shared.subarray(0, numValues([tensor])) };
-  }
+  // Variables copy their initial values, so one array serves all. An array for each would start many garbage collections.
+  const zeros = new Float32Array(zeroed.reduce((max, tensor) => Math.max(max, numValues([tensor])), 0));
+  for (const { name, shape } of zeroed) yield { name, shape, values: zeros.subarray(0, numValues([{ shape }])) };
   if (recipe.precision === 'fp16') {
-    yield { name: LOSS_SCALING, shape: [2], values: Float32Array.from(FIRST_SCALING) };
+    yield { name: LOSS_SCALING, shape: [2], values: Float32Array.from(INITIAL_SCALING) };
   }
-}
-
-function inGroups(
-  created: ReadonlyMap<string, Variable>,
-  { parameters, buffers }: Model,
-): Omit<TrainingVariables, 'all' | 'reset' | typeof Symbol.dispose> {
-  const those = (isOfGroup: (name: string) => boolean) =>
-    Object.fromEntries([...created].filter(([name]) => isOfGroup(name)));
-  const named = (tensors: readonly { readonly name: string }[]) =>
-    Object.fromEntries(tensors.map(({ name }) => [name, created.get(name) as Variable]));
-  return {
-    parameters: named(parameters),
-    buffers: named(buffers),
-    optimizer: those((name) => name.startsWith('optimizer/') && name !== LOSS_SCALING),
-    averages: those((name) => name.startsWith('average/')),
-    memory: those((name) => name.startsWith('memory/')),
-    scaling: those((name) => name === LOSS_SCALING),
-  };
 }

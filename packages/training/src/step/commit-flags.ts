@@ -1,20 +1,76 @@
 import type { Collectives, Program } from '@circlet/tensorflow';
-import type { Ballot } from '../trainer.ts';
+import type { Ballot, Trainer } from '../trainer.ts';
+
+/** The decisions that all ranks take together at the end of a step. */
+export interface Vote {
+  /** All ranks stop after this step, because one of them was asked to. */
+  readonly stop: boolean;
+  /** All ranks leave the process group after this step, because one of them has learned of a resize. */
+  readonly regroup: boolean;
+  /** All ranks save a checkpoint after this step, because the user asked for one. */
+  readonly save: boolean;
+  /** The replicas differed when the step began, so its gradients must be discarded. */
+  readonly differ: boolean;
+}
+
+/** The requests of one rank. They are read just before the step's last all-reduce. */
+export interface Wishes {
+  readonly stop: boolean;
+  readonly regroup: boolean;
+  readonly save: boolean;
+}
+
+/** The commit flags of one step, which are passed to `Trainer.gradients`. */
+export interface StepBallot extends Ballot {
+  /** Returns the decisions of all ranks. Call it after the gradients are computed. */
+  outcome(): Vote;
+}
+
+const NUM_REQUESTS = 3;
 
 /**
- * Collectives that sum a ballot with the last bucket of a program: in one all-reduce, so that a vote takes no hop of its own.
+ * Creates the next step's commit flags. They are summed over the ranks, so all ranks stop, resize or save at the same
+ * step if any of them asks for it.
  *
- * @param ballot undefined: they stay as they are
+ * The flags also check that the replicas are equal. They hold the step number and the hash of one slice of the replica,
+ * another slice in every step. Each of those bits has two flags, one set by the ranks where the bit is 1 and one by the
+ * others. The ranks agree if no bit comes back with both flags set. That takes 780 bytes for any world size.
  */
-export function withCommitFlags(collectives: Collectives, { ports }: Program, ballot: Ballot | undefined): Collectives {
-  if (ballot === undefined) return collectives;
+export async function stepBallot(
+  worldSize: number,
+  { step, replica }: Pick<Trainer, 'step' | 'replica'>,
+  readRequests: () => Wishes,
+): Promise<StepBallot> {
+  const bits = worldSize === 1 ? [] : bitsOf(step, ...(await replica.hash(step % replica.numSlices)));
+  const marks = new Float32Array(NUM_REQUESTS + 2 * bits.length);
+  return {
+    marks,
+    mark() {
+      const { stop, regroup, save } = readRequests();
+      marks.set([stop, regroup, save, ...bits.flatMap((bit) => [bit, !bit])].map(Number));
+    },
+    outcome() {
+      const [stop = false, regroup = false, save = false, ...bitFlags] = Array.from(marks, (sum) => sum > 0);
+      return { stop, regroup, save, differ: bitFlags.filter(Boolean).length > bits.length };
+    },
+  };
+}
+
+/** Returns collectives that append the commit flags, if there are any, to a graph's last bucket. So they cost no extra round trip. */
+export function withCommitFlags(collectives: Collectives, { ports }: Program, flags: Ballot | undefined): Collectives {
+  if (flags === undefined) return collectives;
   const last = ports.findLast(({ kind, lane }) => kind === 'allReduce' && lane === 'bulk');
   return {
     ...collectives,
     allReduce(port, buffers, signal) {
       if (port.name !== last?.name) return collectives.allReduce(port, buffers, signal);
-      ballot.mark();
-      return collectives.allReduce(port, [...buffers, ballot.marks], signal);
+      flags.mark();
+      return collectives.allReduce(port, [...buffers, flags.marks], signal);
     },
   };
+}
+
+/** Returns the bits of 32-bit words, the lowest bit of each first. */
+function bitsOf(...words: readonly number[]): readonly boolean[] {
+  return words.flatMap((word) => Array.from({ length: 32 }, (_, bit) => ((word >>> bit) & 1) === 1));
 }

@@ -7,15 +7,19 @@ import type { LossInput } from '../objective/losses.ts';
 import type { Model } from '../plan/model.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 
+/** The results of a forward pass in training mode. */
 export interface TrainingForward {
   readonly outputs: Readonly<Record<LossInput, tf.Tensor2D>>;
-  /** Batch mean and variance of every batch norm, in the order of the model's buffers, laid end to end; the sum over the batches. */
+  /**
+   * The batch mean and variance of every batch norm, concatenated in the order of the model's buffers and summed over
+   * the micro-batches.
+   */
   readonly batchStatistics: tf.Tensor1D;
-  /** The network's own loss, of each batch; empty where it has none. */
+  /** The network's auxiliary loss for each micro-batch. Most networks have none. */
   readonly penalties: readonly tf.Scalar[];
 }
 
-/** (pixels − mean) / deviation, per channel. */
+/** Returns (pixels − mean) / std for each channel. */
 export function normalise(images_BHWC: tf.Tensor, { mean, deviation }: DataRecipe['normalization']): tf.Tensor4D {
   return tf.div(tf.sub(images_BHWC, tf.tensor1d([...mean])), tf.tensor1d([...deviation]));
 }
@@ -30,10 +34,11 @@ export function imagesSpec({ model: { network }, runSize }: TrainingPlan): Tenso
 }
 
 /**
- * The network in training mode over one run: batch by batch where each has statistics of its own.
+ * Runs the network in training mode on a graph's input. That is usually one micro-batch. If it holds several, each goes
+ * through the network separately, with its own batch statistics and dropout mask.
  *
- * @param parameters for each batch of the run
- * @param inputs of the program: `images`, and `dropoutSeeds` [batches, 2]
+ * @param parameters - One set of parameters for each micro-batch.
+ * @param inputs - The graph's inputs `images` and `dropoutSeeds`, which has the shape [micro-batches, 2].
  */
 export function forwardRun(
   { model, recipe }: TrainingPlan,
@@ -46,20 +51,26 @@ export function forwardRun(
     parameters.length,
   );
   const seeds = tf.unstack(inputs['dropoutSeeds'] as tf.Tensor);
-  const forwards = parameters.map((own, index) =>
-    forwardTraining(model, own, batches[index] as tf.Tensor, recipe.model.batchNorm, seeds[index] as tf.Tensor),
+  const forwards = parameters.map((microBatchParameters, index) =>
+    forwardTraining(
+      model,
+      microBatchParameters,
+      batches[index] as tf.Tensor,
+      recipe.model.batchNorm,
+      seeds[index] as tf.Tensor,
+    ),
   );
-  const [first, ...further] = forwards as [TrainingForward, ...TrainingForward[]];
-  if (further.length === 0) return first;
-  const joined = (name: LossInput) => tf.concat(forwards.map(({ outputs }) => outputs[name]));
+  const [first, ...rest] = forwards as [TrainingForward, ...TrainingForward[]];
+  if (rest.length === 0) return first;
+  const concatenated = (name: LossInput) => tf.concat(forwards.map(({ outputs }) => outputs[name]));
   return {
-    outputs: { embeddings: joined('embeddings'), features: joined('features') },
+    outputs: { embeddings: concatenated('embeddings'), features: concatenated('features') },
     batchStatistics: fp32(() => tf.addN(forwards.map(({ batchStatistics }) => batchStatistics))),
     penalties: forwards.flatMap(({ penalties }) => penalties),
   };
 }
 
-/** The network in training mode over one batch. */
+/** Runs the network in training mode on one micro-batch. */
 function forwardTraining(
   model: Model,
   parameters: Tensors,
@@ -84,10 +95,10 @@ function forwardTraining(
     probed_BD === undefined
       ? model.network.forward(input as tf.Tensor4D, context)
       : { embeddings_BD: probed_BD, features_BD: probed_BD };
-  const inOrder = model.buffers.map(({ name }) => statistics.get(name) as tf.Tensor1D);
+  const orderedStatistics = model.buffers.map(({ name }) => statistics.get(name) as tf.Tensor1D);
   return {
     outputs: { embeddings: result.embeddings_BD, features: result.features_BD },
-    batchStatistics: inOrder.length === 0 ? tf.zeros([0]) : fp32(() => tf.concat(inOrder)),
+    batchStatistics: orderedStatistics.length === 0 ? tf.zeros([0]) : fp32(() => tf.concat(orderedStatistics)),
     penalties: result.penalty === undefined ? [] : [result.penalty],
   };
 }

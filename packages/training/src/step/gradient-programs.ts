@@ -5,27 +5,32 @@ import { compressionInputs, powerSGD } from '../compression/power-sgd.ts';
 import { BATCH_EMBEDDINGS } from '../objective/cross-batch-memory.ts';
 import { NUM_STATISTICS, type Objective } from '../objective/objective.ts';
 import { lossOfRun } from '../objective/run-loss.ts';
+import { isAligned, isUsedIn16Bits } from '../optimizer/parameter-groups.ts';
 import { gradientBuckets } from '../plan/buckets.ts';
 import { usesXla } from '../plan/fusion.ts';
 import { HEAD, type Model, numValues } from '../plan/model.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
+import { flatVariablesOf } from '../state/flat-variables.ts';
 import { forwardRun, imagesSpec } from './forward.ts';
 import { unscaled, withScaledGradient } from './loss-scaling.ts';
 import { isSmall, pack } from './packing.ts';
 
 /**
- * Where a program stands among those that a rank runs in a step. The first starts the sums, the last has the ports: between them
- * gradients are handed on as outputs and inputs, so that no program has a side effect.
+ * A graph's position among the micro-batches of a step. The first starts the sums, and the last all-reduces them. The sums pass from
+ * one graph's outputs to the next one's inputs, so gradient accumulation has no side effect.
  */
-export interface Place {
+export interface MicroBatchPosition {
   readonly first: boolean;
   readonly last: boolean;
 }
 
-/** One float32 vector beside the gradients: loss, statistics, then the batch statistics as means over all shards. */
+/**
+ * This float32 vector is summed together with the gradients. It holds the loss, the loss's statistics, and batch norm's
+ * batch statistics.
+ */
 export const TOTALS = 'totals';
 
-/** [2]: squared L2 norm of the gradient of the global batch, of the backbone and of the head. Only the last program has it. */
+/** The last graph outputs the squared L2 norms of the backbone's and the head's gradient under this name. */
 export const SQUARED_NORMS = 'squaredNorms';
 
 export function gradientName(parameter: string): string {
@@ -36,63 +41,60 @@ export function totalsLength(model: Model): number {
   return 1 + NUM_STATISTICS + numValues(model.buffers);
 }
 
-export function trainableOf(model: Model): Model['parameters'] {
-  return model.parameters.filter(({ trainable }) => trainable);
-}
-
-/** Some similarities that the loss compared, as LossResult has them. Only the last program has them, and none where they are cached. */
+/** The last graph outputs a sample of the loss's similarities under this name, except under gradient caching. */
 export const SIMILARITIES = 'similarities';
 
-/** A scalar: from the beginning of the run until its loss was there. */
+/** This scalar output is the time in seconds from the graph's start until its loss was computed. */
 export const FORWARD_SECONDS = 'forwardSeconds';
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
 interface GradientSpec {
-  /** Of the parameter. */
   readonly name: string;
   readonly shape: readonly number[];
 }
 
-/** Every gradient of a step on this rank, in the order of the parameters. Of a sampled head it has the rows in the step only. */
-export function gradientsOfStep({ model, head, rank }: TrainingPlan): GradientSpec[] {
-  return trainableOf(model).map(({ name, shape }) =>
-    name === HEAD && head?.sampled === true
-      ? { name, shape: [head.rowsInStep[rank] as number, ...shape.slice(1)] }
-      : { name, shape },
-  );
+/** Returns the shape of a parameter's gradient on this rank. A sampled head's gradient has only the rows that the step uses. */
+export function gradientShape({ head, rank }: TrainingPlan, { name, shape }: GradientSpec): readonly number[] {
+  return name === HEAD && head?.sampled === true ? [head.rowsInStep[rank] as number, ...shape.slice(1)] : shape;
 }
 
-/** Those that the gradient programs compute: a sharded head's comes with the losses over the global batch. */
-function gradientsOfRuns(plan: TrainingPlan): GradientSpec[] {
-  const elsewhere = plan.gathering === 'cached' && plan.head?.sharded === true;
-  return gradientsOfStep(plan).filter(({ name }) => !(elsewhere && name === HEAD));
+/** Returns the gradients that these graphs compute. Under gradient caching, a sharded head's gradient comes from the batch loss's graph. */
+function computedGradients(plan: TrainingPlan): GradientSpec[] {
+  const isHeadCached = plan.gathering === 'cached' && plan.head?.sharded === true;
+  return plan.model.parameters
+    .filter(({ name, trainable }) => trainable && !(isHeadCached && name === HEAD))
+    .map((parameter) => ({ name: parameter.name, shape: gradientShape(plan, parameter) }));
 }
 
-/** Name of the input that holds the loss scale, in fp16. */
+/** This input holds the loss scale in fp16. */
 export const LOSS_SCALE = 'lossScale';
 
-/** Name of the input that holds the rows of a sampled head in a step, as indices into this rank's. */
+/** This input holds the rows of a sampled head that a step uses, as indices into this rank's rows. */
 export const HEAD_ROWS = 'headRows';
 
-/** The input and the tensor of a head's rows that take part in a step. */
+/** Returns the spec of the input {@link HEAD_ROWS}, or no input if the head is not sampled. */
 export function headRowsInput({ head, rank }: TrainingPlan): Record<string, TensorSpec> {
   return head?.sampled === true ? { [HEAD_ROWS]: { shape: [head.rowsInStep[rank] as number], dtype: 'int32' } } : {};
 }
 
-/** A parameter as it takes part in a step: of a sampled head the rows that do. */
+/** Returns a parameter's tensor. For a sampled head, it has only the rows that the step uses. */
 export function parameterInStep(plan: TrainingPlan, name: string, scope: ProgramScope): tf.Tensor {
   return name === HEAD && plan.head?.sampled === true
     ? scope.rowsOf(HEAD, scope.inputs[HEAD_ROWS] as tf.Tensor1D)
     : (scope.variables[name] as tf.Tensor);
 }
 
-/** Forward, loss and backward of one run, and in the last of a step the all-reduce of everything. */
+/**
+ * Compiles the forward pass, the loss and the backward pass of one micro-batch. A step's last graph also all-reduces
+ * the gradients, and outputs one for each parameter group. (A `Program` is a compiled graph, and a port is a collective
+ * op inside one.)
+ */
 export function compileGradients(
   engine: Engine,
   plan: TrainingPlan,
   parameters: Readonly<Record<string, Variable>>,
-  place: Place,
+  position: MicroBatchPosition,
 ): Program {
   const { model, runSize, batchesInRun } = plan;
   const inputs: Record<string, TensorSpec> = {
@@ -108,59 +110,61 @@ export function compileGradients(
     inputs['embeddingGradients'] = { shape: [runSize, model.network.embeddingDimension], dtype: 'float32' };
   }
   if (plan.recipe.precision === 'fp16') inputs[LOSS_SCALE] = { shape: [], dtype: 'float32' };
-  if (place.last && plan.compression !== null) Object.assign(inputs, compressionInputs(plan.compression));
-  if (!place.first) {
+  if (position.last && plan.compression !== null) Object.assign(inputs, compressionInputs(plan.compression));
+  if (!position.first) {
     inputs[TOTALS] = { shape: [totalsLength(model)], dtype: 'float32' };
-    for (const { name, shape } of gradientsOfRuns(plan)) inputs[gradientName(name)] = { shape, dtype: 'float32' };
+    for (const { name, shape } of computedGradients(plan)) inputs[gradientName(name)] = { shape, dtype: 'float32' };
   }
   return engine.compile({
-    name: `gradients${place.first ? '-first' : ''}${place.last ? '-last' : ''}`,
+    name: `gradients${position.first ? '-first' : ''}${position.last ? '-last' : ''}`,
     precision: plan.recipe.precision,
-    ports: plan.ports && place.last,
+    ports: plan.ports && position.last,
     inputs,
     variables: parameters,
     xla: usesXla(plan.recipe, engine),
     castTogether: castTogether(engine, plan),
     body: (scope) => {
-      const passes = (): RunOutputs => gradientsOfRun(plan, scope);
-      // What follows the all-reduce is never compiled: XLA may sum a norm in another order on each rank.
-      const { own, loss, lastOnly } = plan.recipe.xla === true ? fusible(passes) : passes();
-      const sums = place.first ? own : addedUp(own, plan, scope);
-      const outputs = place.last ? { ...reduced(engine, sums, plan, scope.inputs), ...lastOnly } : sums;
+      const passes = (): LocalResults => forwardAndBackward(plan, scope);
+      // XLA never compiles the all-reduce or the norm, so that they keep TensorFlow's order of additions.
+      const { local, loss, lastOnly } = plan.recipe.xla === true ? fusible(passes) : passes();
+      const sums = position.first ? local : accumulate(local, plan, scope);
+      const outputs = position.last
+        ? {
+            ...withNormsAndFlatGradients(engine, plan, parameters, allReduceGradients(sums, plan, scope.inputs)),
+            ...lastOnly,
+          }
+        : sums;
       return { ...outputs, [FORWARD_SECONDS]: secondsUntil(loss) };
     },
   });
 }
 
-/** A part of a vector of 16-bit values is aligned if it starts at a multiple of this. */
-const ALIGNED_VALUES = 32;
-
 /** Returns the weights that a GPU casts to 16 bits as one vector. With `xla: true`, each cast is fused with what follows it instead. */
 function castTogether(engine: Engine, { model, recipe }: TrainingPlan): string[] {
   if (engine.usesGpu !== true || recipe.xla === true) return [];
   return model.parameters
-    .filter(({ group }) => group === 'weight' || group === 'prelu')
-    .filter((parameter) => isSmall(parameter, engine) && numValues([parameter]) % ALIGNED_VALUES === 0)
+    .filter((parameter) => isUsedIn16Bits(parameter) && isSmall(parameter, engine) && isAligned(parameter))
     .map(({ name }) => name);
 }
 
-interface RunOutputs {
-  /** Totals and gradients, which are added up over runs and ranks. */
-  readonly own: Record<string, tf.Tensor>;
+interface LocalResults {
+  /** The totals and the gradients, which are summed over micro-batches and ranks. */
+  readonly local: Record<string, tf.Tensor>;
   readonly loss: tf.Scalar;
-  /** What is taken from the last run of a step alone. */
+  /** These outputs are taken from the step's last micro-batch only. */
   readonly lastOnly: Record<string, tf.Tensor>;
 }
 
-function gradientsOfRun(plan: TrainingPlan, scope: ProgramScope): RunOutputs {
-  const trainable = gradientsOfRuns(plan);
+function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResults {
+  const trainable = computedGradients(plan);
   const scale = scope.inputs[LOSS_SCALE];
-  // A copy of the network's parameters for each further batch of the run: gradients of one tensor tfjs would add up in 16 bits.
+  // With kept activations, one graph holds several micro-batches. Each further one gets its own copy of the parameters,
+  // because tfjs would add the gradients of a shared tensor in 16 bits.
   const copied = trainable.filter(({ name }) => name !== HEAD);
   const copies = Array.from({ length: plan.batchesInRun - 1 }, () =>
     copied.map(({ name }) => tf.clone(scope.variables[name] as tf.Tensor)),
   );
-  let side:
+  let auxiliary:
     (Pick<Objective, 'statistics' | 'sample_2RK' | 'remembered_BD'> & { batchStatistics: tf.Tensor1D }) | undefined;
   const objective = (...values: tf.Tensor[]): tf.Scalar => {
     const rest = [...values];
@@ -175,12 +179,12 @@ function gradientsOfRun(plan: TrainingPlan, scope: ProgramScope): RunOutputs {
       parameters[0] as Tensors,
       scope.inputs,
     );
-    // Kept, because tfjs disposes what a differentiated function makes and does not return.
-    side = {
+    // tfjs disposes every tensor that a differentiated function does not return, unless it is kept.
+    auxiliary = {
       statistics: tf.keep(statistics),
       sample_2RK: sample_2RK === null ? null : tf.keep(sample_2RK),
       batchStatistics: tf.keep(forward.batchStatistics),
-      // A copy: the rows themselves are tfjs's to dispose where nothing was gathered.
+      // These rows are cloned, because without an all-gather they are the network's output, which tfjs must dispose.
       ...(remembered_BD === undefined ? {} : { remembered_BD: tf.keep(fp32(() => tf.clone(remembered_BD))) }),
     };
     return scale === undefined ? value : withScaledGradient(value, scale);
@@ -189,51 +193,45 @@ function gradientsOfRun(plan: TrainingPlan, scope: ProgramScope): RunOutputs {
     ...trainable.map(({ name }) => parameterInStep(plan, name, scope)),
     ...copies.flat(),
   ]);
-  const { statistics, sample_2RK, batchStatistics, remembered_BD } = side as NonNullable<typeof side>;
-  // Every shard weighs the same in the running statistics; synchronised ones are the same on all ranks already.
-  const share = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numShards;
-  const own: Record<string, tf.Tensor> = {
-    [TOTALS]: fp32(() => tf.concat([tf.reshape(value, [1]), statistics, tf.mul(batchStatistics, share)])),
+  const { statistics, sample_2RK, batchStatistics, remembered_BD } = auxiliary as NonNullable<typeof auxiliary>;
+  // Every micro-batch has the same weight in the running statistics. SyncBatchNorm's statistics are equal on all ranks
+  // already.
+  const weight = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numShards;
+  const local: Record<string, tf.Tensor> = {
+    [TOTALS]: fp32(() => tf.concat([tf.reshape(value, [1]), statistics, tf.mul(batchStatistics, weight)])),
   };
   tf.dispose([statistics, batchStatistics]);
-  const made = [...trainable, ...copies.flatMap(() => copied)].map(({ name }, index) => ({
+  const gradients = [...trainable, ...copies.flatMap(() => copied)].map(({ name }, index) => ({
     output: gradientName(name),
-    // Before anything is added up: sums over runs and ranks, norms and clipping are those of any other precision.
+    // The loss scale is removed at once, so accumulation, the norm and clipping are the same in every precision.
     gradient: scale === undefined ? (grads[index] as tf.Tensor) : unscaled(grads[index] as tf.Tensor, scale),
   }));
-  // As the backward pass makes them, the last batch's first: each is added as soon as it is there, and memory has one sum.
-  for (const { output, gradient } of made.toReversed()) {
-    const sum = own[output];
-    own[output] = sum === undefined ? gradient : fp32(() => tf.add(sum, gradient));
+  // The backward pass reaches the last micro-batch first. Adding in that order frees each gradient as soon as it
+  // exists.
+  for (const { output, gradient } of gradients.toReversed()) {
+    const sum = local[output];
+    local[output] = sum === undefined ? gradient : fp32(() => tf.add(sum, gradient));
   }
   const lastOnly = {
     ...(sample_2RK === null ? {} : { [SIMILARITIES]: sample_2RK }),
     ...(remembered_BD === undefined ? {} : { [BATCH_EMBEDDINGS]: remembered_BD }),
   };
-  return { own, loss: value as tf.Scalar, lastOnly };
+  return { local, loss: value as tf.Scalar, lastOnly };
 }
 
-function addedUp(
-  own: Record<string, tf.Tensor>,
-  plan: TrainingPlan,
-  { inputs }: ProgramScope,
-): Record<string, tf.Tensor> {
-  const names = [TOTALS, ...gradientsOfRuns(plan).map(({ name }) => gradientName(name))];
+/** Adds this micro-batch's results to the sums of the earlier ones. */
+function accumulate(local: Tensors, plan: TrainingPlan, { inputs }: ProgramScope): Tensors {
+  const names = [TOTALS, ...computedGradients(plan).map(({ name }) => gradientName(name))];
   return Object.fromEntries(
-    names.map((name) => [name, fp32(() => tf.add(own[name] as tf.Tensor, inputs[name] as tf.Tensor))]),
+    names.map((name) => [name, fp32(() => tf.add(local[name] as tf.Tensor, inputs[name] as tf.Tensor))]),
   );
 }
 
-/** Sums over ranks, bucket by bucket in backward order: the first leave while the backward pass goes on. */
-function reduced(
-  engine: Engine,
-  sums: Record<string, tf.Tensor>,
-  plan: TrainingPlan,
-  inputs: Tensors,
-): Record<string, tf.Tensor> {
-  const all = gradientsOfRuns(plan);
+/** All-reduces the gradients in buckets, in backward order, so that the first buckets travel while the backward pass continues. */
+function allReduceGradients(sums: Tensors, plan: TrainingPlan, inputs: Tensors): Tensors {
+  const all = computedGradients(plan);
   const outputs: Record<string, tf.Tensor> = { ...sums };
-  // Each rank has the whole gradient of its own part of a sharded head.
+  // Each rank already has the complete gradient of its own rows of a sharded head.
   let shared = plan.head?.sharded === true ? all.filter(({ name }) => name !== HEAD) : all;
   if (plan.compression !== null) {
     const compressed = powerSGD(plan.compression, (name) => sums[gradientName(name)] as tf.Tensor, inputs);
@@ -250,27 +248,45 @@ function reduced(
     names.forEach((name, position) => (outputs[name] = results[position] as tf.Tensor));
   });
   outputs[TOTALS] = allReduce(sums[TOTALS] as tf.Tensor, { name: TOTALS, lane: 'bulk' });
-  const squaredNorm = (wanted: (name: string) => boolean): tf.Tensor => {
-    const specs = all.filter(({ name }) => wanted(name));
-    const gradientsOf = (some: readonly GradientSpec[]): tf.Tensor[] =>
-      some.map(({ name }) => outputs[gradientName(name)] as tf.Tensor);
-    const small = gradientsOf(specs.filter((spec) => isSmall(spec, engine)));
-    const large = gradientsOf(specs.filter((spec) => !isSmall(spec, engine)));
-    return tf.addN([tf.scalar(0), ...(small.length === 0 ? large : [pack(small), ...large]).map(sumOfSquares)]);
-  };
-  outputs[SQUARED_NORMS] = fp32(() =>
-    tf.stack([
-      squaredNorm((name) => name !== HEAD),
-      overShards(
-        plan,
-        squaredNorm((name) => name === HEAD),
-      ),
-    ]),
-  );
   return outputs;
 }
 
-/** What belongs to this rank's part of the head, over all ranks: the sum where the head is sharded. */
+/** Adds {@link SQUARED_NORMS} to the outputs, and replaces the gradients of a flat variable's parameters with one vector. */
+function withNormsAndFlatGradients(
+  engine: Engine,
+  plan: TrainingPlan,
+  variables: Readonly<Record<string, Variable>>,
+  sums: Tensors,
+): Tensors {
+  const outputs: Record<string, tf.Tensor> = { ...sums };
+  const gradientOf = ({ name }: { readonly name: string }): tf.Tensor => sums[gradientName(name)] as tf.Tensor;
+  for (const { storage, views } of flatVariablesOf(Object.values(variables))) {
+    outputs[gradientName(storage.name)] = fp32(() => pack(views.map(gradientOf)));
+    for (const { name } of views) delete outputs[gradientName(name)];
+  }
+  const backboneOf = (tensors: Tensors): tf.Tensor[] =>
+    Object.keys(tensors)
+      .filter((name) => name.startsWith(gradientName('')) && name !== gradientName(HEAD))
+      .map((name) => tensors[name] as tf.Tensor);
+  const squaredNorm = (gradients: readonly tf.Tensor[]): tf.Tensor =>
+    tf.addN([tf.scalar(0), ...gradients.map(sumOfSquares)]);
+  const head = outputs[gradientName(HEAD)];
+  outputs[SQUARED_NORMS] = fp32(() => {
+    // A GPU reuses the flat gradients. A CPU sums in the parameters' order, so that its bits do not depend on their groups.
+    const inOrder = computedGradients(plan).filter(({ name }) => name !== HEAD);
+    const backbone = engine.usesGpu === true ? backboneOf(outputs) : packSmall(inOrder.map(gradientOf));
+    return tf.stack([squaredNorm(backbone), overShards(plan, squaredNorm(head === undefined ? [] : [head]))]);
+  });
+  return outputs;
+}
+
+/** Returns the same values in fewer tensors: one vector of all small tensors, followed by the large ones. */
+function packSmall(tensors: readonly tf.Tensor[]): tf.Tensor[] {
+  const small = tensors.filter((tensor) => isSmall(tensor));
+  return [...(small.length === 0 ? [] : [pack(small)]), ...tensors.filter((tensor) => !isSmall(tensor))];
+}
+
+/** Turns the squared norm of this rank's head gradient into that of the whole head, which needs an all-reduce if the head is sharded. */
 export function overShards({ head }: TrainingPlan, squaredNorm: tf.Tensor): tf.Tensor {
   return head?.sharded === true ? allReduce(squaredNorm, { name: 'head/squaredNorm', lane: 'bulk' }) : squaredNorm;
 }

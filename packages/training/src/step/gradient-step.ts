@@ -27,16 +27,16 @@ import type { ProgramStore } from './program-store.ts';
 import { similaritySampling } from './similarity-sample.ts';
 import type { NeededProgram, StepPrograms } from './step-programs.ts';
 
-/** The gradient of a global batch, on the device, and what is known about it. */
+/** The all-reduced gradients of a global batch, which stay on the device, and the step's measurements. */
 export interface StepGradients {
-  /** Gradients and totals, as the apply program takes them. The caller's to dispose. */
+  /** The gradients and the totals, named as the optimizer step expects them. The caller must dispose them. */
   readonly tensors: Readonly<Record<string, DeviceTensor>>;
-  /** Of a sampled head: the rows that its gradient is of. */
+  /** For a sampled head, the rows that its gradient belongs to. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
-  /** With a memory: the labels of the global batch, and its embeddings where they are not among `tensors`. */
+  /** For a cross-batch memory, the global batch's labels, and its embeddings unless they are among `tensors`. */
   readonly batch: Readonly<Record<string, HostArray>>;
   readonly loss: number;
-  /** Mean s_p, mean s_n, share past the boundary, valid anchors. */
+  /** The four values of `PendingStep.statistics`, in their order. */
   readonly statistics: readonly number[];
   readonly squaredNorms: { readonly backbone: number; readonly head: number };
   readonly seconds: PendingStep['seconds'];
@@ -46,24 +46,28 @@ export interface StepGradients {
   readonly similarities: PendingStep['similarities'];
 }
 
+/** The part of a training step before the optimizer: forward, backward and all-reduce over this rank's micro-batches. */
 export interface GradientStep {
   readonly planHash: string;
-  /** Of this rank in a step; null where no graph is known. */
+  /** This rank's floating-point operations in one step. It is null on the eager engine. */
   readonly flops: number | null;
-  run(shards: readonly TrainingBatch[], circumstances: StepCircumstances): Promise<StepGradients>;
+  run(microBatches: readonly TrainingBatch[], options: GradientOptions): Promise<StepGradients>;
 }
 
-interface StepCircumstances {
+interface GradientOptions {
   readonly step: number;
-  /** By which the backward pass in fp16 is scaled; what comes back is not. */
+  /** The factor on the loss in fp16. The returned gradients are already divided by it. */
   readonly lossScale: number;
   /** PowerSGD's state, if the plan compresses gradients. */
   readonly compressionInputs: Readonly<Record<string, HostArray | DeviceTensor>>;
   readonly signal?: AbortSignal | undefined;
-  readonly ballot?: Ballot | undefined;
+  readonly commitFlags?: Ballot | undefined;
 }
 
-/** Makes ready what a rank runs in a step to get the gradient of the global batch, compiling what the store does not have. */
+/**
+ * Prepares a rank's gradient step, and compiles the graphs that the store lacks. In a plan, a "shard" is a micro-batch, and a "run" is one
+ * execution of a gradient graph. A run holds one micro-batch, or all of this rank's under SyncBatchNorm or kept activations.
+ */
 export function gradientStep(
   store: ProgramStore,
   plan: TrainingPlan,
@@ -75,7 +79,7 @@ export function gradientStep(
   const programs = needed.runs.map(take);
   const cachePrograms =
     needed.cache === null ? null : { embedding: take(needed.cache.embedding), batchLoss: take(needed.cache.batchLoss) };
-  /** In this step, for what other ranks have to add before a program can run. */
+  /** The time that the current step has waited for all-gathers between its graphs. */
   let waitedMs = 0;
   const waited: Waited = async (gathered) => {
     const beginMs = performance.now();
@@ -85,11 +89,11 @@ export function gradientStep(
   };
   const cache: GradientCache | null = cachePrograms === null ? null : gradientCache(plan, cachePrograms, group, waited);
   const sampling = similaritySampling(() => performance.now());
-  // One for all steps: making it compiles a WebAssembly module.
+  // All steps share one reducer, because creating it compiles a WebAssembly module.
   const reducer = recipe.deterministic ? defaultReducer() : null;
   const collectives = plan.ports && group !== null ? groupCollectives(group, recipe.collective.wire) : undefined;
 
-  /** The labels of the global batch where losses over it need them, else this rank's. */
+  /** Returns the global batch's labels if a loss needs them, and otherwise this rank's. */
   const gatherLabels = async (
     runs: readonly TrainingBatch[],
     options: { signal?: AbortSignal },
@@ -99,8 +103,8 @@ export function gradientStep(
     return waited(group.allGather(labels, plan.rowCounts, { name: 'labels', lane: 'urgent', ...options }));
   };
 
-  /** With a sampled head: its rows in this step, and labels in terms of them. */
-  const sampled = (allLabels: Int32Array, step: number) => {
+  /** For a sampled head, draws this step's rows and maps the labels to them. */
+  const sampleHeadRows = (allLabels: Int32Array, step: number) => {
     const { head, rank } = plan;
     if (head?.sampled !== true) return { allLabels, headRows: {} };
     const sample = sampleHead(head, rank, allLabels, recipe.seed, step);
@@ -113,25 +117,25 @@ export function gradientStep(
       ...programs,
       ...(cachePrograms === null ? [] : [...programs.map(() => cachePrograms.embedding), cachePrograms.batchLoss]),
     ]),
-    async run(shards, { step, lossScale, compressionInputs, signal, ballot }) {
-      mustFitPlan(shards, plan);
+    async run(microBatches, { step, lossScale, compressionInputs, signal, commitFlags }) {
+      assertFitsPlan(microBatches, plan);
       const beginMs = performance.now();
       waitedMs = 0;
       const options = signal === undefined ? {} : { signal };
-      const runs = plan.runSize === plan.shardSize ? shards : [joinedBatch(shards)];
-      // A shard's own mask, whoever runs it. Local shards that are one batch share one, named after the first.
+      const runs = plan.runSize === plan.shardSize ? microBatches : [joinedBatch(microBatches)];
+      // A micro-batch has the same dropout mask on any rank. Micro-batches that are joined into one batch use the first one's seed.
       const dropoutSeeds = (run: number): Int32Array =>
         Int32Array.from({ length: 2 * batchesInRun }, (_, index) =>
           index % 2 === 0 ? recipe.seed : step * numShards + own.first + run * batchesInRun + (index >> 1),
         );
-      const { allLabels, headRows } = sampled(await gatherLabels(runs, options), step);
+      const { allLabels, headRows } = sampleHeadRows(await gatherLabels(runs, options), step);
       const cached = (await cache?.compute(runs, { labels: allLabels, headRows, dropoutSeeds }, signal)) ?? null;
       const cachedHead = cached?.head ?? null;
       const embeddedMs = performance.now();
       const times: RunTimes[] = [];
       let sample = cached?.similarities;
       const ports: PortTimes[] = [];
-      // Whoever sums or gathers with nobody has no exchanges.
+      // A single worker reports no collectives, even in the deterministic mode, where its graphs contain some.
       const onPort = (times: PortTimes): void => void (plan.ranks.length > 1 && ports.push(times));
       const tree = reducer === null ? null : microBatchTree(plan, group, reducer);
       let sums: Record<string, DeviceTensor> = {};
@@ -143,39 +147,41 @@ export function gradientStep(
             dropoutSeeds: dropoutSeeds(index),
             ...(recipe.precision === 'fp16' ? { [LOSS_SCALE]: Float32Array.of(lossScale) } : {}),
             ...(plan.gathering === 'direct' ? { allLabels, ...headRows } : {}),
-            ...(cached === null ? {} : { embeddingGradients: rowsOfRun(cached, index, numRuns) }),
+            ...(cached === null ? {} : { embeddingGradients: embeddingGradientsOfRun(cached, index, numRuns) }),
             ...(tree === null ? sums : {}),
             ...(index === numRuns - 1 ? compressionInputs : {}),
           };
           const last = index === numRuns - 1;
           const runBeginMs = performance.now();
-          const served = tree?.collectives(index) ?? (last ? collectives : undefined);
+          const runCollectives = tree?.collectives(index) ?? (last ? collectives : undefined);
           const program = programs[index] as Program;
           const outputs = await program.run(values, {
             ...options,
-            ...(served === undefined ? {} : { collectives: withCommitFlags(served, program, ballot) }),
+            ...(runCollectives === undefined
+              ? {}
+              : { collectives: withCommitFlags(runCollectives, program, commitFlags) }),
             ...(last ? { onPort } : {}),
           });
           disposeAll(sums);
           sums = outputs;
           const endMs = performance.now();
-          const [forwardSeconds = NaN] = await readAndDispose(takenOut(sums, FORWARD_SECONDS));
+          const [forwardSeconds = NaN] = await readAndDispose(removeOutput(sums, FORWARD_SECONDS));
           times.push({ beginMs: runBeginMs, endMs, forwardSeconds });
         }
-        // Who is alone has the only vote.
-        if (!plan.ports) ballot?.mark();
+        // Without collective ops, this rank's own commit flags are the result.
+        if (!plan.ports) commitFlags?.mark();
         const endMs = times.at(-1)?.endMs ?? beginMs;
         const overlap = overlapOf(ports);
         const readyMs = overlap?.backwardEndMs ?? endMs;
         const totals = (await sums[TOTALS]?.read()) as Float32Array;
-        const [localBackbone = NaN, localHead = NaN] = await readAndDispose(takenOut(sums, SQUARED_NORMS));
+        const [localBackbone = NaN, localHead = NaN] = await readAndDispose(removeOutput(sums, SQUARED_NORMS));
         const local = Float32Array.of(localBackbone, cachedHead?.squaredNorm ?? localHead, cached?.loss ?? 0);
         const agreeBeginMs = performance.now();
         const [backbone = NaN, head = NaN, cachedLoss = NaN] = await valuesOfRankZero(local, group, options);
         const agreeMs = performance.now() - agreeBeginMs;
-        const taken = sample ?? takenOut(sums, SIMILARITIES);
+        const sample_2RK = sample ?? removeOutput(sums, SIMILARITIES);
         sample = undefined;
-        const similarities = await sampling.take(taken);
+        const similarities = await sampling.take(sample_2RK);
         if (cachedHead !== null) sums[gradientName(HEAD)] = cachedHead.gradient;
         return {
           tensors: sums,
@@ -233,7 +239,7 @@ async function valuesOfRankZero(
   await group.allReduce([values], { name: 'gradient norm', lane: 'urgent', wire: 'fp32', ...options });
   return values;
 }
-function takenOut(outputs: Record<string, DeviceTensor>, name: string): DeviceTensor | undefined {
+function removeOutput(outputs: Record<string, DeviceTensor>, name: string): DeviceTensor | undefined {
   const { [name]: output } = outputs;
   delete outputs[name];
   return output;
@@ -243,17 +249,17 @@ function flopsOf(programs: readonly Program[]): number | null {
   return programs.reduce<number | null>((sum, { flops }) => (sum === null || flops === null ? null : sum + flops), 0);
 }
 
-function rowsOfRun({ own }: CachedGradients, run: number, numRuns: number): Float32Array {
+function embeddingGradientsOfRun({ own }: CachedGradients, run: number, numRuns: number): Float32Array {
   const length = own.length / numRuns;
   return own.slice(run * length, (run + 1) * length);
 }
 
-function mustFitPlan(shards: readonly TrainingBatch[], { own, shardSize, rank }: TrainingPlan): void {
-  const wrong = shards.find(({ labels }) => labels.length !== shardSize);
-  if (shards.length !== own.count || wrong !== undefined) {
-    const sizes = shards.map(({ labels }) => labels.length).join(', ');
+function assertFitsPlan(microBatches: readonly TrainingBatch[], { own, shardSize, rank }: TrainingPlan): void {
+  const wrong = microBatches.find(({ labels }) => labels.length !== shardSize);
+  if (microBatches.length !== own.count || wrong !== undefined) {
+    const sizes = microBatches.map(({ labels }) => labels.length).join(', ');
     throw new BatchShapeError(
-      `rank ${rank} expected ${own.count} micro-batches of ${shardSize} images, got ${shards.length} (${sizes}); ask the sampler for this rank's micro-batches`,
+      `rank ${rank} expected ${own.count} micro-batches of ${shardSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
     );
   }
 }

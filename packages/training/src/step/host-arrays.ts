@@ -1,7 +1,7 @@
 import type { DeviceTensor } from '@circlet/tensorflow';
 import type { TrainingBatch } from '../trainer.ts';
 
-/** The value of a float32 output that is not needed on the device any more. */
+/** Copies a graph's float32 output to the host, and frees it on the device. */
 export async function readAndDispose(tensor: DeviceTensor | undefined): Promise<Float32Array> {
   if (tensor === undefined) throw new Error('a program did not give an output that its body names');
   try {
@@ -16,27 +16,27 @@ export function disposeAll(tensors: Readonly<Record<string, DeviceTensor>>): voi
 }
 
 export function concatenatedFloats(parts: readonly Float32Array[]): Float32Array {
-  const whole = new Float32Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
+  const result = new Float32Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let offset = 0;
   for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
+    result.set(part, offset);
+    offset += part.length;
   }
-  return whole;
+  return result;
 }
 
 export function concatenatedLabels(batches: readonly TrainingBatch[]): Int32Array {
   return Int32Array.from(batches.flatMap(({ labels }) => [...labels]));
 }
 
-/** Several shards as one batch, in order. */
-export function joinedBatch(shards: readonly TrainingBatch[]): TrainingBatch {
-  const parts = shards.map(({ images }) => images);
+/** Concatenates micro-batches into one batch. */
+export function joinedBatch(microBatches: readonly TrainingBatch[]): TrainingBatch {
+  const parts = microBatches.map(({ images }) => images);
   return {
     images: parts.every((part) => part instanceof Float32Array)
       ? concatenatedFloats(parts)
       : Uint8Array.from(Buffer.concat(parts as Uint8Array[])),
-    labels: concatenatedLabels(shards),
-    items: Int32Array.from(shards.flatMap(({ items }) => [...items])),
+    labels: concatenatedLabels(microBatches),
+    items: Int32Array.from(microBatches.flatMap(({ items }) => [...items])),
   };
 }

@@ -1,19 +1,20 @@
 import type { PortTimes } from '@circlet/tensorflow';
 import type { ExchangeTimes } from '../trainer.ts';
 
-/** How well a step's sums over ranks were hidden behind its backward pass. */
+/** How much of a step's gradient all-reduce overlapped with its backward pass. */
 export interface Overlap {
-  /** When the last gradient was made. */
+  /** The time at which the last gradient was ready. */
   readonly backwardEndMs: number;
-  /** In which a sum over ranks was under way, waiting for slower ranks included. */
+  /** The time in which an all-reduce was in progress, including the wait for slower ranks. */
   readonly allReduceSeconds: number;
-  /** Of these, before the last gradient was made. */
+  /** The part of `allReduceSeconds` before the last gradient was ready. */
   readonly hiddenSeconds: number;
 }
 
 /**
- * Looks at the ports of the `bulk` lane, where gradients travel, one after the other: their times do not overlap. Those of the
- * urgent lane are waited for by the pass itself.
+ * Measures the overlap from the timings of a graph's collective ops ("ports"). Only those of the `bulk` stream count,
+ * which carries the gradient buckets one after another. The `urgent` ones block the computation, so they never overlap
+ * with it.
  */
 export function overlapOf(times: readonly PortTimes[]): Overlap | null {
   const bulk = times.filter(({ port }) => port.lane === 'bulk');
@@ -24,7 +25,7 @@ export function overlapOf(times: readonly PortTimes[]): Overlap | null {
   return { backwardEndMs, allReduceSeconds: seconds(Infinity), hiddenSeconds: seconds(backwardEndMs) };
 }
 
-/** A port's times as part of a step that began at `beginMs`. */
+/** Converts a collective op's timing to seconds since the start of the step. */
 export function exchangeTimes({ port, leftMs, endMs }: PortTimes, beginMs: number): ExchangeTimes {
   const { name, kind, lane, numElements } = port;
   const bytes = numElements * Float32Array.BYTES_PER_ELEMENT;

@@ -1,8 +1,10 @@
 import type { Program } from '@circlet/tensorflow';
 
-/** Programs by what they were built from: a generation that needs one which another has had finds it compiled. */
+/**
+ * A cache of compiled graphs. After a resize, it supplies every graph that an earlier world size has already needed.
+ */
 export interface ProgramStore extends Disposable {
-  /** The program of this key, compiled now if there is none. */
+  /** Returns the graph with this key, and compiles it if it is missing. */
   take(key: string, compile: () => Program): Program;
   has(key: string): boolean;
 }
@@ -11,8 +13,8 @@ export function programStore(): ProgramStore {
   const programs = new Map<string, Program>();
   return {
     take(key, compile) {
-      const known = programs.get(key);
-      if (known !== undefined) return known;
+      const cached = programs.get(key);
+      if (cached !== undefined) return cached;
       const program = compile();
       programs.set(key, program);
       return program;

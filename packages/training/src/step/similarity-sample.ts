@@ -2,16 +2,20 @@ import type { DeviceTensor } from '@circlet/tensorflow';
 import type { AnchorSimilarities } from '../trainer.ts';
 
 /**
- * Often enough for a curve. Reading 4,096 pairs from the device waits for the run that they are of: docs/design-notes.md#telemetry-and-the-dashboard.
+ * Once a second is often enough for a plot. Reading the 4,096 pairs makes the host wait for the device
+ * (docs/design-notes.md#telemetry-and-the-dashboard).
  */
 const INTERVAL_MS = 1_000;
 
 export interface SimilaritySampling {
-  /** Reads what a program has sampled where it is time, and disposes of it. */
+  /** Reads a graph's sample if the interval has passed, and otherwise returns null. It always disposes the sample. */
   take(sample_2RK: DeviceTensor | undefined): Promise<readonly AnchorSimilarities[] | null>;
 }
 
-/** Looks at the similarities of a step now and then: the program has them in every step, reading them is what costs. */
+/**
+ * Samples the similarities that the dashboard plots. The graph outputs them in every step, but only reading them takes
+ * time.
+ */
 export function similaritySampling(nowMs: () => number): SimilaritySampling {
   let lastMs = -Infinity;
   return {
@@ -26,15 +30,20 @@ export function similaritySampling(nowMs: () => number): SimilaritySampling {
   };
 }
 
-/** @param sample [2, R, K]: similarities, then what they are */
+/**
+ * Groups a sample by anchor.
+ *
+ * @param sample - Its shape is [2, anchors, partners]. The first half holds the similarities, and the second marks each
+ * as a positive (1), a negative (−1) or neither.
+ */
 function anchorsOf(sample: Float32Array, numAnchors: number, numPartners: number): AnchorSimilarities[] {
   const kinds = sample.subarray(numAnchors * numPartners);
   return Array.from({ length: numAnchors }, (_, anchor) => {
     const positive: number[] = [];
     const negative: number[] = [];
-    for (let at = anchor * numPartners; at < (anchor + 1) * numPartners; at++) {
-      if (kinds[at] === 1) positive.push(sample[at] as number);
-      else if (kinds[at] === -1) negative.push(sample[at] as number);
+    for (let index = anchor * numPartners; index < (anchor + 1) * numPartners; index++) {
+      if (kinds[index] === 1) positive.push(sample[index] as number);
+      else if (kinds[index] === -1) negative.push(sample[index] as number);
     }
     return { positive, negative };
   });

@@ -2,30 +2,30 @@ import type { Engine, Program } from '@circlet/tensorflow';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingVariables } from '../state/variables.ts';
 import { compileBatchLoss, compileTrainingEmbedding } from './gradient-cache.ts';
-import { compileGradients, type Place } from './gradient-programs.ts';
+import { compileGradients, type MicroBatchPosition } from './gradient-programs.ts';
 import type { ProgramStore } from './program-store.ts';
 
-/** A program that some rank needs in a step, whether it is compiled yet or not. */
+/** A graph that a step needs, which may not be compiled yet. Graphs with equal keys are interchangeable. */
 export interface NeededProgram {
   readonly key: string;
   readonly compile: () => Program;
 }
 
-/** Of gradient caching. */
+/** The two additional graphs of gradient caching. */
 export interface CachePrograms {
   readonly embedding: NeededProgram;
   readonly batchLoss: NeededProgram;
 }
 
-/** The programs of one rank in a step: those that make gradients, run after run, and where they are cached two more. */
+/** The graphs that one rank executes in a step. `runs` has a gradient graph for each micro-batch. */
 export interface StepPrograms {
   readonly runs: readonly NeededProgram[];
   readonly cache: CachePrograms | null;
 }
 
 /**
- * What a rank needs for its part of a plan. Keys tell apart what a resize may change: how many runs there are, whether there is
- * anybody to reduce with, and, where gathers are ports inside a program, rank and rows of all.
+ * Lists the graphs that a rank needs for a plan. Their keys contain everything that a resize can change: the number of micro-batches,
+ * whether there are peers and, if a graph contains an all-gather, the rank and every rank's number of rows.
  */
 export function stepPrograms(
   engine: Engine,
@@ -35,16 +35,16 @@ export function stepPrograms(
   const { gathering, runSize, batchesInRun, ports, numRuns, rank, rowCounts, recipe } = plan;
   const isSynchronised = recipe.model.batchNorm === 'synchronised';
   const common = [gathering, runSize, batchesInRun, isRankDependent(plan) ? [rank, ...rowCounts] : []];
-  const gradients = (place: Place): NeededProgram => ({
+  const gradients = (position: MicroBatchPosition): NeededProgram => ({
     key: JSON.stringify([
-      place,
-      ports && place.last,
-      plan.compression !== null && place.last,
+      position,
+      ports && position.last,
+      plan.compression !== null && position.last,
       isSynchronised ? rowCounts.length : 0,
       ...common,
     ]),
     compile: () =>
-      compileGradients(engine, plan, gathering === 'direct' ? { ...parameters, ...memory } : parameters, place),
+      compileGradients(engine, plan, gathering === 'direct' ? { ...parameters, ...memory } : parameters, position),
   });
   const runs = Array.from({ length: numRuns }, (_, index) =>
     gradients(recipe.deterministic ? { first: true, last: true } : { first: index === 0, last: index === numRuns - 1 }),
@@ -63,12 +63,12 @@ export function stepPrograms(
   return { runs, cache };
 }
 
-/** Whether programs differ from rank to rank beyond what the number of runs says. */
+/** Returns whether two ranks with the same number of micro-batches need different graphs. */
 function isRankDependent({ gathering, head }: TrainingPlan): boolean {
   return gathering === 'direct' || head?.sharded === true;
 }
 
-/** Of these plans' programs the first that is not compiled, compiled now. @returns whether there was one */
+/** Compiles the first of these graphs that the store lacks, and returns whether there was one. */
 export function compileNext(store: ProgramStore, needed: readonly StepPrograms[]): boolean {
   const all = needed.flatMap(({ runs, cache }) => [
     ...runs,

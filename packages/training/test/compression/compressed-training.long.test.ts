@@ -65,7 +65,7 @@ describe('a recipe with collective.powerSGD', () => {
     expect(plain / saved.reduce((rest, values) => rest - values, plain)).toBeGreaterThan(30);
   });
 
-  it('is refused together with deterministic', () => {
+  it('is rejected together with deterministic', () => {
     const deterministic = { deterministic: true, threads: 1, 'batch.shardSize': 4 };
     expect(() => tinyRecipe({ ...deterministic, ...OFF })).not.toThrow();
     expect(() => tinyRecipe({ ...deterministic, 'collective.powerSGD': {} })).toThrow(/collective\.powerSGD/);
@@ -122,7 +122,7 @@ describe('a recipe with collective.powerSGD', () => {
     expect(await headAfterStep(sharded)).toEqual(await headAfterStep({ ...sharded, ...OFF }));
   });
 
-  it('keeps no trace of a discarded step, finite or not', async () => {
+  it('is unaffected by a discarded step, finite or not', async () => {
     await using own = workers();
     const expected = await train(own, 1, 2, 3);
     own.trainers.forEach((trainer) => trainer.startOver());
@@ -146,7 +146,7 @@ describe('a recipe with collective.powerSGD', () => {
     expect(await train(own, 2, 3)).toBe(expected);
   });
 
-  it('keeps no trace of a step that was abandoned between its two all-reduces', async () => {
+  it('is unaffected by a step that was abandoned between its two all-reduces', async () => {
     await using own = workers();
     const expected = await train(own, 1, 2, 3);
     own.trainers.forEach((trainer) => trainer.startOver());

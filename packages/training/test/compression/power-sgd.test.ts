@@ -1,10 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { memoryGroups } from '@circlet/collective';
 import { tensorflowEngine } from '@circlet/tensorflow';
-import type * as tf from '@tensorflow/tfjs-core';
+import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import { matrixStacks } from '../../src/compression/matrix-stacks.ts';
-import { compressionInputs, errorName, powerSGD, RANK_SHARE, warmStartName } from '../../src/compression/power-sgd.ts';
+import {
+  compressionInputs,
+  errorName,
+  powerSGD,
+  INVERSE_WORLD_SIZE,
+  reproducibleProduct,
+  warmStartName,
+} from '../../src/compression/power-sgd.ts';
 import { numValues } from '../../src/plan/model.ts';
 import { groupCollectives } from '../../src/step/group-collectives.ts';
 import { readAndDispose } from '../../src/step/host-arrays.ts';
@@ -64,7 +71,7 @@ function compressors(shapes: Shapes, rank: number, worldSize: number) {
         workers.map(async (worker, index) => {
           const gradients = Object.fromEntries(names.map((name) => [name, gradientOf(name, index)]));
           const outputs = await worker.program.run(
-            { ...worker.state, ...gradients, [RANK_SHARE]: Float32Array.of(1 / worldSize) },
+            { ...worker.state, ...gradients, [INVERSE_WORLD_SIZE]: Float32Array.of(1 / worldSize) },
             { collectives: groupCollectives(worker.group, 'fp32') },
           );
           const values: Values = {};
@@ -118,7 +125,7 @@ describe('PowerSGD', () => {
   const SHAPES = { weight: [24, 20] };
   const SIZE = 24 * 20;
 
-  it('loses nothing: what was applied and what the error buffers hold add up to all gradients', async () => {
+  it('conserves the gradients: the applied sums and the error buffers add up to them', async () => {
     await using workers = compressors(SHAPES, 2, 2);
     const missing = new Float32Array(SIZE);
     const add = (values: Float32Array, sign: number): void =>
@@ -147,6 +154,28 @@ describe('PowerSGD', () => {
       expect(largestError(result!['weight']!, sum)).toBeLessThanOrEqual(1e-4 * largestError(sum, zeros));
     }
   });
+
+  it.each([1, 4, 33])(
+    'rebuilds a matrix of rank %i with bits that do not depend on the order of its sums',
+    async (rank) => {
+      using program = tensorflowEngine(testRuntime()).compile({
+        name: 'product',
+        precision: 'fp32',
+        ports: false,
+        variables: {},
+        inputs: { q: { shape: [1, rank, 24], dtype: 'float32' }, p: { shape: [1, rank, 20], dtype: 'float32' } },
+        body({ inputs }) {
+          const [q, p] = [inputs['q'] as tf.Tensor, inputs['p'] as tf.Tensor];
+          const reversed = reproducibleProduct(tf.reverse(q, 1), tf.reverse(p, 1));
+          return { forward: reproducibleProduct(q, p), reversed, plain: tf.matMul(q, p, true, false) };
+        },
+      });
+      const outputs = await program.run({ q: noise(rank * 24, 1), p: noise(rank * 20, 2) });
+      const forward = await readAndDispose(outputs['forward']);
+      expect(await readAndDispose(outputs['reversed'])).toEqual(forward);
+      expect(largestError(forward, await readAndDispose(outputs['plain']))).toBeLessThan(rank * 2e-6);
+    },
+  );
 
   it.each([NaN, Infinity, 1e25])('gives all workers a sum that is not finite if one has %s', async (value) => {
     await using workers = compressors(SHAPES, 2, 2);

@@ -26,7 +26,7 @@ it(
 );
 
 it(
-  'computes the same step when XLA compiles the passes between collective ops of both lanes',
+  'computes the same step when XLA compiles the passes between collective ops of both streams',
   async () => {
     const overrides = {
       'head.sharded': true,

@@ -1,20 +1,20 @@
 import type { Engine } from '@circlet/tensorflow';
 import { median } from '../report.ts';
 
-/** Moving one tensor between host and device; rates in GB/s. */
+/** The rates, in GB/s, at which one tensor is copied between the host and the device. */
 export interface Copy {
   readonly megabytes: number;
   readonly toDevice: number;
   readonly fromDevice: number;
-  /** While reading, the share of the time in which the event loop was busy. */
+  /** The fraction of the time in which the event loop was busy during the copy to the host. */
   readonly busyShare: number;
 }
 
-/** The last is the weights of an IResNet100, in fp32. */
+/** The last size is that of an IResNet100's weights in fp32. */
 const MEGABYTES = [1, 16, 64, 261];
 const TURNS = 5;
 
-/** @throws Error when what comes back is not what was sent */
+/** @throws Error if the values change on their way to the device and back */
 export async function timeCopies(engine: Engine): Promise<Copy[]> {
   const copies: Copy[] = [];
   for (const megabytes of MEGABYTES) {
@@ -32,7 +32,7 @@ export async function timeCopies(engine: Engine): Promise<Copy[]> {
         throw new Error(`${megabytes} MB came back changed: the figures would mean nothing`);
       }
     }
-    // The first turn allocates.
+    // The first repetition allocates memory.
     const timed = turns.slice(1);
     const rate = (milliseconds: number): number => megabytes / milliseconds;
     copies.push({

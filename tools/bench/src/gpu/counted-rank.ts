@@ -6,7 +6,7 @@ import { startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { createTrainer, stepBallot } from '@circlet/training';
 import type { CountedConfiguration, HostTime } from './counts.ts';
 
-/** V8 optimises the step's JavaScript during these. */
+/** V8 optimizes the step's JavaScript during these. */
 const WARM_UP_STEPS = 30;
 const TIMED_STEPS = 21;
 
@@ -55,15 +55,22 @@ async function runStep(beginPhase: (label: string) => void): Promise<void> {
   beginPhase('end');
 }
 
+function cpuMsSince(begin: NodeJS.CpuUsage): number {
+  const { user, system } = process.cpuUsage(begin);
+  return (user + system) / 1000;
+}
+
 async function timeSteps(): Promise<HostTime[]> {
   using _paused = pauseLog();
   const times: HostTime[] = [];
   for (let step = 0; step < WARM_UP_STEPS + TIMED_STEPS; step++) {
     const [beginMs, beginCpu] = [performance.now(), process.cpuUsage()];
-    let applyBeginMs = NaN;
-    await runStep((label) => void (label === 'apply' && (applyBeginMs = performance.now())));
-    const [endMs, { user, system }] = [performance.now(), process.cpuUsage(beginCpu)];
-    times.push({ wallMs: endMs - beginMs, applyMs: endMs - applyBeginMs, cpuMs: (user + system) / 1000 });
+    let [applyBeginMs, applyBeginCpu] = [beginMs, beginCpu];
+    await runStep((label) => {
+      if (label === 'apply') [applyBeginMs, applyBeginCpu] = [performance.now(), process.cpuUsage()];
+    });
+    const [endMs, cpuMs, applyCpuMs] = [performance.now(), cpuMsSince(beginCpu), cpuMsSince(applyBeginCpu)];
+    times.push({ wallMs: endMs - beginMs, applyMs: endMs - applyBeginMs, cpuMs, applyCpuMs });
   }
   return times.slice(WARM_UP_STEPS);
 }

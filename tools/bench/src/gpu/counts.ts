@@ -3,7 +3,7 @@ import { countEvents, type Installation, type LogEvent, runOnNullGpu, section } 
 import type { OverrideValue } from '@circlet/recipe';
 import { columns, median } from '../report.ts';
 
-/** One rank's training step in bf16, with a preset's own batch size, loss and optimiser. */
+/** One rank's training step in bf16, with a preset's batch size, loss and optimizer unless they are overridden. */
 export interface CountedConfiguration {
   readonly name: string;
   readonly preset: string;
@@ -14,10 +14,12 @@ export interface CountedConfiguration {
 
 export interface HostTime {
   readonly wallMs: number;
-  /** The optimiser's part of `wallMs`. */
+  /** The optimizer's part of `wallMs`. */
   readonly applyMs: number;
   /** The CPU time of all threads. Unlike the wall time, it hardly depends on what else the machine runs. */
   readonly cpuMs: number;
+  /** The optimizer's part of `cpuMs`. */
+  readonly applyCpuMs: number;
 }
 
 /** What one step asks of the driver, and the median time that the host needs for it. */
@@ -40,11 +42,27 @@ const SHARDED = { 'head.sharded': true };
 const FACE = { preset: 'face-r100', numClasses: 360_232, worldSize: 8, overrides: SHARDED };
 const REID = { preset: 'reid-r50', numClasses: 751, worldSize: 8 };
 
+/** `circlet train` fine-tunes this network on one GPU, with a learning rate that falls from block to block. */
+const VIT = {
+  model: { backbone: 'vit', inputShape: [224, 224, 3], embeddingDimension: 384 },
+  losses: [{ kind: 'class-circle', gamma: 32, margin: 0.25 }],
+  'data.sampler': { P: 16, K: 4 },
+  'batch.global': 64,
+  optimizer: {
+    kind: 'adamw',
+    learningRate: 5e-5,
+    weightDecay: 0.05,
+    clipNorm: 1,
+    rateFactors: Array.from({ length: 12 }, (_, block) => ({ layer: `blocks.${block}`, factor: 0.85 ** (11 - block) })),
+  },
+};
+
 /** The numbers of classes are those of Glint360K and Market-1501. */
 export const COUNTED_CONFIGURATIONS: readonly CountedConfiguration[] = [
   { name: 'face-r100', ...FACE },
   { name: 'reid-r50', ...REID },
   { name: 'reid-r50, SyncBN', ...REID, overrides: { 'model.batchNorm': 'synchronised' } },
+  { name: 'ViT-S/14, AdamW', preset: 'retrieval', numClasses: 100, worldSize: 1, overrides: VIT },
 ];
 
 /** Runs steps of rank 0 on the null GPU, without the all-reduce itself, and counts the last one. */
@@ -76,18 +94,34 @@ function stepCounts(name: string, events: readonly LogEvent[], times: readonly H
     wallMs: median(times.map(({ wallMs }) => wallMs)),
     applyMs: median(times.map(({ applyMs }) => applyMs)),
     cpuMs: median(times.map(({ cpuMs }) => cpuMs)),
+    applyCpuMs: median(times.map(({ applyCpuMs }) => applyCpuMs)),
     kernels,
   };
 }
 
 const NAME_WIDTH = 22;
-const HEADINGS = ['launches', 'in apply', 'on device', 'transfers', 'MB out', 'syncs', 'wall ms', 'in apply', 'CPU ms'];
+const HEADINGS = [
+  'launches',
+  'in apply',
+  'on device',
+  'transfers',
+  'MB out',
+  'syncs',
+  'wall ms',
+  'in apply',
+  'CPU ms',
+  'in apply',
+];
 
 export const COUNTS_HEADER: string =
-  'rank 0 of 8, null GPU'.padEnd(NAME_WIDTH) + HEADINGS.map((heading) => heading.padStart(10)).join('');
+  'rank 0, null GPU'.padEnd(NAME_WIDTH) + HEADINGS.map((heading) => heading.padStart(10)).join('');
 
 export function countsRow(counts: StepCounts): string {
   const { launches, applyLaunches, deviceCopies, hostCopies, megabytesToHost, synchronisations } = counts;
   const values = [launches, applyLaunches, deviceCopies, hostCopies, megabytesToHost, synchronisations];
-  return counts.name.padEnd(NAME_WIDTH) + columns([...values, counts.wallMs, counts.applyMs, counts.cpuMs], 0);
+  return (
+    counts.name.padEnd(NAME_WIDTH) +
+    columns([...values, counts.wallMs, counts.applyMs], 0) +
+    columns([counts.cpuMs, counts.applyCpuMs], 1)
+  );
 }

@@ -3,14 +3,14 @@ import { readFlags } from '../command-line.ts';
 export interface GpuOptions {
   /** Count a step's launches and copies on the null GPU instead of timing a real one. */
   readonly counts: boolean;
-  /** Measure only the scaling, with this many CPU workers instead of the GPUs; null: use the GPUs. */
+  /** Measure only the scaling, with this many CPU workers. If it is null, the GPUs are used. */
   readonly cpuWorkers: number | null;
   readonly full: boolean;
-  /** Timed steps of each side, in turn. */
+  /** The number of timed steps. Circlet and PyTorch take turns. */
   readonly pairs: number;
   readonly threads: number;
   readonly classes: number;
-  /** Python with PyTorch for CUDA; null: only our own figures. */
+  /** A Python that has PyTorch for CUDA. If it is null, only Circlet is timed. */
   readonly peerPython: string | null;
   readonly json: boolean;
 }
@@ -32,7 +32,7 @@ Ratios are PyTorch's time over ours: above 1 is faster.
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Returns null if the user asked for help.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): GpuOptions | null {

@@ -29,7 +29,8 @@ export async function expectSumsToReturn(recipe: Recipe, options: RankOptions = 
   const wrap = (group: Group): Group =>
     overriding(group, {
       allReduce(buffers, options) {
-        tag(group, buffers instanceof Float32Array ? [buffers] : buffers);
+        // The ranks agree on the gradient norm on the host.
+        if (options.name !== 'gradient norm') tag(group, buffers instanceof Float32Array ? [buffers] : buffers);
         return group.allReduce(buffers, options);
       },
       allReduceTree(sums, options) {

@@ -84,7 +84,7 @@ async function lossAndGradient(numShards: number, numRanks: number) {
       const programs = stepPrograms(engine, plan, { parameters: { points: variable }, memory: {} });
       const step = gradientStep(store, plan, programs, group);
       const shards = Array.from({ length: plan.own.count }, (_, i) => shardOf(plan.own.first + i, 4 / numShards));
-      const { tensors, loss, statistics } = await step.run(shards, { step: 0, lossScale: 1 });
+      const { tensors, loss, statistics } = await step.run(shards, { step: 0, lossScale: 1, compressionInputs: {} });
       const gradient = await tensors[gradientName('points')]?.read();
       Object.values(tensors).forEach((tensor) => tensor[Symbol.dispose]());
       variable[Symbol.dispose]();
@@ -97,10 +97,10 @@ async function lossAndGradient(numShards: number, numRanks: number) {
 
 describe('pair-level losses use pairs across ranks (case F)', () => {
   it.each([
-    ['one rank, one shard', 1, 1, 'direct'],
-    ['two ranks, a shard each: a gather inside the program', 2, 2, 'direct'],
-    ['one rank, two shards: gradient caching', 2, 1, 'cached'],
-    ['three ranks, four shards', 4, 3, 'cached'],
+    ['one rank, one micro-batch', 1, 1, 'direct'],
+    ['two ranks, one micro-batch each: an all-gather inside the graph', 2, 2, 'direct'],
+    ['one rank, two micro-batches: gradient caching', 2, 1, 'cached'],
+    ['three ranks, four micro-batches', 4, 3, 'cached'],
   ])('%s', async (_name, numShards, numRanks, pairLevel) => {
     for (const [rank, result] of (await lossAndGradient(numShards, numRanks)).entries()) {
       expect(result.pairLevel).toBe(pairLevel);

@@ -8,7 +8,7 @@ import { tinyRecipe } from './support/tiny-recipe.ts';
 
 const batch = batchOf({ size: 16, numClasses: 4, pixels: 64, seed: 1 });
 
-/** Has a place for each of four ranks, and marks its own. */
+/** Returns one flag for each of four ranks, of which this rank sets its own. */
 function ballotOf(rank: number): Ballot & { markedMs: number } {
   return {
     marks: new Float32Array(4),
@@ -22,16 +22,16 @@ function ballotOf(rank: number): Ballot & { markedMs: number } {
 
 const SMALL_BUCKETS = { 'collective.firstBucketMegabytes': 1e-4, 'collective.bucketMegabytes': 1e-4 };
 
-describe('a ballot', () => {
+describe('the commit flags', () => {
   it.each<[string, number, Record<string, OverrideValue>]>(
     firstInTest(2, [
-      ['with shards that do not divide', 3, {}],
+      ['with uneven numbers of micro-batches', 3, {}],
       ['in the deterministic mode', 3, { deterministic: true, threads: 1 }],
       ['alone', 1, {}],
       ['with bf16 on the wire', 2, { 'collective.wire': 'bf16' }],
       ['in the deterministic mode, alone', 1, { deterministic: true, threads: 1 }],
     ]),
-  )('comes back with the marks of all ranks %s', async (_how, numWorkers, settings) => {
+  )('are combined over all ranks %s', async (_how, numWorkers, settings) => {
     const recipe = tinyRecipe({ 'batch.global': 16, 'batch.shardSize': 4, ...settings });
     await using workers = cluster({ recipe, numWorkers, numShards: 4 });
     const ballots = workers.trainers.map((_, rank) => ballotOf(rank));
@@ -40,7 +40,7 @@ describe('a ballot', () => {
     for (const { marks } of ballots) expect([...marks].map((sum) => sum > 0)).toEqual(expected);
   });
 
-  it('is marked when all other buckets are summed, and changes no gradient', async () => {
+  it('are written after all other buckets are reduced, and change no gradient', async () => {
     const recipe = tinyRecipe({ 'batch.global': 16, ...SMALL_BUCKETS });
     await using workers = cluster({ recipe, numWorkers: 2, numShards: 2 });
     const ballot = ballotOf(0);

@@ -1,12 +1,12 @@
 import { memoryGroups } from '@circlet/collective';
 import { describe, expect, it } from 'vitest';
-import { stepBallot, type Vote, type Wishes } from '../src/step/step-commit.ts';
+import { stepBallot, type Vote, type Wishes } from '../src/step/commit-flags.ts';
 
 const signal = new AbortController().signal;
 
 const NOTHING: Wishes = { stop: false, regroup: false, save: false };
 
-/** What each of these ranks hears, with the wire that has the fewest digits. */
+/** Returns each rank's outcome after an all-reduce in bf16, the least precise wire format. */
 function vote(voters: readonly { step?: number; hash?: number; wishes?: Partial<Wishes> }[]): Promise<Vote[]> {
   return Promise.all(
     memoryGroups(voters.length, { generation: 1 }).map(async (group) => {
@@ -20,23 +20,23 @@ function vote(voters: readonly { step?: number; hash?: number; wishes?: Partial<
   );
 }
 
-describe('the vote', () => {
+describe('the outcome of the commit flags', () => {
   it.each([
-    ['nobody objects', [{}, {}, {}], {}],
+    ['no rank requests anything', [{}, {}, {}], {}],
     ['one is asked to stop', [{}, { wishes: { stop: true } }, {}], { stop: true }],
     [
-      'two have a wish each',
+      'two ranks make different requests',
       [{ wishes: { regroup: true } }, { wishes: { save: true } }, {}],
       { regroup: true, save: true },
     ],
-    ['one is alone with its wish', [{ wishes: { save: true } }], { save: true }],
+    ['a single worker makes a request', [{ wishes: { save: true } }], { save: true }],
     ['the last bit of one hash differs', [{}, {}, { hash: -(2 ** 31) }], { differ: true }],
     ['one is a step ahead', [{}, {}, { step: 6 }], { differ: true }],
-  ])('%s: all hear the same', async (_what, voters, expected) => {
+  ])('%s: all ranks get the same result', async (_what, voters, expected) => {
     expect(await vote(voters)).toEqual(voters.map(() => ({ ...NOTHING, differ: false, ...expected })));
   });
 
-  it('asks for another slice in every step, and for none when the rank is alone', async () => {
+  it('hashes another slice in every step, and none on a single worker', async () => {
     const asked: number[] = [];
     const replica = {
       numSlices: 3,

@@ -1,0 +1,174 @@
+import { fusible } from '@circlet/ops';
+import type { OptimizerRecipe } from '@circlet/recipe';
+import type { DeviceTensor, Engine, HostArray, Program, ProgramScope, TensorSpec } from '@circlet/tensorflow';
+import * as tf from '@tensorflow/tfjs-core';
+import { memoryStep } from '../objective/cross-batch-memory.ts';
+import { NUM_STATISTICS } from '../objective/objective.ts';
+import { usesXla } from '../plan/fusion.ts';
+import { HEAD, type Model, numValues } from '../plan/model.ts';
+import type { TrainingPlan } from '../plan/training-plan.ts';
+import { averageName, BUFFERS, slotNames, type TrainingVariables } from '../state/variables.ts';
+import {
+  gradientName,
+  gradientShape,
+  HEAD_ROWS,
+  headRowsInput,
+  TOTALS,
+  totalsLength,
+} from '../step/gradient-programs.ts';
+import { pack } from '../step/packing.ts';
+import type { ParameterGroup } from './parameter-groups.ts';
+import { updateGroup, type UpdateScalars } from './update-rules.ts';
+
+export interface StepValues {
+  /** The number of this step, from 0. */
+  readonly step: number;
+  readonly learningRate: number;
+  /** The L2 norm before clipping. It has the same bits on all ranks. */
+  readonly gradientNorm: number;
+}
+
+/** Circlet's `optimizer.step()`. It is the only part of a training step that changes any state. */
+export interface OptimizerStep extends Disposable {
+  /**
+   * Updates the weights, the running statistics, the EMA and the cross-batch memory.
+   *
+   * @param inputs - One gradient for each parameter group, and the other results of the gradient step. They are not disposed.
+   */
+  run(inputs: Readonly<Record<string, DeviceTensor | HostArray>>, values: StepValues): Promise<void>;
+}
+
+/** The numbers that change from step to step are one input vector, which costs one copy to the device and needs no new graph. */
+const SCALARS = ['learningRate', 'gradientScale', 'step', 'firstCorrection', 'secondCorrection'] as const;
+
+/** PyTorch's default: running ← 0.9 · running + 0.1 · batch. */
+const BATCH_NORM_MOMENTUM = 0.1;
+
+/** Compiles the graphs that change the training state. */
+export function optimizerStep(engine: Engine, plan: TrainingPlan, variables: TrainingVariables): OptimizerStep {
+  const { optimizer, freezeBackbone, movingAverage } = plan.recipe;
+  const headGroups = variables.groups.filter(({ name }) => name === HEAD);
+  const updateAll = compileUpdate(engine, 'apply-all', plan, variables, variables.groups);
+  const updateHead = freezeBackbone.steps > 0 ? compileUpdate(engine, 'apply-head', plan, variables, headGroups) : null;
+  const updateEma = movingAverage === null ? null : compileEma(engine, movingAverage.decay, variables);
+  const updateMemory = memoryStep(engine, plan, variables.memory);
+  return {
+    async run(inputs, values) {
+      const { step } = values;
+      const update = updateHead !== null && step < freezeBackbone.steps ? updateHead : updateAll;
+      // Like PyTorch, Adam counts each parameter's own updates. A frozen backbone's count starts when it is unfrozen.
+      const [head, backbone] = [step + 1, Math.max(1, step + 1 - freezeBackbone.steps)];
+      const scalars = Float32Array.from([head, backbone].flatMap((count) => scalarValues(optimizer, values, count)));
+      await update.run({ ...inputs, scalars });
+      await updateEma?.run({});
+      await updateMemory?.run(inputs, step);
+    },
+    [Symbol.dispose]() {
+      for (const program of [updateAll, updateHead, updateEma, updateMemory]) program?.[Symbol.dispose]();
+    },
+  };
+}
+
+/** Returns the values of {@link SCALARS}. The bias corrections are computed in double precision: 1 − 0.999 in float32 has five digits. */
+function scalarValues(optimizer: OptimizerRecipe, { learningRate, gradientNorm }: StepValues, count: number): number[] {
+  const { clipNorm } = optimizer;
+  // This is the formula of torch.nn.utils.clip_grad_norm_.
+  const gradientScale = clipNorm === null ? 1 : Math.min(1, clipNorm / (gradientNorm + 1e-6));
+  const corrections =
+    optimizer.kind === 'sgd' ? [1, 1] : [1 / (1 - optimizer.beta1 ** count), Math.sqrt(1 - optimizer.beta2 ** count)];
+  return [learningRate, gradientScale, count, ...corrections];
+}
+
+/** Compiles the update of some parameter groups and of the running statistics. */
+function compileUpdate(
+  engine: Engine,
+  name: string,
+  plan: TrainingPlan,
+  variables: TrainingVariables,
+  groups: readonly ParameterGroup[],
+): Program {
+  const { model, recipe } = plan;
+  const float32 = (shape: readonly number[]): TensorSpec => ({ shape, dtype: 'float32' });
+  const xla = usesXla(recipe, engine);
+  // The deterministic mode keeps the bits of the unfused form, and XLA fuses that form itself.
+  const allowsFusedAdam = engine.usesGpu !== true && !recipe.deterministic && !xla;
+  return engine.compile({
+    name,
+    precision: 'fp32',
+    ports: false,
+    xla,
+    inputs: {
+      scalars: float32([2 * SCALARS.length]),
+      [TOTALS]: float32([totalsLength(model)]),
+      ...Object.fromEntries(groups.map((group) => [gradientName(group.name), float32(gradientShape(plan, group))])),
+      ...headRowsInput(plan),
+    },
+    variables: variables.storage([
+      ...groups.flatMap((group) => [group.name, ...slotNames(recipe.optimizer, group.name)]),
+      ...(model.buffers.length === 0 ? [] : [BUFFERS]),
+    ]),
+    body(scope) {
+      const update = (members: readonly ParameterGroup[]): void => {
+        const { inputs } = scope;
+        const [headScalars, backboneScalars] = unpackScalars(inputs['scalars'] as tf.Tensor);
+        for (const group of members) {
+          const isHead = group.name === HEAD;
+          const shared = isHead ? headScalars : backboneScalars;
+          const learningRate =
+            group.rateFactor === 1 ? shared.learningRate : tf.mul(shared.learningRate, group.rateFactor);
+          const gradient = inputs[gradientName(group.name)] as tf.Tensor;
+          const rows_K = isHead ? (inputs[HEAD_ROWS] as tf.Tensor1D | undefined) : undefined;
+          updateGroup(
+            recipe.optimizer,
+            { group, gradient, scalars: { ...shared, learningRate }, rows_K, allowsFusedAdam },
+            scope,
+          );
+        }
+      };
+      // XLA compiles all flat groups as one cluster. Each large parameter has its own, so that their temporaries need not coexist.
+      fusible(() => update(groups.filter(({ isFlat }) => isFlat)));
+      update(groups.filter(({ isFlat }) => !isFlat));
+      if (model.buffers.length > 0) updateRunningStatistics(model, scope);
+      return {};
+    },
+  });
+}
+
+function unpackScalars(vector: tf.Tensor): [head: UpdateScalars, backbone: UpdateScalars] {
+  const scalarsAt = (offset: number) =>
+    Object.fromEntries(
+      SCALARS.map((name, index) => [name, tf.reshape(tf.slice(vector, offset + index, 1), [])]),
+    ) as Record<keyof UpdateScalars, tf.Tensor>;
+  return [scalarsAt(0), scalarsAt(SCALARS.length)];
+}
+
+/** Moves the running statistics towards the batch statistics, which were averaged over all ranks together with the loss. */
+function updateRunningStatistics({ buffers, network }: Model, { inputs, variables, assign }: ProgramScope): void {
+  const batch = tf.slice(inputs[TOTALS] as tf.Tensor1D, 1 + NUM_STATISTICS, numValues(buffers));
+  const momenta = network.buffers.map(({ momentum = BATCH_NORM_MOMENTUM }) => momentum);
+  const perValue = (factors: readonly number[]): tf.Tensor | number =>
+    new Set(factors).size === 1
+      ? (factors[0] as number)
+      : pack(buffers.map(({ shape }, index) => tf.fill([...shape], factors[index] as number)));
+  const kept = tf.mul(variables[BUFFERS] as tf.Tensor, perValue(momenta.map((momentum) => 1 - momentum)));
+  assign(BUFFERS, tf.add(kept, tf.mul(batch, perValue(momenta))));
+}
+
+/** Compiles ema ← decay · ema + (1 − decay) · weights. It is a separate graph, because a graph does not see its own assignments. */
+function compileEma(engine: Engine, decay: number, variables: TrainingVariables): Program {
+  const names = variables.groups.map(({ name }) => name);
+  return engine.compile({
+    name: 'average',
+    precision: 'fp32',
+    ports: false,
+    inputs: {},
+    variables: variables.storage([...names, ...names.map(averageName)]),
+    body(scope) {
+      for (const name of names) {
+        const [ema, weights] = [scope.variables[averageName(name)], scope.variables[name]] as [tf.Tensor, tf.Tensor];
+        scope.assign(averageName(name), tf.add(tf.mul(ema, decay), tf.mul(weights, 1 - decay)));
+      }
+      return {};
+    },
+  });
+}

@@ -1,0 +1,74 @@
+import type { OptimizerRecipe } from '@circlet/recipe';
+import type { Engine } from '@circlet/tensorflow';
+import { TrainingPlanError } from '../errors.ts';
+import { HEAD, type Model, type ModelParameter, numValues } from '../plan/model.ts';
+import { isSmall } from '../step/packing.ts';
+
+/**
+ * Parameters that the optimizer updates as one variable, with one learning rate and weight decay. A flat group stores many small
+ * parameters in one vector. Every other group is a single parameter, and has that parameter's name and shape.
+ */
+export interface ParameterGroup {
+  readonly name: string;
+  readonly shape: readonly number[];
+  readonly isFlat: boolean;
+  readonly parameters: readonly ModelParameter[];
+  /** The factor on the recipe's learning rate. */
+  readonly rateFactor: number;
+  readonly weightDecay: number;
+}
+
+/** TensorFlow splits a vector without copying it if every part is a multiple of 64 bytes long, which is this many 16-bit values. */
+const ALIGNED_VALUES = 32;
+
+/** Returns the groups of all trainable parameters. */
+export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecipe, engine: Engine): ParameterGroup[] {
+  // On a CPU, vectorized square roots may round differently from scalar ones, so flattening could change Adam's bits.
+  const canFlatten = optimizer.kind === 'sgd' || engine.usesGpu === true;
+  const groups = new Map<string, ParameterGroup & { parameters: ModelParameter[] }>();
+  for (const parameter of parameters.filter(({ trainable }) => trainable)) {
+    const { name, shape, group: role } = parameter;
+    const rateFactor = optimizer.rateFactors.findLast(({ layer }) => isInLayer(name, layer))?.factor ?? 1;
+    const weightDecay = optimizer.decayed.includes(role) ? optimizer.weightDecay : 0;
+    const isFlat = canFlatten && name !== HEAD && isSmall(parameter, engine);
+    const key = isFlat
+      ? JSON.stringify([rateFactor, weightDecay, isAligned(parameter), isUsedIn16Bits(parameter)])
+      : name;
+    const group = groups.get(key) ?? {
+      name: isFlat ? `flat/${groups.size}` : name,
+      shape,
+      isFlat,
+      parameters: [],
+      rateFactor,
+      weightDecay,
+    };
+    group.parameters.push(parameter);
+    groups.set(key, group);
+  }
+  return [...groups.values()].map((group) =>
+    group.isFlat ? { ...group, shape: [numValues(group.parameters)] } : group,
+  );
+}
+
+export function isAligned(parameter: ModelParameter): boolean {
+  return numValues([parameter]) % ALIGNED_VALUES === 0;
+}
+
+/** Returns whether mixed precision casts a parameter to 16 bits. Norm layers' parameters and biases are left out. */
+export function isUsedIn16Bits({ group }: ModelParameter): boolean {
+  return group === 'weight' || group === 'prelu';
+}
+
+/** @throws TrainingPlanError if a rate factor names no parameter, because a typo would silently train at another rate */
+export function assertRateFactorsNameLayers({ rateFactors }: OptimizerRecipe, { parameters }: Model): void {
+  const unknown = rateFactors.find(({ layer }) => !parameters.some(({ name }) => isInLayer(name, layer)));
+  if (unknown === undefined) return;
+  const lastLayers = [...new Set(parameters.map(({ name }) => name.split('.')[0]))].slice(-6);
+  throw new TrainingPlanError(
+    `optimizer.rateFactors: the network has no layer '${unknown.layer}'; its last layers are ${lastLayers.join(', ')}`,
+  );
+}
+
+function isInLayer(parameter: string, layer: string): boolean {
+  return `${parameter}.`.startsWith(`${layer}.`);
+}
