@@ -6,12 +6,12 @@ import { isMissing } from './safetensors-read.ts';
 import { writeFlushed } from './safetensors-write.ts';
 import { readSmallFile } from './small-file.ts';
 
-/** A finished checkpoint on the disk. */
+/** This identifies a finished checkpoint on disk. */
 export interface CheckpointReference {
-  /** `step-000120`. */
+  /** The name is like `step-000120`. */
   readonly name: string;
   readonly step: number;
-  /** Its folder. */
+  /** This is the path of the checkpoint's folder. */
   readonly path: string;
 }
 
@@ -27,40 +27,45 @@ export function checkpointName(step: number): string {
 }
 
 /**
- * Finished checkpoints in a folder, by step. Folders under construction and on their way out have names that start with a dot, so a
- * folder with a checkpoint's name is whole. So is one that stepped aside for its replacement, which counts while that is not there:
- * the writer was killed between the two moves. A missing folder holds none.
+ * Lists the finished checkpoints in a folder, sorted by step. A missing folder has none.
+ *
+ * Folders that are being written or removed have names that start with a dot, so a folder named `step-N` is complete. A
+ * `.step-N.replaced-PID` folder is complete too, and counts if `step-N` is missing, which happens when the writer was
+ * killed between its two renames.
  */
 export async function listCheckpoints(directory: string): Promise<CheckpointReference[]> {
   const names = await namesIn(directory);
-  const folders = new Map<string, string>(); // a checkpoint's name → its folder's
+  const folders = new Map<string, string>(); // Maps a checkpoint's name to its folder's name.
   for (const folder of names) {
-    const [, name, aside] = /^\.?(step-\d{6,})(\.replaced-\d+)?$/.exec(folder) ?? [];
-    if (name === undefined || folder.startsWith('.') !== (aside !== undefined)) continue;
-    if (aside === undefined || !folders.has(name)) folders.set(name, folder);
+    const [, name, replacedSuffix] = /^\.?(step-\d{6,})(\.replaced-\d+)?$/.exec(folder) ?? [];
+    if (name === undefined || folder.startsWith('.') !== (replacedSuffix !== undefined)) continue;
+    if (replacedSuffix === undefined || !folders.has(name)) folders.set(name, folder);
   }
   return [...folders]
     .map(([name, folder]) => ({ name, step: Number(name.slice('step-'.length)), path: join(directory, folder) }))
     .sort((a, b) => a.step - b.step);
 }
 
-/** The checkpoint the `latest` file names or, where that is gone, the one with the highest step. @throws CheckpointMissingError */
+/**
+ * Returns the checkpoint that the `latest` file names, or else the one with the highest step. @throws
+ * CheckpointMissingError
+ */
 export async function latestCheckpoint(directory: string): Promise<CheckpointReference> {
   const checkpoints = await listCheckpoints(directory);
-  const pointed = await readSmallFile(join(directory, LATEST), MAX_POINTER_BYTES).then(
+  const target = await readSmallFile(join(directory, LATEST), MAX_POINTER_BYTES).then(
     (text) => checkpoints.find(({ name }) => name === text.trim()),
     (error: unknown) => {
-      // What is no pointer points nowhere.
+      // A missing or damaged `latest` file is ignored.
       if (isMissing(error) || error instanceof CheckpointDamagedError) return undefined;
       throw error;
     },
   );
-  const latest = pointed ?? checkpoints.at(-1);
+  const latest = target ?? checkpoints.at(-1);
   if (latest === undefined) throw new CheckpointMissingError(directory);
   return latest;
 }
 
-/** Makes `latest` name a checkpoint, in one move. */
+/** Atomically makes the `latest` file name a checkpoint. */
 export async function pointLatestAt(directory: string, name: string): Promise<void> {
   const temporary = join(directory, `.${LATEST}-${process.pid}`);
   await rm(temporary, { force: true });
@@ -69,7 +74,7 @@ export async function pointLatestAt(directory: string, name: string): Promise<vo
   await flushPath(directory);
 }
 
-/** What writers that were killed, or are still writing, have of a checkpoint: it is no checkpoint. By step. */
+/** Lists the partial checkpoints of writers that were killed or are still running, sorted by step. */
 export async function unfinishedCheckpoints(directory: string): Promise<Omit<CheckpointReference, 'name'>[]> {
   return (await namesIn(directory))
     .flatMap((name) => {
@@ -80,13 +85,13 @@ export async function unfinishedCheckpoints(directory: string): Promise<Omit<Che
 }
 
 export interface RetentionOptions {
-  /** How many of the newest to keep, at least 1. */
+  /** This many of the newest checkpoints are kept, and at least 1. */
   readonly keepLast: number;
-  /** Whether a step's is kept besides: the best one, say. Default: none. */
+  /** Selects further checkpoints to keep, such as the best one. By default there are none. */
   readonly isKept?: (step: number) => boolean;
 }
 
-/** Removes the other checkpoints; the one that `latest` names always stays. Gives the names of the removed ones. */
+/** Removes old checkpoints and returns their names. The one that `latest` names always stays. */
 export async function pruneCheckpoints(directory: string, options: RetentionOptions): Promise<string[]> {
   const checkpoints = await listCheckpoints(directory);
   if (checkpoints.length === 0) return [];
@@ -97,15 +102,16 @@ export async function pruneCheckpoints(directory: string, options: RetentionOpti
     .filter(({ name, step }) => name !== latest.name && options.isKept?.(step) !== true);
   for (const { name, path } of removed) {
     const hidden = join(directory, `.${name}.removed-${process.pid}`);
-    await rename(path, hidden); // at no moment is half a checkpoint in the list
+    await rename(path, hidden); // A half-removed checkpoint must never be listed.
     await rm(hidden, { recursive: true, force: true });
   }
   return removed.map(({ name }) => name);
 }
 
 /**
- * Removes what other writers have left, and puts back what only stepped aside. Only for the one writer of a folder: whoever was
- * taken for lost and is still writing can no longer give its checkpoint a name.
+ * Removes the temporary files of other writers, and restores checkpoints whose replacement never arrived. Only the
+ * folder's current writer may call this. A worker that was declared lost but is still writing can then no longer
+ * publish its checkpoint.
  */
 export async function removeLeftovers(directory: string): Promise<void> {
   for (const { name, path } of await listCheckpoints(directory)) {
@@ -117,7 +123,7 @@ export async function removeLeftovers(directory: string): Promise<void> {
     const hidden = join(directory, name.replace('.partial-', '.removed-'));
     await rm(hidden, { recursive: true, force: true });
     if (hidden === path) continue;
-    // In one move: from a folder that is being written to, files cannot be removed one by one.
+    // The folder is renamed first, because its writer may still be adding files while they are removed.
     await rename(path, hidden).catch((error: unknown) => {
       if (!isMissing(error)) throw error;
     });
@@ -125,7 +131,7 @@ export async function removeLeftovers(directory: string): Promise<void> {
   }
 }
 
-/** Makes the caller the one writer of a folder. Returns what others had not finished, and never will. */
+/** Makes the caller the only writer of a folder. Returns an error for each unfinished checkpoint that it removed. */
 export async function becomeWriter(directory: string): Promise<CheckpointIncompleteError[]> {
   const unfinished = await unfinishedCheckpoints(directory);
   await removeLeftovers(directory);

@@ -4,34 +4,36 @@ import { CheckpointDamagedError, CheckpointVersionError } from './errors.ts';
 import { MAX_STATE_DEPTH } from './limits.ts';
 import type { FileDigest } from './safetensors-write.ts';
 
-/** What JSON can hold. */
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
-/** The part of a checkpoint that is no tensor. */
+/** This is the part of a checkpoint that is not tensors. It is stored as state.json. */
 export interface CheckpointState {
-  /** Applied steps since the start of training. */
+  /** This counts the optimizer steps since the start of training. */
   readonly step: number;
   readonly epoch: number;
-  /** The effective recipe, as text. */
+  /** This is the effective recipe, as text. */
   readonly recipe: string;
-  /** Position of the sampler. */
+  /** This is the sampler's position. */
   readonly sampler: JsonValue;
-  /** State of the random streams. */
+  /** This is the state of the random number generators. */
   readonly random: JsonValue;
-  /** Versions, scores, whatever else the caller wants to find again. */
+  /** The caller may store anything here, such as versions and metrics. */
   readonly metadata: { readonly [key: string]: JsonValue };
 }
 
-/** Raised when a reader of the old format would misread the new one. */
+/** Increase this when a reader of the old format would misread the new one. */
 const CHECKPOINT_FORMAT = 1;
 
 export type FileDigests = Readonly<Record<'model.safetensors' | 'optimizer.safetensors', FileDigest>>;
 
-/** The text of state.json: the state, the digests of the other files, and a digest of both so that its own damage shows. */
+/**
+ * Returns the text of state.json: the state, the checksums of the other files, and a checksum of both that reveals
+ * damage to itself.
+ */
 export function encodeState(state: CheckpointState, files: FileDigests): string {
   const { step, epoch, recipe, sampler, random, metadata } = state;
   const body = { step, epoch, recipe, sampler, random, metadata, files };
-  return `${JSON.stringify({ format: CHECKPOINT_FORMAT, sha256: digestOf(body), ...body }, null, 2)}\n`;
+  return `${JSON.stringify({ format: CHECKPOINT_FORMAT, sha256: sha256Of(body), ...body }, null, 2)}\n`;
 }
 
 /** @throws CheckpointDamagedError, CheckpointVersionError */
@@ -49,36 +51,36 @@ export function decodeState(
     throw new CheckpointDamagedError(path, 'it is not a JSON object');
   const { format, sha256, ...body } = parsed as Record<string, unknown>;
   if (format !== CHECKPOINT_FORMAT) throw new CheckpointVersionError(path, CHECKPOINT_FORMAT, format);
-  // A digest is of the printed body, and printing makes a call for each level.
-  if (isDeeper(body, MAX_STATE_DEPTH)) {
+  // The checksum needs JSON.stringify, which is recursive and would overflow the stack on deep nesting.
+  if (exceedsDepth(body, MAX_STATE_DEPTH)) {
     throw new CheckpointDamagedError(path, `its contents are nested more than ${MAX_STATE_DEPTH} levels deep`);
   }
-  const actual = digestOf(body);
+  const actual = sha256Of(body);
   if (sha256 !== actual) {
     throw new CheckpointDamagedError(
       path,
       `the SHA-256 of its contents should be ${JSON.stringify(sha256)}, it is ${actual}`,
     );
   }
-  const fields = fieldsOf(body);
+  const fields = validateFields(body);
   if ('problem' in fields) throw new CheckpointDamagedError(path, fields.problem);
   return fields;
 }
 
-function isDeeper(value: unknown, depth: number): boolean {
+function exceedsDepth(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  return depth === 0 || Object.values(value).some((inner) => isDeeper(inner, depth - 1));
+  return depth === 0 || Object.values(value).some((inner) => exceedsDepth(inner, depth - 1));
 }
 
-function digestOf(body: object): string {
+function sha256Of(body: object): string {
   return createHash('sha256').update(JSON.stringify(body)).digest('hex');
 }
 
-/** The fields of a state as they were written, and nothing else; or a sentence about the first that is not. */
+/** These are the validated fields of state.json, or a description of the first invalid one. */
 type StateFields = { readonly state: CheckpointState; readonly files: FileDigests } | { readonly problem: string };
 
-/** A digest shows that a file is as it was written, not that it was written by us. */
-function fieldsOf(body: Readonly<Record<string, unknown>>): StateFields {
+/** Validates the fields, because a matching checksum does not prove that Circlet wrote the file. */
+function validateFields(body: Readonly<Record<string, unknown>>): StateFields {
   const { step, epoch, recipe, sampler, random, metadata, files } = body;
   if (!isCount(step)) return expected('step', 'an integer of at least 0');
   if (typeof epoch !== 'number' || !(epoch >= 0)) return expected('epoch', 'a number of at least 0');
@@ -92,8 +94,8 @@ function fieldsOf(body: Readonly<Record<string, unknown>>): StateFields {
   return { state, files: { 'model.safetensors': model, 'optimizer.safetensors': optimizer } };
 }
 
-function expected(field: string, what: string): StateFields {
-  return { problem: `its ${field} should be ${what}` };
+function expected(field: string, expectation: string): StateFields {
+  return { problem: `its ${field} should be ${expectation}` };
 }
 
 function fileDigestOf(files: unknown, name: string): FileDigests['model.safetensors'] | null {

@@ -1,20 +1,20 @@
 import { CircletError, messageOf, readable } from '@circlet/common';
 
-/** Names of tensors, and what the file system says. */
-const MOST_CHARACTERS = 1_500;
+/** Messages quote tensor names and file system errors, which may have any length. */
+const MAX_MESSAGE_LENGTH = 1_500;
 
-/** What every failure around checkpoints shares: a stable code and the file or folder it is about. */
+/** This is the base of all checkpoint errors. `path` is the affected file or folder. */
 export abstract class CheckpointError extends CircletError {
   abstract override readonly code: `CIRCLET_CHECKPOINT_${string}`;
   readonly path: string;
 
   constructor(path: string, message: string, options?: ErrorOptions) {
-    super(readable(message, MOST_CHARACTERS), options);
+    super(readable(message, MAX_MESSAGE_LENGTH), options);
     this.path = path;
   }
 }
 
-/** A file is shorter, longer or other than what was written. Nothing was restored from it. */
+/** A file differs in size or content from what was written. Nothing was restored from it. */
 export class CheckpointDamagedError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_DAMAGED';
 
@@ -23,7 +23,7 @@ export class CheckpointDamagedError extends CheckpointError {
   }
 }
 
-/** There is no checkpoint where one was asked for. */
+/** There is no checkpoint at the given path. */
 export class CheckpointMissingError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_MISSING';
 
@@ -32,7 +32,10 @@ export class CheckpointMissingError extends CheckpointError {
   }
 }
 
-/** A checkpoint could not be written, for want of space, say. Earlier checkpoints are as they were, the partial one is removed. */
+/**
+ * A checkpoint could not be written, for example because the disk is full. Earlier checkpoints are intact, and the
+ * partial one is removed.
+ */
 export class CheckpointWriteError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_WRITE';
 
@@ -50,7 +53,7 @@ export class CheckpointWriteError extends CheckpointError {
   }
 }
 
-/** The system refuses to read a checkpoint's files. */
+/** The operating system refused to read a checkpoint's files. */
 export class CheckpointUnreadableError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_UNREADABLE';
 
@@ -60,7 +63,7 @@ export class CheckpointUnreadableError extends CheckpointError {
   }
 }
 
-/** Its writer was ended before it was whole. */
+/** The process that wrote a checkpoint stopped before it finished. */
 export class CheckpointIncompleteError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_INCOMPLETE';
 
@@ -69,10 +72,10 @@ export class CheckpointIncompleteError extends CheckpointError {
   }
 }
 
-/** A folder has checkpoints, but none that is as it was written. */
+/** A folder has checkpoints, but all of them are damaged. */
 export class CheckpointNoneGoodError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_NONE_GOOD';
-  /** What is wrong with each. */
+  /** There is one error for each checkpoint. */
   readonly problems: readonly CheckpointError[];
 
   constructor(path: string, problems: readonly CheckpointError[]) {
@@ -85,10 +88,10 @@ export class CheckpointNoneGoodError extends CheckpointError {
   }
 }
 
-/** The tensors are those of another model. */
+/** The checkpoint's tensors belong to a different model. */
 export class CheckpointArchitectureError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_ARCHITECTURE';
-  /** Every difference, one sentence each; the message shows the first five. */
+  /** Each difference is one sentence. The message shows the first five. */
   readonly differences: readonly string[];
 
   constructor(path: string, differences: readonly string[]) {
@@ -102,7 +105,7 @@ export class CheckpointArchitectureError extends CheckpointError {
   }
 }
 
-/** Written by a newer version of Circlet, in a format this one does not know. */
+/** A newer version of Circlet wrote the checkpoint, in a format that this version cannot read. */
 export class CheckpointVersionError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_VERSION';
 
@@ -114,12 +117,12 @@ export class CheckpointVersionError extends CheckpointError {
   }
 }
 
-/** Of whatever stands where the format should. */
+/** Quotes the `format` field, which may hold any JSON value. */
 function formatOf(found: unknown): string {
   return readable(JSON.stringify(found) ?? 'none', 100);
 }
 
-/** What the caller wants to store is no checkpoint. */
+/** The content to be stored is not a valid checkpoint. */
 export class CheckpointContentError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_CONTENT';
 
@@ -138,7 +141,7 @@ export class RemoteCheckpointError extends CheckpointError {
   }
 }
 
-/** Disk full, quota reached, or the file size limit of the process. */
+/** Returns whether the disk is full, or a quota or the process's file size limit is reached. */
 function isOutOfSpace(cause: unknown): boolean {
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
   return code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG';

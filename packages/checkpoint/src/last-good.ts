@@ -12,18 +12,18 @@ import {
 } from './errors.ts';
 import { verifyCheckpoint } from './verify-checkpoint.ts';
 
-/** A checkpoint to go on from, and why none that is newer. */
+/** This is the checkpoint to resume from, with the reasons why newer ones were skipped. */
 export interface LastGood {
   readonly checkpoint: CheckpointReference;
-  /** In the order in which they would have been preferred. */
+  /** There is one error for each skipped checkpoint, in order of preference. */
   readonly steppedOver: readonly CheckpointError[];
 }
 
 /**
- * The newest checkpoint of a folder that is as it was written: that which `latest` names, then the others by their step. Each is
- * read whole and held to its checksums until one is good.
+ * Finds the newest intact checkpoint in a folder. It verifies the checksums of the one that `latest` names, then those
+ * of the others by descending step, until one passes.
  *
- * @throws CheckpointMissingError where there is none, CheckpointNoneGoodError where all are damaged; CheckpointVersionError
+ * @throws CheckpointMissingError if there is none, CheckpointNoneGoodError if all are damaged, CheckpointVersionError
  */
 export async function lastGoodCheckpoint(directory: string): Promise<LastGood> {
   const latest = await latestCheckpoint(directory);
@@ -40,7 +40,7 @@ export async function lastGoodCheckpoint(directory: string): Promise<LastGood> {
       };
     } catch (error) {
       const problem = error instanceof CheckpointError ? error : new CheckpointUnreadableError(checkpoint.path, error);
-      // Going back behind what a newer release has trained is for its user to decide.
+      // Only the user may decide to discard the steps that a newer release has trained.
       if (problem.code === 'CIRCLET_CHECKPOINT_VERSION') throw problem;
       steppedOver.push(problem);
     }

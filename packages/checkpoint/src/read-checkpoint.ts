@@ -7,20 +7,20 @@ import { isMissing, readSafetensors, scanSafetensors, type StoredTensor } from '
 import { readSmallFile } from './small-file.ts';
 import { type ExpectedTensor, mustMatchTensors } from './tensors-match.ts';
 
-/** A checkpoint in memory. */
+/** This is a checkpoint that was loaded into memory. */
 export interface StoredCheckpoint extends CheckpointState {
   readonly model: TensorMap;
   readonly optimizer: TensorMap;
 }
 
-/** The tensors of a model, which a checkpoint must have: no others, no fewer. */
+/** A checkpoint must have exactly these tensors to fit a model. */
 export interface ExpectedTensors {
   readonly model: readonly ExpectedTensor[];
   readonly optimizer: readonly ExpectedTensor[];
 }
 
 /**
- * Reads a checkpoint's folder, all of it or nothing: every file is held to its checksum.
+ * Loads a checkpoint into memory, and verifies the checksum of every file.
  * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointVersionError
  */
 export async function readCheckpoint(path: string): Promise<StoredCheckpoint> {
@@ -31,29 +31,31 @@ export async function readCheckpoint(path: string): Promise<StoredCheckpoint> {
 }
 
 /**
- * Reads a checkpoint's folder in little memory: its tensors one after the other, in pieces; the model's first.
- * @param take what it was given is worth nothing when this throws: checksums are known last
- * @throws CheckpointArchitectureError before a value of the file is read; CheckpointMissingError, CheckpointDamagedError,
- *   CheckpointVersionError
+ * Streams a checkpoint's tensors in chunks, so that little memory is needed. The model's tensors come before the
+ * optimizer's.
+ * @param onTensor Receives each tensor. Discard the values if this function throws, because a checksum is verified
+ * after its file.
+ * @throws CheckpointArchitectureError before any value of the file is read; CheckpointMissingError,
+ * CheckpointDamagedError, CheckpointVersionError
  */
 export async function scanCheckpoint(
   path: string,
   tensors: ExpectedTensors,
-  take: (tensor: StoredTensor) => Promise<void>,
+  onTensor: (tensor: StoredTensor) => Promise<void>,
 ): Promise<CheckpointState> {
   const { state, files } = await readState(path);
-  for (const [name, wanted] of [
+  for (const [name, expected] of [
     [MODEL, tensors.model],
     [OPTIMIZER, tensors.optimizer],
   ] as const) {
     const file = join(path, name);
-    const inspect = (found: readonly ExpectedTensor[]): void => mustMatchTensors(file, wanted, found);
-    await scanSafetensors(file, take, { expected: files[name], inspect });
+    const inspect = (found: readonly ExpectedTensor[]): void => mustMatchTensors(file, expected, found);
+    await scanSafetensors(file, onTensor, { expected: files[name], inspect });
   }
   return state;
 }
 
-/** The part without tensors, for lists and for the recipe that resuming needs first. Its own checksum is held, the tensors' are not. */
+/** Reads only state.json, for example to get the recipe before resuming. The tensor files are not verified. */
 export async function readCheckpointState(path: string): Promise<CheckpointState> {
   return (await readState(path)).state;
 }
@@ -61,7 +63,10 @@ export async function readCheckpointState(path: string): Promise<CheckpointState
 const MODEL = 'model.safetensors';
 const OPTIMIZER = 'optimizer.safetensors';
 
-/** The manifest, held to its own checksum. @throws CheckpointMissingError, CheckpointDamagedError, CheckpointVersionError */
+/**
+ * Reads state.json and verifies its checksum. @throws CheckpointMissingError, CheckpointDamagedError,
+ * CheckpointVersionError
+ */
 export async function readState(path: string): Promise<ReturnType<typeof decodeState>> {
   const statePath = join(path, 'state.json');
   const text = await readSmallFile(statePath, MAX_STATE_BYTES).catch((error: unknown) => {

@@ -1,7 +1,7 @@
 import { isRecord, numElements } from '@circlet/common';
 import { CheckpointContentError, CheckpointDamagedError } from './errors.ts';
 
-/** A named tensor in memory, row-major. */
+/** This is a tensor in memory, in row-major order. */
 export interface NamedTensor {
   readonly shape: readonly number[];
   readonly values: Float32Array;
@@ -9,7 +9,7 @@ export interface NamedTensor {
 
 export type TensorMap = ReadonlyMap<string, NamedTensor>;
 
-/** A tensor to be written: its values lie in memory, or come piece by piece when their turn has come. */
+/** This is a tensor to be written. Its values are in memory, or are streamed in chunks when the writer reaches it. */
 export interface TensorSource {
   readonly shape: readonly number[];
   readonly values: Float32Array | AsyncIterable<Float32Array>;
@@ -17,23 +17,23 @@ export interface TensorSource {
 
 export type TensorSources = ReadonlyMap<string, TensorSource>;
 
-/** Where a tensor lies in a file. */
+/** This is a tensor's entry in the header. */
 export interface TensorEntry {
   readonly name: string;
   readonly dtype: string;
   readonly shape: readonly number[];
-  /** Bytes from the end of the header. */
+  /** The offsets are in bytes from the end of the header. */
   readonly begin: number;
   readonly end: number;
 }
 
 export interface SafetensorsHeader {
-  /** In the order of the file. */
+  /** The entries are in file order. */
   readonly entries: readonly TensorEntry[];
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** Bytes per value of the kinds that can be read. */
+/** This maps each supported dtype to its bytes per value. */
 const DTYPE_BYTES: Readonly<Record<string, number>> = {
   F64: 8,
   I64: 8,
@@ -48,10 +48,10 @@ const DTYPE_BYTES: Readonly<Record<string, number>> = {
 };
 
 /**
- * The first bytes of a safetensors file: u64 length, little-endian, then that much JSON, padded with blanks so that the data
- * starts at a multiple of 8. Tensors are sorted by name (in UTF-8 order) as the reference sorts those of one kind, so the same
- * tensors give the same bytes as the Python library.
- * @throws CheckpointContentError for a shape that does not fit its values or the reserved name `__metadata__`
+ * Encodes a safetensors header: a little-endian u64 length, then that much JSON, padded with spaces so that the data
+ * starts at a multiple of 8. Tensors are sorted by the UTF-8 bytes of their names, so the file equals that of the
+ * Python library.
+ * @throws CheckpointContentError for the reserved name `__metadata__`
  */
 export function encodeHeader(
   path: string,
@@ -83,16 +83,16 @@ export function frameHeader(text: string): Uint8Array {
   return bytes;
 }
 
-/** The order in which tensors of these names are written. */
+/** Sorts tensor names into the order in which they are written. */
 export function fileOrder(names: Iterable<string>): string[] {
   return [...names].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }
 
 /**
- * Reads a header's JSON and holds it to the format: ranges follow each other from 0 without hole or overlap, end with the file, and
- * have the size of their shape.
- * @param dataBytes bytes of the file behind the header
- * @throws CheckpointDamagedError naming the first rule that is broken
+ * Parses and validates a header's JSON. The byte ranges must start at 0, have no gaps or overlaps, end with the file,
+ * and match their shapes.
+ * @param dataBytes The number of bytes in the file after the header.
+ * @throws CheckpointDamagedError that names the first violated rule
  */
 export function decodeHeader(path: string, json: Uint8Array, dataBytes: number): SafetensorsHeader {
   const damaged = (difference: string, cause?: unknown): CheckpointDamagedError =>
@@ -104,7 +104,7 @@ export function decodeHeader(path: string, json: Uint8Array, dataBytes: number):
     throw damaged('its header is not valid JSON', error);
   }
   if (json[0] !== 0x7b || !isRecord(header)) throw damaged('its header is not a JSON object');
-  const { metadata, entries } = entriesOf(header, damaged);
+  const { metadata, entries } = parseEntries(header, damaged);
   entries.sort((a, b) => a.begin - b.begin || a.end - b.end);
   let expected = 0;
   for (const { name, dtype, shape, begin, end } of entries) {
@@ -123,7 +123,7 @@ export function decodeHeader(path: string, json: Uint8Array, dataBytes: number):
   return { entries, metadata };
 }
 
-function entriesOf(
+function parseEntries(
   header: Record<string, unknown>,
   damaged: (difference: string) => Error,
 ): { metadata: Record<string, string>; entries: TensorEntry[] } {

@@ -8,33 +8,36 @@ import type { FileDigest } from './safetensors-write.ts';
 import { decodeValues } from './tensor-values.ts';
 
 export interface SafetensorsFile {
-  /** In the order of the file; every kind of number as float32. */
+  /** The tensors are in file order, and every dtype is converted to float32. */
   readonly tensors: ReadonlyMap<string, NamedTensor>;
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** A tensor of a file while the file is read. */
+/** This is a tensor that is being streamed from a file. */
 export interface StoredTensor {
   readonly name: string;
   readonly shape: readonly number[];
-  /** Its values in order, each piece in memory of its own, PIECE_VALUES at a time. To be taken to the end, and once. */
+  /** Yields the values in new arrays of up to `PIECE_VALUES`. The caller must iterate it once, to the end. */
   readonly pieces: AsyncIterable<Float32Array>;
 }
 
-/** 4 MiB of float32: long enough for the disk, short enough for whatever else waits on the event loop. */
+/**
+ * This is the number of values in a chunk. 4 MiB of float32 is efficient for the disk, and blocks the event loop only
+ * briefly.
+ */
 export const PIECE_VALUES: number = 2 ** 20;
 
 export interface ScanOptions {
-  /** What the file was when it was written; differing from it is damage. */
+  /** The file counts as damaged unless it has this size and checksum. */
   readonly expected?: FileDigest;
-  /** Sees what the file holds, in its order, before the first value is read; may throw. */
+  /** Receives the names and shapes, in file order, before any value is read. It may throw. */
   readonly inspect?: (entries: readonly Pick<StoredTensor, 'name' | 'shape'>[]) => void;
 }
 
 /**
- * Reads a safetensors file in one pass.
- * @param expected what the file was when it was written; differing from it is damage
- * @param isWanted of a tensor's name: others are left out
+ * Loads a safetensors file into memory in one pass.
+ * @param expected The file counts as damaged unless it has this size and checksum.
+ * @param isWanted Selects the tensors to keep, by name.
  * @throws CheckpointMissingError, CheckpointDamagedError
  */
 export async function readSafetensors(
@@ -43,29 +46,30 @@ export async function readSafetensors(
   isWanted: (name: string) => boolean = () => true,
 ): Promise<SafetensorsFile> {
   const tensors = new Map<string, NamedTensor>();
-  const take = async ({ name, shape, pieces }: StoredTensor): Promise<void> => {
+  const onTensor = async ({ name, shape, pieces }: StoredTensor): Promise<void> => {
     const values = new Float32Array(isWanted(name) ? numElements(shape) : 0);
-    let at = 0;
+    let offset = 0;
     for await (const piece of pieces) {
       if (values.length === 0) continue;
-      values.set(piece, at);
-      at += piece.length;
+      values.set(piece, offset);
+      offset += piece.length;
     }
     if (isWanted(name)) tensors.set(name, { shape, values });
   };
-  const metadata = await scanSafetensors(path, take, expected === undefined ? {} : { expected });
+  const metadata = await scanSafetensors(path, onTensor, expected === undefined ? {} : { expected });
   return { tensors, metadata };
 }
 
 /**
- * Reads a safetensors file in one pass and in little memory: its tensors one after the other, each in pieces.
- * @param take one tensor at a time. What it was given is worth nothing when this throws: the checksum is known last
- * @returns the file's metadata
- * @throws CheckpointMissingError, CheckpointDamagedError, and whatever `take` and `inspect` throw
+ * Streams the tensors of a safetensors file in chunks, so that little memory is needed.
+ * @param onTensor Receives each tensor. Discard the values if this function throws, because the checksum is verified
+ * last.
+ * @returns The file's metadata.
+ * @throws CheckpointMissingError, CheckpointDamagedError, and the errors of `onTensor` and `inspect`
  */
 export async function scanSafetensors(
   path: string,
-  take: (tensor: StoredTensor) => Promise<void>,
+  onTensor: (tensor: StoredTensor) => Promise<void>,
   { expected, inspect }: ScanOptions = {},
 ): Promise<Readonly<Record<string, string>>> {
   const file = await openExisting(path, expected !== undefined);
@@ -80,7 +84,7 @@ export async function scanSafetensors(
     const read: Read = (into) => readFully(file, path, into, hash);
     const header = decodeHeader(path, ...(await readHeader(path, size, read)));
     inspect?.(header.entries);
-    for (const entry of header.entries) await take({ ...entry, pieces: piecesOf(entry, read) });
+    for (const entry of header.entries) await onTensor({ ...entry, pieces: readChunks(entry, read) });
     const sha256 = hash.digest('hex');
     if (expected !== undefined && sha256 !== expected.sha256) {
       throw new CheckpointDamagedError(path, `its SHA-256 should be ${expected.sha256}, it is ${sha256}`);
@@ -99,10 +103,10 @@ async function readHeader(path: string, size: number, read: Read): Promise<[json
   await read(prefix);
   const length = Number(new DataView(prefix.buffer).getBigUint64(0, true));
   if (length > Math.min(MAX_HEADER_BYTES, size - 8)) {
-    const most = `, and a header has at most ${MAX_HEADER_BYTES}`;
+    const limitNote = `, and a header has at most ${MAX_HEADER_BYTES}`;
     throw new CheckpointDamagedError(
       path,
-      `its header should have ${length} bytes, the whole file has ${size}${length > MAX_HEADER_BYTES ? most : ''}`,
+      `its header should have ${length} bytes, the whole file has ${size}${length > MAX_HEADER_BYTES ? limitNote : ''}`,
     );
   }
   const json = new Uint8Array(length);
@@ -110,11 +114,12 @@ async function readHeader(path: string, size: number, read: Read): Promise<[json
   return [json, size - 8 - length];
 }
 
-async function* piecesOf({ dtype, shape, begin, end }: TensorEntry, read: Read): AsyncGenerator<Float32Array> {
+async function* readChunks({ dtype, shape, begin, end }: TensorEntry, read: Read): AsyncGenerator<Float32Array> {
   const count = numElements(shape);
   const bytesPerValue = count === 0 ? 0 : (end - begin) / count;
-  for (let at = 0; at < count; at += PIECE_VALUES) {
-    const bytes = new Uint8Array(Math.min(PIECE_VALUES, count - at) * bytesPerValue); // of its own buffer, so aligned for every kind
+  for (let offset = 0; offset < count; offset += PIECE_VALUES) {
+    // A new buffer is aligned for every dtype.
+    const bytes = new Uint8Array(Math.min(PIECE_VALUES, count - offset) * bytesPerValue);
     await read(bytes);
     yield decodeValues(dtype, bytes);
   }
@@ -124,7 +129,7 @@ async function readFully(file: FileHandle, path: string, into: Uint8Array, hash:
   for (let done = 0; done < into.length;) {
     const { bytesRead } = await file.read(into, done, into.length - done);
     if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
-    hash.update(into.subarray(done, done + bytesRead)); // between reads, so that nothing else waits long
+    hash.update(into.subarray(done, done + bytesRead)); // Hashing between reads keeps each block of the event loop short.
     done += bytesRead;
   }
 }
@@ -140,7 +145,7 @@ async function openExisting(path: string, belongsToCheckpoint: boolean): Promise
   }
 }
 
-/** The file or a folder on the way to it does not exist. */
+/** Returns whether an error means that a file, or a folder on its path, does not exist. */
 export function isMissing(error: unknown): boolean {
   return error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR');
 }

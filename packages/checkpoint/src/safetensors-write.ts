@@ -4,20 +4,20 @@ import { numElements } from '@circlet/common';
 import { CheckpointContentError } from './errors.ts';
 import { encodeHeader, type TensorSource, type TensorSources } from './safetensors-header.ts';
 
-/** What is needed to recognise a file again. */
+/** A file's size and checksum are stored to verify it later. */
 export interface FileDigest {
   readonly bytes: number;
   readonly sha256: string;
 }
 
-/** Written and hashed at a time: long enough for the disk, short enough (some 3 ms) for whatever else waits on the event loop. */
+/** A chunk of this size is efficient for the disk, and hashing it blocks the event loop for only about 3 ms. */
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Writes tensors as a safetensors file that must not exist yet, and flushes it to the disk. Values go out straight from their
- * arrays or as they come, so memory stays as it is.
- * @throws CheckpointContentError when a tensor has more or fewer values than its shape, before the file is made for those that
- *   lie in memory; errors of the file system and of what values come from as they are
+ * Writes tensors to a new safetensors file, and flushes it to disk. The values are not copied, so this needs no extra
+ * memory.
+ * @throws CheckpointContentError if a tensor's number of values does not match its shape. Tensors in memory are checked
+ * before the file is created. Errors of the file system and of streamed tensors pass through.
  */
 export async function writeSafetensors(
   path: string,
@@ -25,7 +25,7 @@ export async function writeSafetensors(
   metadata: Readonly<Record<string, string>> = {},
 ): Promise<FileDigest> {
   for (const [name, { shape, values }] of tensors) {
-    if (values instanceof Float32Array) mustFitShape(path, name, shape, values.length);
+    if (values instanceof Float32Array) assertFitsShape(path, name, shape, values.length);
   }
   const { bytes: header, order } = encodeHeader(path, tensors, metadata);
   return await writeFlushed(path, async function* () {
@@ -37,17 +37,17 @@ export async function writeSafetensors(
         yield new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
         written += piece.length;
       }
-      mustFitShape(path, name, shape, written);
+      assertFitsShape(path, name, shape, written);
     }
   });
 }
 
-function mustFitShape(path: string, name: string, shape: readonly number[], numValues: number): void {
+function assertFitsShape(path: string, name: string, shape: readonly number[], numValues: number): void {
   if (numValues === numElements(shape)) return;
   throw new CheckpointContentError(path, `tensor ${name} of shape [${shape.join(', ')}] has ${numValues} values`);
 }
 
-/** Writes pieces to a new file, hashing on the way, and flushes it. */
+/** Writes chunks to a new file, flushes it, and returns its size and checksum. */
 export async function writeFlushed(
   path: string,
   pieces: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
@@ -71,7 +71,7 @@ export async function writeFlushed(
   return { bytes, sha256: hash.digest('hex') };
 }
 
-/** A write may take only part of what it is given, when the disk fills up, say; the next one then tells why. */
+/** Repeats short writes. They happen when the disk fills up, for example, and the next write then reports the error. */
 async function writeFully(file: FileHandle, chunk: Uint8Array): Promise<void> {
   for (let written = 0; written < chunk.length;) {
     const { bytesWritten } = await file.write(chunk, written, chunk.length - written);

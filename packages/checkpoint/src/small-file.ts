@@ -2,8 +2,8 @@ import { open } from 'node:fs/promises';
 import { CheckpointDamagedError } from './errors.ts';
 
 /**
- * The text of a file that is known to be small.
- * @throws CheckpointDamagedError where it is larger or no file; what the file system says where it cannot be opened
+ * Reads a text file of at most `maxBytes`.
+ * @throws CheckpointDamagedError if it is larger or not a regular file, and errors of the file system
  */
 export async function readSmallFile(path: string, maxBytes: number): Promise<string> {
   const file = await open(path, 'r');

@@ -2,27 +2,35 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { CheckpointDamagedError } from './errors.ts';
 
-/** Tensors that are there before their turn in a file, and too large for memory: on the disk meanwhile, in no format. */
+/**
+ * This is a scratch file for tensors that arrive before the checkpoint writer reaches them, and are too large to keep
+ * in memory.
+ */
 export interface StagedTensors extends AsyncDisposable {
-  /** Takes the next piece of a tensor. @throws errors of the file system */
+  /** Appends the next chunk of a tensor. @throws errors of the file system */
   add(name: string, piece: Float32Array): Promise<void>;
-  /** Gives them back, in order; undefined where none came. @throws CheckpointDamagedError where they are not what came */
+  /**
+   * Reads a tensor's chunks back in order, or returns undefined if it has none. @throws CheckpointDamagedError if they
+   * have changed
+   */
   pieces(name: string): AsyncIterable<Float32Array> | undefined;
 }
 
 interface StagedPiece {
   readonly begin: number;
   readonly bytes: number;
-  /** CRC-32: their own file's checksum is made from what is read here. */
+  /**
+   * This CRC-32 detects damage to the scratch file, which the checkpoint's checksum would otherwise certify as correct.
+   */
   readonly checksum: number;
 }
 
-/** @param path of the file, which is made with the first tensor and removed in the end */
+/** Stages tensors in a file at `path`, which is created for the first tensor and removed on disposal. */
 export function stageTensors(path: string): StagedTensors {
   const staged = new Map<string, StagedPiece[]>();
   let file: FileHandle | null = null;
   let length = 0;
-  const pieceAt = async (name: string, { begin, bytes: numBytes, checksum }: StagedPiece): Promise<Float32Array> => {
+  const readPiece = async (name: string, { begin, bytes: numBytes, checksum }: StagedPiece): Promise<Float32Array> => {
     const bytes = new Uint8Array(numBytes);
     for (let done = 0; done < numBytes;) {
       const { bytesRead } = await (file as FileHandle).read(bytes, done, numBytes - done, begin + done);
@@ -47,7 +55,7 @@ export function stageTensors(path: string): StagedTensors {
       const pieces = staged.get(name);
       if (pieces === undefined) return undefined;
       return (async function* () {
-        for (const piece of pieces) yield await pieceAt(name, piece);
+        for (const piece of pieces) yield await readPiece(name, piece);
       })();
     },
     async [Symbol.asyncDispose]() {

@@ -1,6 +1,7 @@
 /**
- * Little-endian bytes of one of the kinds in DTYPE_BYTES as float32; F32 without a copy. Whole numbers beyond 2^24 and doubles are rounded.
- * @param bytes start at the beginning of their buffer
+ * Converts little-endian values of a safetensors dtype to float32. F32 is not copied. Doubles and integers above 2^24
+ * are rounded.
+ * @param bytes They must start at the beginning of their buffer.
  */
 export function decodeValues(dtype: string, bytes: Uint8Array): Float32Array {
   const { buffer } = bytes;
@@ -34,7 +35,7 @@ function fromBfloat16(halves: Uint16Array): Float32Array {
   return new Float32Array(Uint32Array.from(halves, (half) => half << 16).buffer);
 }
 
-/** IEEE 754 binary16: 1 sign, 5 exponent, 10 fraction bits. */
+/** Decodes IEEE 754 binary16, which has 1 sign bit, 5 exponent bits and 10 fraction bits. */
 function fromHalf(half: number): number {
   const sign = half & 0x8000 ? -1 : 1;
   const exponent = (half >> 10) & 0x1f;

@@ -3,13 +3,14 @@ import { CheckpointArchitectureError } from './errors.ts';
 export interface ExpectedTensor {
   readonly name: string;
   readonly shape: readonly number[];
-  /** A file may be without it. Default false. */
+  /** Whether the file may lack this tensor. The default is false. */
   readonly isOptional?: boolean;
 }
 
 /**
- * Throws unless a file holds exactly the tensors a model needs, and those that it may have.
- * @throws CheckpointArchitectureError listing wrong shapes first, then missing, then superfluous names
+ * Asserts that a file has all required tensors with the right shapes, and no unexpected ones, like a strict
+ * `load_state_dict`.
+ * @throws CheckpointArchitectureError that lists wrong shapes first, then missing names, then unexpected names
  */
 export function mustMatchTensors(
   path: string,

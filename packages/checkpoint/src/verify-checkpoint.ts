@@ -7,11 +7,11 @@ import { readState } from './read-checkpoint.ts';
 import type { FileDigest } from './safetensors-write.ts';
 
 /**
- * Reads all files of a checkpoint and holds them to their checksums. What it holds is not looked at.
+ * Verifies the sizes and checksums of a checkpoint's files, without parsing its tensors.
  *
- * @param step whose checkpoint it must be
- * @param options.fromDisk whether to read past the kernel's cache, which has what was just written. Default false
- * @throws CheckpointDamagedError naming the first file that is not what was written, CheckpointMissingError, CheckpointVersionError
+ * @param step The checkpoint must be of this step.
+ * @param options.fromDisk Bypasses the page cache, which could hide a bad write. The default is false.
+ * @throws CheckpointDamagedError that names the first damaged file, CheckpointMissingError, CheckpointVersionError
  */
 export async function verifyCheckpoint(
   path: string,
@@ -31,7 +31,7 @@ export async function verifyCheckpoint(
 
 async function verifyFile(path: string, { bytes, sha256 }: FileDigest, fromDisk: boolean): Promise<void> {
   const damaged = (difference: string): Error => new CheckpointDamagedError(path, difference);
-  const { size } = await stat(path).catch(() => ({ size: bytes })); // what is missing is told by reading it
+  const { size } = await stat(path).catch(() => ({ size: bytes })); // `fileDigest` reports a missing file.
   if (size !== bytes) throw damaged(`it should have ${bytes} bytes, it has ${size}`);
   const actual = await fileDigest(path, fromDisk);
   if (actual.bytes !== bytes) throw damaged(`it should have ${bytes} bytes, it has ${actual.bytes}`);

@@ -15,43 +15,46 @@ import { writeFlushed, writeSafetensors } from './safetensors-write.ts';
 import { stageTensors } from './staged-tensors.ts';
 import { verifyCheckpoint } from './verify-checkpoint.ts';
 
-/** Everything that goes into a checkpoint. */
 export interface CheckpointContent extends CheckpointState {
-  /** Weights and running statistics: the file that other programs load. */
+  /** These are the weights and running statistics, in the file that other programs load. */
   readonly model: TensorSources;
-  /** All other tensors: momenta, moving averages. */
+  /** These are all other tensors, such as momentum buffers and EMA weights. */
   readonly optimizer: TensorSources;
 }
 
-/** A checkpoint under construction, in a folder with a hidden name. It ends by `complete` or by `discard`. */
+/** A draft is a checkpoint that is being written in a hidden folder. End it with `complete` or `discard`. */
 export interface CheckpointDraft {
-  /** Keeps a piece of a tensor that comes before its turn in a file. @throws CheckpointWriteError */
+  /** Stores a chunk of a tensor that arrives before the writer reaches it. @throws CheckpointWriteError */
   stage(name: string, piece: Float32Array): Promise<void>;
-  /** The pieces of a tensor that were staged; undefined: none were. */
+  /** Returns a tensor's staged chunks, or undefined if it has none. */
   staged(name: string): AsyncIterable<Float32Array> | undefined;
   /**
-   * Writes everything, flushes it, reads it back and holds it to its checksums; then it gets its name.
-   * @throws CheckpointWriteError, CheckpointContentError; nothing is left of the draft then
+   * Writes and flushes the files, verifies their checksums, and then gives the folder its final name.
+   * @throws CheckpointWriteError or CheckpointContentError, after removing the draft
    */
   complete(content: CheckpointContent): Promise<CheckpointReference>;
   discard(): Promise<void>;
 }
 
 /**
- * Writes `<directory>/step-000120/` with model.safetensors, optimizer.safetensors and state.json, and lets `latest` point to it.
+ * Writes `<directory>/step-000120/` with model.safetensors, optimizer.safetensors and state.json, and points `latest`
+ * to it.
  *
- * Everything is written, flushed and read back in a folder with a hidden name, which then gets its name in one move: a process
- * killed at any moment leaves the earlier checkpoints and `latest` usable, and the next write removes what it left. A checkpoint of
- * the same step is replaced. One writer per folder.
+ * The files are written, flushed and verified in a hidden folder, which is then renamed atomically. If the process is
+ * killed, the earlier checkpoints and `latest` stay usable, and the next write removes the leftovers. A checkpoint of
+ * the same step is replaced. A folder may have only one writer at a time.
  *
- * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`) when the disk is full, say; CheckpointContentError
+ * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`), for example if the disk is full; CheckpointContentError
  */
 export async function writeCheckpoint(directory: string, content: CheckpointContent): Promise<CheckpointReference> {
   const draft = await draftCheckpoint(directory, content.step);
   return await draft.complete(content);
 }
 
-/** Begins a checkpoint; removes what killed writers have left. @throws CheckpointWriteError, CheckpointContentError */
+/**
+ * Starts a checkpoint, after removing the leftovers of killed writers. @throws CheckpointWriteError,
+ * CheckpointContentError
+ */
 export async function draftCheckpoint(directory: string, step: number): Promise<CheckpointDraft> {
   const name = checkpointName(step);
   const path = join(directory, name);
@@ -65,30 +68,30 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
       await staged[Symbol.asyncDispose]();
       await rm(partial, { recursive: true, force: true });
     } catch {
-      // The first error is the one to tell; the next checkpoint's writer removes what is left.
+      // The caller reports the original error, and the next checkpoint's writer removes any leftovers.
     }
   };
-  const attempt = async <T>(body: () => Promise<T>): Promise<T> => {
+  const discardOnError = async <T>(body: () => Promise<T>): Promise<T> => {
     try {
       return await body();
     } catch (error) {
       await discard();
       // Damage to what was just written is a failure to write it.
-      const isOwn = error instanceof CheckpointError && error.code !== 'CIRCLET_CHECKPOINT_DAMAGED';
-      throw isOwn ? error : new CheckpointWriteError(path, error);
+      const isExplained = error instanceof CheckpointError && error.code !== 'CIRCLET_CHECKPOINT_DAMAGED';
+      throw isExplained ? error : new CheckpointWriteError(path, error);
     }
   };
-  await attempt(async () => {
+  await discardOnError(async () => {
     await mkdir(directory, { recursive: true });
     await removeLeftovers(directory);
     await mkdir(partial);
   });
   return {
-    stage: (name, piece) => attempt(() => staged.add(name, piece)),
+    stage: (name, piece) => discardOnError(() => staged.add(name, piece)),
     staged: staged.pieces,
     discard,
     complete: (content) =>
-      attempt(async () => {
+      discardOnError(async () => {
         await writeFiles(partial, content);
         await staged[Symbol.asyncDispose]();
         await publishDraft(directory, partial, step);
@@ -119,18 +122,21 @@ async function writeFiles(partial: string, content: CheckpointContent): Promise<
   await writeFlushed(join(partial, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
 }
 
-/** A folder cannot be renamed onto one that is not empty, so an older checkpoint of this step steps aside first. */
+/**
+ * Renames a draft to its final name. An older checkpoint of this step is moved away first, because rename cannot
+ * replace a full folder.
+ */
 async function moveIntoPlace(directory: string, partial: string, name: string): Promise<void> {
   const path = join(directory, name);
-  const aside = join(directory, `.${name}.replaced-${process.pid}`);
+  const replaced = join(directory, `.${name}.replaced-${process.pid}`);
   const replaces = (await listCheckpoints(directory)).some((other) => other.name === name);
-  if (replaces) await rename(path, aside);
+  if (replaces) await rename(path, replaced);
   try {
     await rename(partial, path);
   } catch (error) {
-    if (replaces) await rename(aside, path);
+    if (replaces) await rename(replaced, path);
     throw error;
   }
   await flushPath(directory);
-  await rm(aside, { recursive: true, force: true });
+  await rm(replaced, { recursive: true, force: true });
 }

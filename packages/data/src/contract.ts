@@ -1,44 +1,51 @@
-/** An image data set of which only the index is in memory. Positions in `items` are stable for the same files. */
+/**
+ * This is an image data set of which only the index is in memory. The same files always give the same order of `items`.
+ */
 export interface Dataset extends AsyncDisposable {
   readonly name: string;
-  /** Sorted class names; `Item.classIndex` points here. */
+  /** The class names are sorted, and `Item.classIndex` indexes them. */
   readonly classes: readonly string[];
   readonly items: Items;
-  /** Sentences for the run's output: how much there is, source, licences, split rule. */
+  /** These sentences for the run's output give the size, source, licences and split rule. */
   readonly notes: readonly string[];
-  /** What a score on it must be read with: images that are passed over, lists that were cut off. */
+  /**
+   * These warnings qualify any metric on the data set, for example that images were skipped or a list was truncated.
+   */
   readonly caveats: readonly string[];
-  /** Hash over names, sizes and classes: compared by workers at the start. */
+  /** This is a hash of the names, sizes and classes. Workers compare it when they start. */
   readonly fingerprint: string;
 }
 
-/** The items of a data set: an array, or something like one that keeps millions in a few bytes each. */
+/** A data set's items are an array, or an array-like view that stores millions of items in a few bytes each. */
 export interface Items extends Iterable<Item> {
   readonly length: number;
   at(index: number): Item | undefined;
   forEach(visit: (item: Item, index: number) => void): void;
-  map<T>(each: (item: Item, index: number) => T): T[];
+  map<T>(transform: (item: Item, index: number) => T): T[];
   keys(): Iterable<number>;
   entries(): Iterable<[number, Item]>;
 }
 
-/** Where an image stands in a data set that comes with a split of its own. */
+/** A part is one of a data set's predefined splits. */
 export type Part = 'train' | 'validation' | 'test' | 'query' | 'gallery';
 
 export interface Item {
-  /** Unique and printable: what a message about a broken image names. */
+  /** The id is unique and printable. Messages about a corrupt image quote it. */
   readonly id: string;
   readonly classIndex: number;
-  /** Camera (re-ID) or vendor (emoji), where there is one. */
+  /** This identifies the camera in re-ID data, or the vendor of an emoji. */
   readonly sourceIndex?: number;
-  /** In data sets that say what is trained and what is measured; all items of such a set have one. */
+  /** This is the item's predefined split. Either all items of a data set have one, or none. */
   readonly part?: Part;
 }
 
-/** Which items a step's shard trains, in order: a pure function of (seed, epoch, step, shard), never of the number of workers. */
+/**
+ * A sampler chooses the items of each micro-batch, which the code calls a shard. The choice is a pure function of the
+ * seed, epoch, step and shard, and does not depend on the world size.
+ */
 export interface Sampler {
   readonly stepsPerEpoch: number;
-  /** Item indices of one shard of one step; `step` counts from 0 within the epoch. */
+  /** Returns the item indices of one micro-batch. `step` counts from 0 within the epoch. */
   shard(epoch: number, step: number, shard: number): Int32Array;
 }
 
@@ -48,19 +55,19 @@ export interface ImageShape {
   readonly channels: 1 | 3;
 }
 
-/** Decoded and augmented images, ready for upload. */
+/** A batch holds decoded and augmented images, ready to be copied to the device. */
 export interface ImageBatch {
-  /** [B, height, width, channels], row-major. */
+  /** The shape is [B, height, width, channels], in row-major order. */
   readonly images: Uint8Array;
-  /** Class index of each image. */
+  /** This holds the class index of each image. */
   readonly labels: Int32Array;
-  /** The items really in the batch: a broken image's replacement stands here. */
+  /** These are the items that were actually loaded. A corrupt image's index is replaced by that of its substitute. */
   readonly items: Int32Array;
 }
 
-/** Decodes off the main thread and keeps a queue of finished batches. */
+/** A loader decodes batches outside the main thread and prefetches them, like PyTorch's `DataLoader`. */
 export interface Loader extends AsyncDisposable {
-  /** Announces what will be asked for next, in order, so that it is ready when `next` is called. */
+  /** Queues a batch that will be loaded later. Batches must be queued in the order in which `load` asks for them. */
   prefetch(request: LoadRequest): void;
   load(request: LoadRequest): Promise<ImageBatch>;
   readonly skipped: readonly { readonly id: string; readonly reason: string }[];
@@ -68,6 +75,9 @@ export interface Loader extends AsyncDisposable {
 
 export interface LoadRequest {
   readonly items: Int32Array;
-  /** Null for evaluation: only decode and resize. Otherwise the draw is a pure function of (seed, epoch, step, shard, index in batch). */
+  /**
+   * Null disables augmentation, for evaluation. Otherwise the augmentation is a pure function of the seed, this
+   * position and the image's index in the batch.
+   */
   readonly augment: null | { readonly epoch: number; readonly step: number; readonly shard: number };
 }

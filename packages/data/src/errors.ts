@@ -1,21 +1,21 @@
 import { CircletError, readable } from '@circlet/common';
 
-/** Names of files and folders, and what libraries say of them. */
-const MOST_CHARACTERS = 1_500;
+/** Messages quote file names and errors of libraries, which may have any length. */
+const MAX_MESSAGE_LENGTH = 1_500;
 
 /**
- * What can go wrong with data. Match on `code`; docs/reference/errors.md says for each what to do.
- * Pattern of a message: who, what was expected, what came, what to do.
+ * This is the base of all data errors. Match on `code`, for which docs/reference/errors.md gives the remedy. A message
+ * names the component, the expected and actual values, and a fix.
  */
 export abstract class DataError extends CircletError {
   abstract override readonly code: `CIRCLET_DATA_${string}`;
 
   constructor(message: string, options?: ErrorOptions) {
-    super(readable(message, MOST_CHARACTERS), options);
+    super(readable(message, MAX_MESSAGE_LENGTH), options);
   }
 }
 
-/** Options outside their range; all problems of one call in one message. */
+/** Some options are out of range. The message lists all problems of one call. */
 export class DataOptionsError extends DataError {
   readonly code = 'CIRCLET_DATA_OPTIONS';
   readonly problems: readonly string[];
@@ -37,7 +37,7 @@ export class DataMissingError extends DataError {
   }
 }
 
-/** The path exists but the system will not let us read it. */
+/** The path exists, but the operating system refused to read it. */
 export class DataUnreadableError extends DataError {
   readonly code = 'CIRCLET_DATA_UNREADABLE';
   readonly path: string;
@@ -57,7 +57,7 @@ export class DataStorageError extends DataError {
   }
 }
 
-/** A link in the data set's folder leads out of it: anything would be read as if it were data. */
+/** A symbolic link points outside the data set's folder. Following it could read any file as data. */
 export class OutsideLinkError extends DataError {
   readonly code = 'CIRCLET_DATA_OUTSIDE_LINK';
   readonly link: string;
@@ -72,7 +72,7 @@ export class OutsideLinkError extends DataError {
   }
 }
 
-/** What is at the path is of no kind that is read, or not of the kind that was named. */
+/** The path is not a data set of a supported kind, or not of the kind that was named. */
 export class DataKindError extends DataError {
   readonly code = 'CIRCLET_DATA_KIND';
   readonly path: string;
@@ -110,14 +110,14 @@ export class DataTableError extends DataError {
 /** Distinguishes format errors whose path and position are the same. */
 export type FormatFault = 'truncated' | 'length-checksum' | 'data-checksum' | 'missing-file' | 'outside-folder';
 
-/** A file that is not laid out as its format says: cut off, damaged, of another format, or made to do harm. */
+/** A file does not follow its format. It is truncated, damaged, malicious or of another format. */
 export class FormatError extends DataError {
   readonly code = 'CIRCLET_DATA_FORMAT';
   readonly path: string;
   /** The TFRecord reader and the readers of image lists set this; it is undefined otherwise. */
   readonly fault: FormatFault | undefined;
 
-  /** @param format what it should be, with its article: `a RecordIO file` */
+  /** @param format - The expected format with its article, such as `a RecordIO file`. */
   constructor(path: string, format: string, reason: string, options?: ErrorOptions & { readonly fault?: FormatFault }) {
     super(
       `data: "${path}" is not ${format} as docs/data.md describes it (${reason}); copy or make it again, or name another kind`,
@@ -128,7 +128,7 @@ export class FormatError extends DataError {
   }
 }
 
-/** A file in a form of its format that is not read here; the message says what to do with it. */
+/** A file uses an unsupported variant of its format. The message says how to convert it. */
 export class FormatUnsupportedError extends DataError {
   readonly code = 'CIRCLET_DATA_FORMAT_UNSUPPORTED';
   readonly path: string;
@@ -139,7 +139,7 @@ export class FormatUnsupportedError extends DataError {
   }
 }
 
-/** A set cannot be prepared in this folder, or of this source. */
+/** A prepared data set cannot be made in this folder, or from this source. */
 export class PrepareError extends DataError {
   readonly code = 'CIRCLET_DATA_PREPARE';
   readonly folder: string;
@@ -150,7 +150,10 @@ export class PrepareError extends DataError {
   }
 }
 
-/** The disk is full, or the folder of a prepared set may not be written. What was written stays and is gone on with. */
+/**
+ * The disk is full, or the prepared data set's folder is not writable. The written data stays, and the same command
+ * resumes from it.
+ */
 export class PrepareWriteError extends DataError {
   readonly code = 'CIRCLET_DATA_PREPARE_WRITE';
   readonly folder: string;
@@ -188,7 +191,7 @@ export class ArchiveUnsupportedError extends DataError {
   }
 }
 
-/** Nothing usable in the folder or zip file. */
+/** The folder or archive has no labeled images. */
 export class NoImagesError extends DataError {
   readonly code = 'CIRCLET_DATA_NO_IMAGES';
   readonly path: string;
@@ -214,7 +217,7 @@ export class EmptyClassError extends DataError {
   }
 }
 
-/** P×K sampling needs positives: no class has two images. */
+/** No class has two images, so P×K sampling finds no positive pair. */
 export class OneImagePerClassError extends DataError {
   readonly code = 'CIRCLET_DATA_ONE_IMAGE_PER_CLASS';
 
@@ -225,7 +228,7 @@ export class OneImagePerClassError extends DataError {
   }
 }
 
-/** Fewer classes than a batch or a split asks for. */
+/** There are fewer classes than a batch or a split needs. */
 export class TooFewClassesError extends DataError {
   readonly code = 'CIRCLET_DATA_TOO_FEW_CLASSES';
 
@@ -239,7 +242,7 @@ export class TooFewClassesError extends DataError {
   }
 }
 
-/** Fewer images than one global batch. */
+/** There are fewer images than one global batch needs. */
 export class TooFewImagesError extends DataError {
   readonly code = 'CIRCLET_DATA_TOO_FEW_IMAGES';
 
@@ -250,7 +253,7 @@ export class TooFewImagesError extends DataError {
   }
 }
 
-/** The global batch does not fall into shards of equal size. Workers do not matter here: shards do. */
+/** The global batch size is not a multiple of the micro-batch size. */
 export class BatchNotDivisibleError extends DataError {
   readonly code = 'CIRCLET_DATA_BATCH_NOT_DIVISIBLE';
 
@@ -261,7 +264,7 @@ export class BatchNotDivisibleError extends DataError {
   }
 }
 
-/** The sampler was asked for a step or shard outside its plan: a bug of the caller. */
+/** The sampler was asked for a step or micro-batch outside its plan, which is a bug in the caller. */
 export class OutsidePlanError extends DataError {
   readonly code = 'CIRCLET_DATA_OUTSIDE_PLAN';
 
@@ -270,7 +273,7 @@ export class OutsidePlanError extends DataError {
   }
 }
 
-/** The data is not what a saved sampler state was made for. */
+/** The data has changed since the sampler's state was saved. */
 export class DataChangedError extends DataError {
   readonly code = 'CIRCLET_DATA_CHANGED';
 

@@ -31,7 +31,7 @@ export interface DuplicateImage {
 
 export interface ContactSheet {
   readonly jpeg: Buffer;
-  /** What each row of the sheet shows, from the top. */
+  /** These give the split and class of each row of the sheet, from the top. */
   readonly rows: readonly { readonly split: string; readonly className: string }[];
   /** The images of the sheet that could not be decoded. Their tiles are blank. */
   readonly corrupt: readonly { readonly id: string; readonly reason: string }[];
@@ -92,10 +92,10 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
   const splits = itemsBySplit(dataset, splitOf);
   const rowsPerSplit = Math.floor(SHEET_ROWS / splits.size);
   const rows = [...splits].flatMap(([split, byClass]) =>
-    spread([...byClass], rowsPerSplit).map(([classIndex, items]) => ({
+    pickEvenly([...byClass], rowsPerSplit).map(([classIndex, items]) => ({
       split,
       className: dataset.classes[classIndex] as string,
-      items: spread(items, SHEET_COLUMNS),
+      items: pickEvenly(items, SHEET_COLUMNS),
     })),
   );
   const columns = Math.max(...rows.map(({ items }) => items.length));
@@ -165,7 +165,7 @@ function sizeKeyOf(location: ImageLocation): string {
 }
 
 /** Picks at most `count` entries at even distances. */
-function spread<T>(entries: readonly T[], count: number): T[] {
+function pickEvenly<T>(entries: readonly T[], count: number): T[] {
   const length = Math.min(count, entries.length);
   return Array.from({ length }, (_, index) => entries[Math.floor((index * entries.length) / length)] as T);
 }

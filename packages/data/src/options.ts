@@ -1,11 +1,11 @@
 import { DataOptionsError } from './errors.ts';
 
-/** Collects every problem of a set of options, so that one message tells them all. */
+/** This collects all problems with a set of options, so that one error can list them. */
 export interface OptionCheck {
   whole(name: string, value: number, min: number, max?: number): void;
   share(name: string, value: number): void;
-  that(isRight: boolean, problem: string): void;
-  /** @throws DataOptionsError when anything was wrong */
+  that(condition: boolean, problem: string): void;
+  /** @throws DataOptionsError if any check has failed */
   done(): void;
 }
 
@@ -20,8 +20,8 @@ export function checkOptions(): OptionCheck {
     share(name, value) {
       if (!(value >= 0 && value <= 1)) problems.push(`${name} must lie between 0 and 1, got ${value}`);
     },
-    that(isRight, problem) {
-      if (!isRight) problems.push(problem);
+    that(condition, problem) {
+      if (!condition) problems.push(problem);
     },
     done() {
       if (problems.length > 0) throw new DataOptionsError(problems);

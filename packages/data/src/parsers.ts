@@ -1,4 +1,4 @@
-// What reads bytes of others, for those who feed it hostile ones (tools/campaign). Not for use: the public list is index.ts.
+// These parsers of untrusted input are exported for the fuzzers in tools/campaign. The public API is index.ts.
 export { decodeImage } from './image/decode.ts';
 export { imageReader } from './image/read-image.ts';
 export { encodeEntry } from './formats/prepared/index-entry.ts';

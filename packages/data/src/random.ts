@@ -2,17 +2,20 @@ import { uniformFloat64 } from 'pure-rand/distribution/uniformFloat64';
 import { uniformInt } from 'pure-rand/distribution/uniformInt';
 import { xoroshiro128plusFromState } from 'pure-rand/generator/xoroshiro128plus';
 
-/** A stream of random numbers that belongs to one key. */
+/** This is a stream of random numbers that its key fully determines. */
 export interface RandomStream {
-  /** Uniform whole number in [0, end). */
+  /** Returns a uniform integer in [0, end). */
   below(end: number): number;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform number in [0, 1). */
   unit(): number;
-  /** Uniform in [low, high). */
+  /** Returns a uniform number in [low, high). */
   between(low: number, high: number): number;
 }
 
-/** What a stream is for. Part of every key, so that two uses of the same position never share numbers. Never renumber. */
+/**
+ * Every key includes its purpose, so that two uses at the same position never share numbers. Renumbering would change
+ * all results.
+ */
 export const randomUse = {
   epochOrder: 1,
   classOrder: 2,
@@ -31,13 +34,13 @@ export const randomUse = {
 } as const;
 
 /**
- * The random stream of a key, for example (seed, use, epoch, step, shard, index).
+ * Returns the random stream for a key such as (seed, use, epoch, step, micro-batch, index).
  *
- * Keyed streams instead of one long one: what a position draws depends on nothing but its key, so it is the same
- * whoever computes it, in whatever order, after any resume. The key is hashed to 128 bits (MurmurHash3 x86_128's mixing
- * over the key's 32-bit halves, four lanes) that start xoroshiro128+ (pure-rand).
+ * As with JAX's `fold_in`, the numbers depend only on the key, so they are the same in any process, in any order and
+ * after a resume. The key is hashed to 128 bits with MurmurHash3's mixing function, and these seed xoroshiro128+
+ * (pure-rand).
  *
- * @param key whole numbers from 0 to 2^53 − 1
+ * @param key Integers from 0 to 2^53 − 1.
  */
 export function keyedRandom(...key: readonly number[]): RandomStream {
   const generator = xoroshiro128plusFromState(keyState(key));
@@ -62,7 +65,7 @@ function keyState(key: readonly number[]): number[] {
     }
   }
   const state = [...lanes];
-  // All zero is xoroshiro's one fixed point.
+  // An all-zero state would make xoroshiro return zeros forever.
   return state.some((word) => word !== 0) ? state : [1, 0, 0, 0];
 }
 
@@ -82,10 +85,7 @@ function mix(value: number): number {
   return h ^ (h >>> 16);
 }
 
-/**
- * Shuffles in place (Fisher and Yates): each of the n! orders is equally likely as far as the generator goes.
- * 10 million entries take about a second.
- */
+/** Shuffles in place with the Fisher–Yates algorithm. 10 million entries take about a second. */
 export function shuffle(values: Int32Array, random: RandomStream): Int32Array {
   for (let i = values.length - 1; i > 0; i--) {
     const j = random.below(i + 1);
@@ -96,7 +96,7 @@ export function shuffle(values: Int32Array, random: RandomStream): Int32Array {
   return values;
 }
 
-/** 0, 1, …, length − 1. */
+/** Returns 0, 1, …, length − 1. */
 export function countUp(length: number): Int32Array {
   const values = new Int32Array(length);
   for (let i = 0; i < length; i++) values[i] = i;

@@ -3,14 +3,14 @@ import type { Pixels } from './pixels.ts';
 import { resample, type ResampleFilter } from './resample.ts';
 import { shrunkSide } from './vips-axis.ts';
 import { vipsResize } from './vips-resize.ts';
-import type { VipsKernel } from './vips-weights.ts';
+import { roundHalfEven, type VipsKernel } from './vips-weights.ts';
 
 export type ResizeKernel = VipsKernel | `pil-${ResampleFilter}`;
 
 export interface FitOptions {
-  /** `fill` stretches both sides, `cover` keeps the ratio and cuts the middle out. */
+  /** `fill` stretches both sides. `cover` keeps the aspect ratio and crops the centre. */
   readonly fit: 'fill' | 'cover';
-  /** `pil-…`: as PIL; the others: as libvips. To the bit, both. */
+  /** Kernels named `pil-…` match PIL bit for bit, and the others match libvips. */
   readonly kernel: ResizeKernel;
   /**
    * Resizes to the input's size divided by this fraction, then crops the centre, like timm's `crop_pct`. For an input of 224 pixels,
@@ -21,7 +21,7 @@ export interface FitOptions {
 
 type Size = Pick<Pixels, 'height' | 'width'>;
 
-/** How an image becomes the input of a network, before it is normalised: resized, then with as many channels. */
+/** Resizes and crops an image to a network's input size, and converts its channels. Normalization happens later. */
 export function fitPixels(
   image: Pixels,
   shape: { readonly height: number; readonly width: number; readonly channels: 1 | 3 },
@@ -32,8 +32,8 @@ export function fitPixels(
   // Without a crop fraction an odd margin is split as libvips splits it, which trained models rely on.
   const fitted =
     cropFraction === undefined
-      ? middle(resized(image, shape, options), height, width, (rest) => Math.round(rest / 2))
-      : centerCrop(resized(image, sizeBeforeCrop(shape, cropFraction), options), shape);
+      ? cropWithOffset(resize(image, shape, options), height, width, (excess) => Math.round(excess / 2))
+      : centerCrop(resize(image, sizeBeforeCrop(shape, cropFraction), options), shape);
   return { height, width, channels, values: toChannels(fitted, channels) };
 }
 
@@ -44,47 +44,45 @@ export function sizeBeforeCrop({ height, width }: Size, cropFraction = 1): Size 
 
 /** Crops as torchvision's `CenterCrop` does. The image must be at least as large as `size`. */
 export function centerCrop(image: Pixels, { height, width }: Size): Pixels {
-  return middle(image, height, width, (rest) => roundHalfEven(rest / 2));
+  return cropWithOffset(image, height, width, (excess) => roundHalfEven(excess / 2));
 }
 
-/** Rounds as Python's `round` does. */
-export function roundHalfEven(value: number): number {
-  const rounded = Math.round(value);
-  return rounded - value === 0.5 && rounded % 2 !== 0 ? rounded - 1 : rounded;
-}
 
 /** With `cover` and a PIL kernel, the longer side is left for the caller to crop. */
-function resized(image: Pixels, { height, width }: Size, { fit, kernel }: FitOptions): Pixels {
+function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOptions): Pixels {
   if (image.height === height && image.width === width) return image;
   if (kernel === 'linear' || kernel === 'cubic' || kernel === 'lanczos3') {
-    const [across, down] = [image.width / width, image.height / height];
-    if (fit === 'fill') return vipsResize(image, Math.min(across, image.width), Math.min(down, image.height), kernel);
-    const shrink = Math.min(across, down, image.width, image.height);
+    const [shrinkX, shrinkY] = [image.width / width, image.height / height];
+    if (fit === 'fill')
+      return vipsResize(image, Math.min(shrinkX, image.width), Math.min(shrinkY, image.height), kernel);
+    const shrink = Math.min(shrinkX, shrinkY, image.width, image.height);
     // sharp rounds half a pixel up (src/common.cc, CalculateCrop).
-    const before = (rest: number): number => Math.floor((rest + 1) / 2);
+    const offsetOf = (excess: number): number => Math.floor((excess + 1) / 2);
     const corner = {
-      top: before(shrunkSide(image.height, shrink) - height),
-      left: before(shrunkSide(image.width, shrink) - width),
+      top: offsetOf(shrunkSide(image.height, shrink) - height),
+      left: offsetOf(shrunkSide(image.width, shrink) - width),
     };
-    return middle(vipsResize(image, shrink, shrink, kernel, corner), height, width, before);
+    return cropWithOffset(vipsResize(image, shrink, shrink, kernel, corner), height, width, offsetOf);
   }
   const filter = kernel.slice('pil-'.length) as ResampleFilter;
   if (fit === 'fill') return resample(image, height, width, filter);
-  // As torchvision: the short side to its size, the other by the same scale and cut off.
+  // As in torchvision, the short side gets the target size, and the long side is scaled alike and truncated.
   const scale = Math.max(height / image.height, width / image.width);
-  const covered = (side: number, least: number): number => Math.max(least, Math.trunc(side * scale + 1e-9));
+  const covered = (side: number, min: number): number => Math.max(min, Math.trunc(side * scale + 1e-9));
   return resample(image, covered(image.height, height), covered(image.width, width), filter);
 }
 
-/** @param before how many of the pixels that are too many lie before the middle */
-function middle(image: Pixels, height: number, width: number, before: (rest: number) => number): Pixels {
+/**
+ * Crops an image. Given the number of excess rows or columns, `offsetOf` returns how many to drop at the top or left.
+ */
+function cropWithOffset(image: Pixels, height: number, width: number, offsetOf: (excess: number) => number): Pixels {
   if (image.height === height && image.width === width) return image;
   const { channels, values } = image;
-  const [top, left] = [before(image.height - height), before(image.width - width)];
-  const cut = new Uint8Array(height * width * channels);
+  const [top, left] = [offsetOf(image.height - height), offsetOf(image.width - width)];
+  const cropped = new Uint8Array(height * width * channels);
   for (let row = 0; row < height; row++) {
     const begin = ((top + row) * image.width + left) * channels;
-    cut.set(values.subarray(begin, begin + width * channels), row * width * channels);
+    cropped.set(values.subarray(begin, begin + width * channels), row * width * channels);
   }
-  return { height, width, channels, values: cut };
+  return { height, width, channels, values: cropped };
 }

@@ -1,6 +1,6 @@
 import type { Pixels } from './pixels.ts';
 
-/** Red, green, blue and opacity, not multiplied, on white: rounded down, as libvips does (libvips/conversion/flatten.c). */
+/** Composites non-premultiplied RGBA on white. It rounds down, as libvips does (libvips/conversion/flatten.c). */
 export function flatten(height: number, width: number, rgba: Uint8Array | Uint8ClampedArray): Pixels {
   const values = new Uint8Array(height * width * 3);
   for (let from = 0, to = 0; to < values.length; from += 4) {

@@ -4,9 +4,9 @@ export {
   fitPixels,
   type FitOptions,
   type ResizeKernel,
-  roundHalfEven,
   sizeBeforeCrop,
 } from './fit-pixels.ts';
 export { flatten } from './flatten.ts';
 export type { Pixels } from './pixels.ts';
 export { resample, type ResampleFilter } from './resample.ts';
+export { roundHalfEven } from './vips-weights.ts';

@@ -1,4 +1,4 @@
-/** Pixels of one image, [height, width, channels] row-major, 0 to 255. */
+/** This is a decoded image: [height, width, channels] in row-major order, with values from 0 to 255. */
 export interface Pixels {
   readonly height: number;
   readonly width: number;

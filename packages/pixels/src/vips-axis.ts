@@ -1,40 +1,49 @@
 import type { Pixels } from './pixels.ts';
 import { PLACES, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
 
-/** A box does the work as long as this is left for the kernel. */
-const GAP = 2;
+/** The box filter leaves at least this shrink factor for the kernel, like PIL's `reducing_gap`. */
+const REDUCING_GAP = 2;
 
-/** Rows that libvips makes at a time (VIPS__FATSTRIP_HEIGHT). */
-const STRIP = 16;
+/** libvips computes this many rows at a time (VIPS__FATSTRIP_HEIGHT). */
+const STRIP_ROWS = 16;
 
-/** A side divided by `shrink`, rounded. */
+/** Returns a side's length after shrinking, rounded to the nearest pixel. */
 export function shrunkSide(length: number, shrink: number): number {
   return Math.floor(length / shrink + 0.5);
 }
 
 /**
- * Divides the width by `shrink`, at least 1 (libvips/resample/reduceh.cpp).
- * @param left the first column that is wanted of the result
+ * Divides the width by `shrink`, which is at least 1 (libvips/resample/reduceh.cpp).
+ * @param left The first column of the result that the caller will keep.
  */
 export function alongRows(image: Pixels, shrink: number, kernel: VipsKernel, left: number): Pixels {
   const { height, width, channels, values } = image;
   const lines = { count: height, stride: width * channels, length: width, step: channels, width: channels };
-  const { length, values: result } = reduce(lines, values, shrink, kernel, (place) => place === left);
+  const { length, values: result } = reduce(lines, values, shrink, kernel, (position) => position === left);
   return { height, width: length, channels, values: result };
 }
 
 /**
- * Divides the height by `shrink`, at least 1 (libvips/resample/reducev.cpp).
- * @param top the first row that is wanted of the result
+ * Divides the height by `shrink`, which is at least 1 (libvips/resample/reducev.cpp).
+ * @param top The first row of the result that the caller will keep.
  */
 export function alongColumns(image: Pixels, shrink: number, kernel: VipsKernel, top: number): Pixels {
   const { height, width, channels, values } = image;
   const lines = { count: 1, stride: 0, length: height, step: width * channels, width: width * channels };
-  const { length, values: result } = reduce(lines, values, shrink, kernel, (place) => (place - top) % STRIP === 0);
+  const { length, values: result } = reduce(
+    lines,
+    values,
+    shrink,
+    kernel,
+    (position) => (position - top) % STRIP_ROWS === 0,
+  );
   return { height: length, width, channels, values: result };
 }
 
-/** `count` times `length` places, each of `width` values that are treated alike. */
+/**
+ * This is a strided view for filtering along one axis. It has `count` lines that are `stride` values apart. Each line
+ * has `length` positions that are `step` values apart, and each position has `width` values that get the same weights.
+ */
 interface Lines {
   readonly count: number;
   readonly stride: number;
@@ -48,81 +57,92 @@ interface Reduced {
   readonly values: Uint8Array;
 }
 
-/** Whether libvips begins with this place: it adds up the others from there, and each sum is rounded. */
-type IsFirst = (place: number) => boolean;
+/**
+ * Returns whether libvips starts a tile at this position. Within a tile it accumulates the source coordinate, which
+ * rounds differently.
+ */
+type IsTileStart = (position: number) => boolean;
 
-function reduce(lines: Lines, values: Uint8Array, shrink: number, kernel: VipsKernel, isFirst: IsFirst): Reduced {
-  const wanted = shrunkSide(lines.length, shrink);
-  const invented = wanted * shrink - lines.length;
-  const whole = Math.max(1, Math.floor(lines.length / wanted / GAP));
-  const boxed = whole === 1 ? { length: lines.length, values } : box(lines, values, whole);
-  const rest = shrink / whole;
-  if (rest === 1) return boxed;
+function reduce(
+  lines: Lines,
+  values: Uint8Array,
+  shrink: number,
+  kernel: VipsKernel,
+  isTileStart: IsTileStart,
+): Reduced {
+  const outLength = shrunkSide(lines.length, shrink);
+  const extraPixels = outLength * shrink - lines.length;
+  const boxSize = Math.max(1, Math.floor(lines.length / outLength / REDUCING_GAP));
+  const boxed = boxSize === 1 ? { length: lines.length, values } : boxShrink(lines, values, boxSize);
+  const residualShrink = shrink / boxSize;
+  if (residualShrink === 1) return boxed;
   const { count, step, width } = lines;
-  const places = { count, stride: boxed.length * step, length: boxed.length, step, width };
-  return byKernel(
-    count === 1 ? { ...places, stride: 0 } : places,
+  const boxedLines = { count, stride: boxed.length * step, length: boxed.length, step, width };
+  return kernelShrink(
+    count === 1 ? { ...boxedLines, stride: 0 } : boxedLines,
     boxed.values,
-    wanted,
-    rest,
-    invented / whole,
+    outLength,
+    residualShrink,
+    extraPixels / boxSize,
     kernel,
-    isFirst,
+    isTileStart,
   );
 }
 
-/** Means of `whole` places; the last place stands for those that are missing (libvips/resample/shrinkv.c). */
-function box({ count, stride, length, step, width }: Lines, values: Uint8Array, whole: number): Reduced {
-  const wanted = Math.ceil(length / whole);
-  const result = new Uint8Array(count * wanted * step);
-  const multiplier = Math.floor(2 ** 32 / (256 * whole));
-  const amend = whole >> 1;
+/**
+ * Averages groups of `boxSize` positions. The last position is repeated to fill its group (libvips/resample/shrinkv.c).
+ */
+function boxShrink({ count, stride, length, step, width }: Lines, values: Uint8Array, boxSize: number): Reduced {
+  const outLength = Math.ceil(length / boxSize);
+  const result = new Uint8Array(count * outLength * step);
+  const multiplier = Math.floor(2 ** 32 / (256 * boxSize));
+  const rounding = boxSize >> 1;
   for (let line = 0; line < count; line++) {
-    for (let place = 0; place < wanted; place++) {
-      for (let at = 0; at < width; at++) {
-        let sum = amend;
-        for (let i = 0; i < whole; i++) {
-          sum += values[line * stride + Math.min(length - 1, place * whole + i) * step + at] as number;
+    for (let position = 0; position < outLength; position++) {
+      for (let offsetInPixel = 0; offsetInPixel < width; offsetInPixel++) {
+        let sum = rounding;
+        for (let i = 0; i < boxSize; i++) {
+          sum += values[line * stride + Math.min(length - 1, position * boxSize + i) * step + offsetInPixel] as number;
         }
-        result[(line * wanted + place) * step + at] = Math.imul(sum, multiplier) >>> 24;
+        result[(line * outLength + position) * step + offsetInPixel] = Math.imul(sum, multiplier) >>> 24;
       }
     }
   }
-  return { length: wanted, values: result };
+  return { length: outLength, values: result };
 }
 
-function byKernel(
+function kernelShrink(
   { count, stride, length, step, width }: Lines,
   values: Uint8Array,
-  wanted: number,
+  outLength: number,
   shrink: number,
-  invented: number,
+  extraPixels: number,
   kernel: VipsKernel,
-  isFirst: IsFirst,
+  isTileStart: IsTileStart,
 ): Reduced {
   const { weights, numPoints } = vipsWeights(kernel, shrink);
-  const before = Math.ceil(numPoints / 2) - 1;
-  const result = new Uint8Array(count * wanted * step);
+  const margin = Math.ceil(numPoints / 2) - 1;
+  const result = new Uint8Array(count * outLength * step);
   const sources = new Int32Array(numPoints);
-  const offset = (1 + invented) / 2 - 1;
+  const offset = (1 + extraPixels) / 2 - 1;
   let exact = 0;
-  for (let place = 0; place < wanted; place++, exact += shrink) {
-    if (place === 0 || isFirst(place)) exact = (place + 0.5) * shrink - 0.5 - offset;
-    const first = Math.trunc(exact) - before;
-    const mask = weights[((Math.trunc(exact * PLACES * 2) & (PLACES * 2 - 1)) + 1) >> 1] as Int32Array;
-    // Here, not for every value: that would take most of the time.
+  for (let position = 0; position < outLength; position++, exact += shrink) {
+    if (position === 0 || isTileStart(position)) exact = (position + 0.5) * shrink - 0.5 - offset;
+    const first = Math.trunc(exact) - margin;
+    const taps = weights[((Math.trunc(exact * PLACES * 2) & (PLACES * 2 - 1)) + 1) >> 1] as Int32Array;
+    // Clamping for every value in the inner loop would take most of the time.
     for (let i = 0; i < numPoints; i++) sources[i] = Math.min(length - 1, Math.max(0, first + i)) * step;
     for (let line = 0; line < count; line++) {
-      for (let at = 0; at < width; at++) {
-        const begin = line * stride + at;
+      for (let offsetInPixel = 0; offsetInPixel < width; offsetInPixel++) {
+        const begin = line * stride + offsetInPixel;
         let sum = 1 << (SHIFT - 1);
         for (let i = 0; i < numPoints; i++) {
-          sum += Math.imul(mask[i] as number, values[begin + (sources[i] as number)] as number);
+          sum += Math.imul(taps[i] as number, values[begin + (sources[i] as number)] as number);
         }
         const value = sum >> SHIFT;
-        result[(line * wanted + place) * step + at] = value < 0 ? 0 : value > 255 ? 255 : value;
+        result[(line * outLength + position) * step + offsetInPixel] = value < 0 ? 0 : value > 255 ? 255 : value;
       }
     }
   }
-  return { length: wanted, values: result };
+  return { length: outLength, values: result };
 }

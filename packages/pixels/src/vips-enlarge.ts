@@ -3,33 +3,34 @@ import { PLACES, SHIFT, type VipsKernel } from './vips-weights.ts';
 
 const SCALE = 2 ** SHIFT;
 
-/** Of every place, in pixels of the image, whatever the scale: libvips up to 8.18 (resize.c). */
+/** libvips up to 8.18 shifts every source coordinate by this many pixels, at any scale (resize.c). */
 const DISPLACEMENT = 0.5;
 
-/** Where a pixel of the result comes from along one side: four pixels, and their weights. */
-interface Place {
+/** These are the four source pixels of an output pixel along one axis, and their weights. */
+interface Taps {
   readonly from: readonly [number, number, number, number];
-  /** Whole numbers of 2^−12, of four pixels; or of the two in the middle, of which the second is told. */
+  /** The weights have 12 fractional bits. Bicubic has four, and bilinear stores only that of the third pixel. */
   readonly weights: Int32Array;
 }
 
 /**
- * Enlarges as libvips' affine does where nothing turns: bilinear for `linear`, else Catmull-Rom; pixels at the border go on
- * (libvips/resample/affine.c, interpolate.c, bicubic.cpp). A side whose scale is 1 is moved by half a pixel all the same.
+ * Upscales like libvips' affine transform without rotation (libvips/resample/affine.c, interpolate.c, bicubic.cpp). It
+ * is bilinear for `linear` and Catmull-Rom otherwise, and repeats the edge pixels. Even a side with scale 1 is shifted
+ * by half a pixel.
  *
- * @param left the first column that is wanted of the result
+ * @param left The first column of the result that the caller will keep.
  */
 export function enlarge(image: Pixels, hscale: number, vscale: number, kernel: VipsKernel, left: number): Pixels {
   const { channels, values } = image;
   const interpolate = kernel === 'linear' ? bilinear : bicubic;
-  // In its order of roundings: the inverse of the whole transformation, then columns one step after the other.
+  // To round as libvips does, this inverts the full matrix and accumulates the column coordinate step by step.
   const inverse = 1 / (hscale * vscale);
-  const columns = placesOf(image.width, hscale, kernel, (place, border) => {
+  const columns = tapsAlongAxis(image.width, hscale, kernel, (outIndex, border) => {
     let exact = left * (inverse * vscale) - DISPLACEMENT + border;
-    for (let i = left; i < place; i++) exact += inverse * vscale;
+    for (let i = left; i < outIndex; i++) exact += inverse * vscale;
     return exact;
   });
-  const rows = placesOf(
+  const rows = tapsAlongAxis(
     image.height,
     vscale,
     kernel,
@@ -37,67 +38,67 @@ export function enlarge(image: Pixels, hscale: number, vscale: number, kernel: V
   );
   const result = new Uint8Array(rows.length * columns.length * channels);
   const stride = image.width * channels;
-  let to = 0;
+  let outOffset = 0;
   for (const row of rows) {
     for (const column of columns) {
       for (let channel = 0; channel < channels; channel++) {
-        const at = (y: number, x: number): number =>
+        const pixelAt = (y: number, x: number): number =>
           values[(row.from[y] as number) * stride + (column.from[x] as number) * channels + channel] as number;
-        const value = interpolate(at, column.weights, row.weights);
-        result[to++] = value < 0 ? 0 : value > 255 ? 255 : value;
+        const value = interpolate(pixelAt, column.weights, row.weights);
+        result[outOffset++] = value < 0 ? 0 : value > 255 ? 255 : value;
       }
     }
   }
   return { height: rows.length, width: columns.length, channels, values: result };
 }
 
-function placesOf(
+function tapsAlongAxis(
   length: number,
   scale: number,
   kernel: VipsKernel,
-  exactly: (place: number, border: number) => number,
-): Place[] {
-  const wanted = Math.floor(length * scale + 0.5);
-  const inside = (pixel: number): number => Math.min(length - 1, Math.max(0, pixel));
-  // A border of pixels is added on its side, so that no place is negative.
+  sourceCoordinate: (outIndex: number, border: number) => number,
+): Taps[] {
+  const outLength = Math.floor(length * scale + 0.5);
+  const clamp = (pixel: number): number => Math.min(length - 1, Math.max(0, pixel));
+  // libvips pads the image with a border, so that no coordinate is negative.
   const border = (kernel === 'linear' ? 0 : 1) + 1;
-  return Array.from({ length: wanted }, (_, place) => {
-    const exact = exactly(place, border);
-    const whole = Math.floor(exact);
-    const pixel = whole - border;
+  return Array.from({ length: outLength }, (_, outIndex) => {
+    const exact = sourceCoordinate(outIndex, border);
+    const floor = Math.floor(exact);
+    const pixel = floor - border;
     return {
-      from: [inside(pixel - 1), inside(pixel), inside(pixel + 1), inside(pixel + 2)],
-      weights: kernel === 'linear' ? Int32Array.of(Math.trunc((exact - whole) * SCALE)) : catmullRom(exact),
+      from: [clamp(pixel - 1), clamp(pixel), clamp(pixel + 1), clamp(pixel + 2)],
+      weights: kernel === 'linear' ? Int32Array.of(Math.trunc((exact - floor) * SCALE)) : catmullRom(exact),
     };
   });
 }
 
-type At = (row: number, column: number) => number;
+type PixelAt = (row: number, column: number) => number;
 
-function bilinear(at: At, columns: Int32Array, rows: Int32Array): number {
+function bilinear(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): number {
   const [X, Y] = [columns[0] as number, rows[0] as number];
   const c4 = (Y * X) >> SHIFT;
   const c2 = ((SCALE - Y) * X) >> SHIFT;
   const [c1, c3] = [SCALE - Y - c2, Y - c4];
-  return (c1 * at(1, 1) + c2 * at(1, 2) + c3 * at(2, 1) + c4 * at(2, 2) + SCALE / 2) >> SHIFT;
+  return (c1 * pixelAt(1, 1) + c2 * pixelAt(1, 2) + c3 * pixelAt(2, 1) + c4 * pixelAt(2, 2) + SCALE / 2) >> SHIFT;
 }
 
-function bicubic(at: At, columns: Int32Array, rows: Int32Array): number {
+function bicubic(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): number {
   let sum = SCALE / 2;
   for (let y = 0; y < 4; y++) {
     let across = SCALE / 2;
-    for (let x = 0; x < 4; x++) across += (columns[x] as number) * at(y, x);
+    for (let x = 0; x < 4; x++) across += (columns[x] as number) * pixelAt(y, x);
     sum += (rows[y] as number) * (across >> SHIFT);
   }
   return sum >> SHIFT;
 }
 
-/** At the nearest 1/64 of a pixel. */
+/** Returns the four Catmull-Rom weights for a coordinate, which is rounded to 1/64 pixel. */
 function catmullRom(exact: number): Int32Array {
   const x = (((Math.trunc(exact * PLACES * 2) & (PLACES * 2 - 1)) + 1) >> 1) / PLACES;
   const left = 1 - x;
   const product = left * (-0.5 * x);
-  const [one, four] = [left * product, x * product];
-  const between = four - one;
-  return Int32Array.from([one, left - one + between, x - four - between, four], (weight) => Math.trunc(weight * SCALE));
+  const [w0, w3] = [left * product, x * product];
+  const difference = w3 - w0;
+  return Int32Array.from([w0, left - w0 + difference, x - w3 - difference, w3], (weight) => Math.trunc(weight * SCALE));
 }

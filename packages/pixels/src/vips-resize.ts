@@ -3,17 +3,21 @@ import { alongColumns, alongRows } from './vips-axis.ts';
 import { enlarge } from './vips-enlarge.ts';
 import type { VipsKernel } from './vips-weights.ts';
 
-/** Where the part begins that is wanted of a result. libvips makes no more than that, and rounds as it goes along. */
+/**
+ * This is the top left corner of the crop that follows. libvips computes only that crop, so its rounding depends on the
+ * corner.
+ */
 export interface Corner {
   readonly top: number;
   readonly left: number;
 }
 
 /**
- * Resizes as libvips does, to the bit: columns before rows, whole factors by a box, the rest by the kernel in whole numbers of 2^−12,
- * at places rounded to 1/64 pixel; enlarges by interpolation (libvips 8.18, libvips/resample/resize.c).
+ * Resizes like libvips 8.18, bit for bit (libvips/resample/resize.c). It shrinks the height and then the width, with a
+ * box filter for the integer factor and the kernel for the rest. It upscales by interpolation. Weights have 12
+ * fractional bits, and coordinates are rounded to 1/64 pixel.
  *
- * @param hshrink, vshrink by which each side is divided; the sides of the result are rounded
+ * @param hshrink, vshrink Each side is divided by its factor and rounded.
  */
 export function vipsResize(
   image: Pixels,
@@ -22,7 +26,7 @@ export function vipsResize(
   kernel: VipsKernel,
   { top, left }: Corner = { top: 0, left: 0 },
 ): Pixels {
-  // As it computes, not simpler: the scale is inverted twice.
+  // libvips inverts the scale twice. Simplifying that would change the rounding.
   const [hscale, vscale] = [Math.max(1 / hshrink, 1 / image.width), Math.max(1 / vshrink, 1 / image.height)];
   let result = image;
   if (vscale < 1) result = alongColumns(result, 1 / vscale, kernel, top);

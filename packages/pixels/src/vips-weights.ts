@@ -1,10 +1,12 @@
-/** Weights are whole numbers of 2^−12. */
+import { sinc } from './resample.ts';
+
+/** Weights are fixed-point numbers with this many fractional bits. */
 export const SHIFT = 12;
-/** Places between two pixels for which there are weights. */
+/** Weights are precomputed for this many subpixel offsets. */
 export const PLACES = 64;
 
 interface Kernel {
-  /** How far it reaches. */
+  /** This is the kernel's radius in pixels. */
   readonly support: number;
   weight(distance: number): number;
 }
@@ -23,46 +25,46 @@ const KERNELS: Readonly<Record<VipsKernel, Kernel>> = {
   lanczos3: { support: 3, weight: (x) => (Math.abs(x) <= 3 ? sinc(x) * sinc(x / 3) : 0) },
 };
 
-function sinc(x: number): number {
-  return x === 0 ? 1 : Math.sin(Math.PI * x) / (Math.PI * x);
-}
 
 export interface VipsWeights {
-  /** For each of the 65 places between two pixels. */
+  /** There is one set of weights for each of the 65 subpixel offsets from 0 to 1. */
   readonly weights: readonly Int32Array[];
   readonly numPoints: number;
 }
 
-/** Those used last, in that order: images of one size ask for the same, and making them takes longer than a small image. */
-const known = new Map<string, VipsWeights>();
-const MOST_KNOWN = 16;
+/**
+ * This is an LRU cache. Images of one size share their weights, and computing them takes longer than resizing a small
+ * image.
+ */
+const cache = new Map<string, VipsWeights>();
+const MAX_CACHED = 16;
 
-/** Of a kernel that is as wide as what it shrinks asks for. */
+/** Returns the weights of a kernel that is widened by the shrink factor. */
 export function vipsWeights(kernel: VipsKernel, shrink: number): VipsWeights {
   const key = `${kernel} ${shrink}`;
-  const weights = known.get(key) ?? coefficients(kernel, shrink);
-  known.delete(key);
-  known.set(key, weights);
-  const [oldest] = known.keys();
-  if (known.size > MOST_KNOWN && oldest !== undefined) known.delete(oldest);
+  const weights = cache.get(key) ?? coefficients(kernel, shrink);
+  cache.delete(key);
+  cache.set(key, weights);
+  const [oldest] = cache.keys();
+  if (cache.size > MAX_CACHED && oldest !== undefined) cache.delete(oldest);
   return weights;
 }
 
-/** libvips/resample/templates.h, calculate_coefficients. */
+/** This follows calculate_coefficients in libvips/resample/templates.h. */
 function coefficients(kernel: VipsKernel, shrink: number): VipsWeights {
   const { support, weight } = KERNELS[kernel];
-  const numPoints = 2 * roundedToEven(support * shrink) + 1;
-  const weights = Array.from({ length: PLACES + 1 }, (_, place) => {
-    const half = place / PLACES + numPoints / 2 - 1;
+  const numPoints = 2 * roundHalfEven(support * shrink) + 1;
+  const weights = Array.from({ length: PLACES + 1 }, (_, phase) => {
+    const half = phase / PLACES + numPoints / 2 - 1;
     const exact = Array.from({ length: numPoints }, (_point, i) => weight((i - half) / shrink));
-    const sum = exact.reduce((total, one) => total + one, 0);
-    return Int32Array.from(exact, (one) => Math.trunc((one / sum) * 2 ** SHIFT));
+    const sum = exact.reduce((total, value) => total + value, 0);
+    return Int32Array.from(exact, (value) => Math.trunc((value / sum) * 2 ** SHIFT));
   });
   return { weights, numPoints };
 }
 
-/** C's rint. */
-function roundedToEven(value: number): number {
+/** Rounds as Python's `round` and C's `rint` do. */
+export function roundHalfEven(value: number): number {
   const rounded = Math.round(value);
   return rounded - value === 0.5 && rounded % 2 !== 0 ? rounded - 1 : rounded;
 }

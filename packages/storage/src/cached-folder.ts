@@ -9,7 +9,10 @@ import { type RangePlan, rangeReader, type ReadRange } from './range-reader.ts';
 import { numberFromEnvironment } from './s3-client.ts';
 import { s3Folder, type S3Object } from './s3-folder.ts';
 
-/** Objects that do not change: small ones are copied to a local folder, and large ones are read by ranges. */
+/**
+ * This is a local view of immutable S3 objects. Small ones are copied to a local folder, and large ones are read by
+ * ranges.
+ */
 export interface CachedFolder {
   /** The local folder with the copied objects. */
   readonly path: string;
@@ -60,7 +63,7 @@ export async function openCachedFolder(
   const name = `${key}-${totalBytes(copied) + cachedBytes}`;
   const path = join(root, name);
   if (copied.length + objects.length > 0) {
-    await makeRoom(root, name, limitBytes).catch((cause: Error) => {
+    await evictOldest(root, name, limitBytes).catch((cause: Error) => {
       throw new StorageLocalDiskError(`cache ${folder.url}`, cause.message, { cause });
     });
   }
@@ -81,16 +84,16 @@ function totalBytes(objects: readonly S3Object[]): number {
   return objects.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-async function makeRoom(root: string, own: string, limitBytes: number): Promise<void> {
+async function evictOldest(root: string, currentName: string, limitBytes: number): Promise<void> {
   const reservedBy = (name: string): number => Number(/^[0-9a-f]{32}-(\d+)$/.exec(name)?.[1] ?? NaN);
-  await mkdir(join(root, own), { recursive: true });
-  await utimes(join(root, own), new Date(), new Date());
+  await mkdir(join(root, currentName), { recursive: true });
+  await utimes(join(root, currentName), new Date(), new Date());
   const others = [];
   for (const name of await readdir(root)) {
     const stats = await stat(join(root, name)).catch(() => null);
-    if (name !== own && stats !== null && reservedBy(name) >= 0) others.push({ name, openedMs: stats.mtimeMs });
+    if (name !== currentName && stats !== null && reservedBy(name) >= 0) others.push({ name, openedMs: stats.mtimeMs });
   }
-  let reserved = reservedBy(own);
+  let reserved = reservedBy(currentName);
   for (const { name } of others.sort((a, b) => b.openedMs - a.openedMs)) {
     if (reserved + reservedBy(name) <= limitBytes) reserved += reservedBy(name);
     else await rm(join(root, name), { recursive: true, force: true, maxRetries: 3 });

@@ -3,12 +3,15 @@ import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { S3Folder, S3Object } from './s3-folder.ts';
 
-/** Which objects are read by ranges, and where their blocks are cached. It is plain data, so it can be sent to a thread. */
+/**
+ * This says which objects are read by ranges, and where their blocks are cached. It is plain data, so it can be sent to
+ * a thread.
+ */
 export interface RangePlan {
   readonly url: string;
   readonly objects: readonly S3Object[];
   readonly blockFolder: string;
-  /** The first so many bytes of the objects, taken in order, are cached. */
+  /** This many bytes are cached, counted from the start of the first object. */
   readonly cachedBytes: number;
 }
 
@@ -66,10 +69,10 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
     return (await (downloads.get(path) as Promise<Buffer>)).subarray(from, to);
   }
 
-  return async (name, offset, wanted, isIntact = () => true) => {
+  return async (name, offset, length, isIntact = () => true) => {
     const object = byName.get(name);
     if (object === undefined) throw new RangeError(`${name} is not one of the objects that are read by ranges`);
-    const end = Math.min(offset + wanted, object.bytes);
+    const end = Math.min(offset + length, object.bytes);
     if (end <= offset) return Buffer.alloc(0);
     const fromServer = (): Promise<Buffer> => folder.read(name, { offset, bytes: end - offset, etag: object.etag });
     const [first, last] = [Math.floor(offset / BLOCK_BYTES), Math.floor((end - 1) / BLOCK_BYTES)];

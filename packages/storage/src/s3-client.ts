@@ -27,14 +27,14 @@ export type S3Request = <T>(action: string, operation: (sdk: Sdk) => Promise<T>)
 const CONNECT_TIMEOUT_MS = 10_000;
 const IDLE_TIMEOUT_MS = 30_000;
 const FIRST_RETRY_MS = 250;
-const LONGEST_RETRY_MS = 5_000;
-/** Operations at a time. This is below the SDK's 50 sockets, so that no request spends its connect timeout in the SDK's queue. */
+const MAX_RETRY_MS = 5_000;
+/** This limit is below the SDK's 50 sockets, so that no request spends its connect timeout in the SDK's queue. */
 const MAX_CONCURRENT = 32;
 const DISK_ERRORS = ['EACCES', 'EDQUOT', 'EEXIST', 'EFBIG', 'EIO', 'EISDIR', 'ENOENT', 'ENOSPC', 'ENOTDIR', 'EROFS'];
 
 /** Creates a client that is configured by the usual AWS variables and files. The SDK is loaded by the first request. */
 export function s3Client(): S3Request {
-  const patienceMs = 1000 * numberFromEnvironment('CIRCLET_S3_RETRY_SECONDS', 60);
+  const retryTimeoutMs = 1000 * numberFromEnvironment('CIRCLET_S3_RETRY_SECONDS', 60);
   let sdk: Promise<Sdk> | undefined;
   // A server that has never answered is more likely a wrong endpoint than an outage, so that fails at once.
   let hasAnswered = false;
@@ -44,14 +44,14 @@ export function s3Client(): S3Request {
   const retried: S3Request = async (action, operation) => {
     const loaded = await (sdk ??= loadSdk());
     let deadlineMs: number | undefined;
-    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(LONGEST_RETRY_MS, 2 * delayMs)) {
+    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(MAX_RETRY_MS, 2 * delayMs)) {
       try {
         const result = await operation(loaded);
         hasAnswered = true;
         return result;
       } catch (cause) {
         const error = explain(action, cause);
-        deadlineMs ??= performance.now() + patienceMs;
+        deadlineMs ??= performance.now() + retryTimeoutMs;
         if (!(error instanceof StorageUnavailableError) || !hasAnswered || performance.now() >= deadlineMs) throw error;
         await sleep(delayMs);
       }
@@ -97,7 +97,7 @@ async function loadSdk(): Promise<Sdk> {
   const client = new commands.S3Client({
     region: env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || (await profileRegion()),
     followRegionRedirects: true,
-    // A server of one's own seldom has a DNS name for each bucket.
+    // A self-hosted server seldom has a DNS name for each bucket.
     forcePathStyle: Boolean(env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']),
     requestHandler: { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout: IDLE_TIMEOUT_MS },
   });

@@ -24,13 +24,13 @@ export interface ByteRange {
 
 /** The objects under one prefix. Every method retries through a short outage, and rejects with a `StorageError`. */
 export interface S3Folder {
-  /** Such as `s3://bucket/runs/first`. */
+  /** The URL is like `s3://bucket/runs/first`. */
   readonly url: string;
   /** Lists the objects whose names begin with `prefix`, over all pages. Names that are no safe relative paths are left out. */
   list(prefix?: string): Promise<S3Object[]>;
   /** Reads a small object, or a range of a large one, into memory. */
   read(name: string, range?: ByteRange): Promise<Buffer>;
-  /** Streams an object into a file, which appears whole or not at all. */
+  /** Streams an object into a file, which appears atomically. */
   download(name: string, path: string): Promise<void>;
   /** Streams a file into an object, in parts if it is large. Bytes that are appended meanwhile are left out. */
   upload(path: string, name: string): Promise<void>;

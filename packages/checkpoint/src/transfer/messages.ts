@@ -44,11 +44,14 @@ export interface FileRequest {
 }
 
 export interface FileAnswer {
-  /** Why the request failed. Absent or empty: it succeeded. */
+  /** This says why the request failed. It is absent or empty on success. */
   readonly error?: string;
   readonly errorCode?: string;
   readonly isShared?: boolean;
-  /** The checkpoint's folder on the coordinator's host. For `probe` it is the run's URL in object storage. Absent or empty: none. */
+  /**
+   * This is the checkpoint's folder on the coordinator's host, or for `probe` the run's URL in object storage. It is
+   * absent or empty if there is none.
+   */
   readonly path?: string;
   readonly step?: number;
   /** The SHA-256 of the checkpoint's state.json. */
@@ -64,8 +67,8 @@ export interface FileAnswer {
 export const CHECKPOINT_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors', 'state.json'];
 
 /**
- * The most file content in one message. It stays under 128 KiB, because the control protocol limits a message to 65,536 fields and
- * arbitrary bytes can look like one field for every two bytes.
+ * This is the maximum file content in one message. It stays under 128 KiB, because the control protocol limits a
+ * message to 65,536 fields and arbitrary bytes can look like one field for every two bytes.
  */
 export const CHUNK_BYTES: number = 120 * 1024;
 

@@ -47,7 +47,7 @@ export interface RunFolder {
    * @returns Null if training starts from the beginning.
    */
   checkpointToResume(
-    tell: (level: 'note' | 'warn', text: string) => void,
+    log: (level: 'note' | 'warn', text: string) => void,
     options?: DownloadOptions,
   ): Promise<LocalCheckpoint | null>;
   /** Opens the checkpoint of a step, from this run or one that it resumed. @throws CheckpointError */
@@ -78,10 +78,10 @@ export interface DownloadOptions {
   readonly onProgress?: (fraction: number) => void;
 }
 
-type Ask = (operation: FileOperation, fields?: Omit<FileRequest, 'operation'>) => Promise<FileAnswer>;
+type RequestFunction = (operation: FileOperation, fields?: Omit<FileRequest, 'operation'>) => Promise<FileAnswer>;
 
 /** The chunks in flight. They bound the memory of a transfer, and the data that a heartbeat can queue behind, to about 1 MB. */
-const WINDOW = 8;
+const MAX_CHUNKS_IN_FLIGHT = 8;
 
 /**
  * @param path - The run folder's path on the coordinator's host.
@@ -89,7 +89,7 @@ const WINDOW = 8;
  */
 export function runFolderClient(path: string, send: (request: FileRequest) => Promise<FileAnswer>): RunFolder {
   const checkpoints = checkpointFolder(path);
-  const ask: Ask = async (operation, fields = {}) => {
+  const request: RequestFunction = async (operation, fields = {}) => {
     const answer = await send({ operation, ...fields });
     const { error = '', errorCode = '' } = answer;
     if (error === '') return answer;
@@ -98,16 +98,16 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     throw Object.assign(new Error(`${where}${error}`), { code: errorCode });
   };
   let probed: ReturnType<typeof probe> | undefined;
-  const access = (): ReturnType<typeof probe> => (probed ??= probe(path, ask));
+  const access = (): ReturnType<typeof probe> => (probed ??= probe(path, request));
   /** Has the coordinator copy a saved file to object storage, if the run is kept there. Returns the path or URL to show to the user. */
   const mirrored = async (
     name: string,
-    what: Omit<FileRequest, 'operation'>,
+    fields: Omit<FileRequest, 'operation'>,
     signal?: AbortSignal,
   ): Promise<string> => {
     const { url } = await access();
     if (url === '') return join(path, name);
-    await abortable(ask, signal)('mirror', what).catch((error: unknown) => {
+    await abortable(request, signal)('mirror', fields).catch((error: unknown) => {
       signal?.throwIfAborted();
       throw new CheckpointWriteError(join(path, name), error, 'mirror');
     });
@@ -136,10 +136,10 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       }
       const target = { upload: randomId(), isCheckpoint: true, step };
       const staging = await stagingFolder();
-      const begun = ask('begin', target);
+      const begun = request('begin', target);
       begun.catch(() => undefined);
       const discard = async (): Promise<void> => {
-        ask('discard', target).catch(() => undefined);
+        request('discard', target).catch(() => undefined);
         await staging[Symbol.asyncDispose]();
       };
       return {
@@ -149,9 +149,10 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
           try {
             const local = await written;
             await begun;
-            for (const file of CHECKPOINT_FILES) await upload(join(local.path, file), { ...target, name: file }, ask);
+            for (const file of CHECKPOINT_FILES)
+              await upload(join(local.path, file), { ...target, name: file }, request);
             const { sha256 } = await fileDigest(join(local.path, 'state.json'), false);
-            await ask('commit', { ...target, sha256 });
+            await request('commit', { ...target, sha256 });
           } catch (error) {
             await discard();
             const isExplained = error instanceof CheckpointError && !(error instanceof RemoteCheckpointError);
@@ -173,10 +174,10 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       await write(local);
       const target = { upload: randomId(), name };
       try {
-        await upload(local, target, abortable(ask, signal));
-        await abortable(ask, signal)('commit', { ...target, sha256: (await fileDigest(local, false)).sha256 });
+        await upload(local, target, abortable(request, signal));
+        await abortable(request, signal)('commit', { ...target, sha256: (await fileDigest(local, false)).sha256 });
       } catch (error) {
-        ask('discard', target).catch(() => undefined);
+        request('discard', target).catch(() => undefined);
         signal?.throwIfAborted();
         throw new CheckpointWriteError(saved, error);
       }
@@ -185,28 +186,31 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     async prune(retention) {
       const { isShared, url } = await access();
       if (isShared && url === '') return void (await pruneCheckpoints(checkpoints, retention));
-      const { steps = [] } = await ask('list');
-      await ask('prune', { keepLast: retention.keepLast, steps: steps.filter((step) => retention.isKept?.(step)) });
+      const { steps = [] } = await request('list');
+      await request('prune', { keepLast: retention.keepLast, steps: steps.filter((step) => retention.isKept?.(step)) });
     },
-    async checkpointToResume(tell, options = {}) {
-      const found = await abortable(ask, options.signal)('resume').catch(unreadable);
-      found.notes?.forEach(({ level, text }) => tell(level === 'warn' ? 'warn' : 'note', text));
-      return (found.path ?? '') === '' ? null : await localCopy(found, ask, options).catch(unreadable);
+    async checkpointToResume(log, options = {}) {
+      const found = await abortable(request, options.signal)('resume').catch(unreadable);
+      found.notes?.forEach(({ level, text }) => log(level === 'warn' ? 'warn' : 'note', text));
+      return (found.path ?? '') === '' ? null : await localCopy(found, request, options).catch(unreadable);
     },
     openCheckpoint: (step, options = {}) =>
-      abortable(ask, options.signal)('find', { step })
-        .then((found) => localCopy(found, ask, options))
+      abortable(request, options.signal)('find', { step })
+        .then((found) => localCopy(found, request, options))
         .catch(unreadable),
   };
 }
 
 /** The disk is shared if the coordinator sees what this worker creates. The same path on two hosts proves nothing. */
-async function probe(runDirectory: string, ask: Ask): Promise<{ readonly isShared: boolean; readonly url: string }> {
+async function probe(
+  runDirectory: string,
+  request: RequestFunction,
+): Promise<{ readonly isShared: boolean; readonly url: string }> {
   const id = randomId();
   const folder = join(runDirectory, probeName(id));
   await mkdir(folder).catch(() => undefined);
   try {
-    const { isShared = false, path: url = '' } = await ask('probe', { upload: id });
+    const { isShared = false, path: url = '' } = await request('probe', { upload: id });
     return { isShared, url };
   } finally {
     await rmdir(folder).catch(() => undefined);
@@ -214,14 +218,14 @@ async function probe(runDirectory: string, ask: Ask): Promise<{ readonly isShare
 }
 
 /** Stops waiting for an answer when the signal is aborted. The coordinator may still carry out the request. */
-function abortable(ask: Ask, signal: AbortSignal | undefined): Ask {
-  if (signal === undefined) return ask;
+function abortable(request: RequestFunction, signal: AbortSignal | undefined): RequestFunction {
+  if (signal === undefined) return request;
   return (operation, fields) =>
     new Promise((resolve, reject) => {
       signal.throwIfAborted();
       const abort = (): void => reject(signal.reason as Error);
       signal.addEventListener('abort', abort, { once: true });
-      void ask(operation, fields)
+      void request(operation, fields)
         .then(resolve, reject)
         .finally(() => signal.removeEventListener('abort', abort));
     });
@@ -238,12 +242,12 @@ async function stagingFolder(): Promise<LocalCheckpoint> {
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
 }
 
-async function upload(path: string, target: Omit<FileRequest, 'operation'>, ask: Ask): Promise<void> {
+async function upload(path: string, target: Omit<FileRequest, 'operation'>, request: RequestFunction): Promise<void> {
   const file = await open(path, 'r');
   try {
     await forEachChunk((await file.stat()).size, async (offset) => {
       const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
-      await ask('write', { ...target, offset, data: buffer.subarray(0, bytesRead) });
+      await request('write', { ...target, offset, data: buffer.subarray(0, bytesRead) });
     });
   } finally {
     await file.close();
@@ -253,7 +257,7 @@ async function upload(path: string, target: Omit<FileRequest, 'operation'>, ask:
 /** Reads in place if this host has the same checkpoint at the same path, and downloads it otherwise. The reader verifies the checksums. */
 async function localCopy(
   { path = '', step = 0, sha256, sizes = [] }: FileAnswer,
-  ask: Ask,
+  request: RequestFunction,
   { signal, onProgress }: DownloadOptions,
 ): Promise<LocalCheckpoint> {
   const here = await fileDigest(join(path, 'state.json'), false).catch(() => null);
@@ -265,7 +269,7 @@ async function localCopy(
     for (const [index, name] of CHECKPOINT_FILES.entries()) {
       const file = await open(join(staging.path, name), 'wx');
       await forEachChunk(sizes[index] ?? 0, async (offset) => {
-        const { data = new Uint8Array(0) } = await abortable(ask, signal)('read', { step, name, offset });
+        const { data = new Uint8Array(0) } = await abortable(request, signal)('read', { step, name, offset });
         for (let done = 0; done < data.length;) {
           done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
         }
@@ -283,13 +287,13 @@ async function localCopy(
 async function forEachChunk(bytes: number, task: (offset: number) => Promise<void>): Promise<void> {
   const failures: unknown[] = [];
   let next = 0;
-  const lane = async (): Promise<void> => {
+  const runTasks = async (): Promise<void> => {
     while (failures.length === 0 && next < bytes) {
       const offset = next;
       next += CHUNK_BYTES;
       await task(offset).catch((error: unknown) => failures.push(error));
     }
   };
-  await Promise.all(Array.from({ length: WINDOW }, lane));
+  await Promise.all(Array.from({ length: MAX_CHUNKS_IN_FLIGHT }, runTasks));
   if (failures.length > 0) throw failures[0];
 }

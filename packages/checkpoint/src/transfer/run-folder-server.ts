@@ -36,9 +36,9 @@ export interface RunFolderServer {
 
 export interface RunFolderServerOptions {
   readonly runDirectory: string;
-  /** The checkpoint, or folder of checkpoints, that the run was resumed from. Empty: none. */
+  /** This is the checkpoint, or folder of checkpoints, that the run was resumed from. It is empty for a new run. */
   readonly resumePath: string;
-  /** Where the run is kept besides. A checkpoint or file then counts as saved only when it is there too. */
+  /** With a mirror in object storage, a checkpoint or file counts as saved only when it is there too. */
   readonly mirror?: CheckpointMirror | null;
 }
 
@@ -56,10 +56,10 @@ export interface CheckpointMirror {
 const RUN_FILE = /^(?:model\.safetensors|profile\.json|replicas-step-\d{6,10}\.json)$/;
 
 /**
- * A worker that joins does not wait behind a checkpoint that is being verified. The other operations use object storage, whose outage
- * must not keep a checkpoint from the disk.
+ * These operations bypass the queue. `probe` does, so that a joining worker never waits while a checkpoint is verified.
+ * The others use object storage, whose outage must not delay a checkpoint on the local disk.
  */
-const UNQUEUED: readonly string[] = ['probe', 'mirror', 'list', 'prune'];
+const UNQUEUED_OPERATIONS: readonly string[] = ['probe', 'mirror', 'list', 'prune'];
 
 export function runFolderServer({ runDirectory, resumePath, mirror = null }: RunFolderServerOptions): RunFolderServer {
   const checkpoints = checkpointFolder(runDirectory);
@@ -67,7 +67,7 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
   let offered: { readonly step: number; readonly path: string } | null = null;
 
   let queue: Promise<unknown> = Promise.resolve();
-  const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
+  const enqueue = <T>(task: () => Promise<T>): Promise<T> => {
     const result = queue.then(task);
     queue = result.catch(() => undefined);
     return result;
@@ -86,9 +86,9 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
   }
 
   async function locate(step: number): Promise<string> {
-    const own = await listCheckpoints(checkpoints);
+    const local = await listCheckpoints(checkpoints);
     const resumed = resumePath === '' ? [] : await checkpointsOfResumed(resumePath);
-    const found = [...own, ...resumed].find((checkpoint) => checkpoint.step === step);
+    const found = [...local, ...resumed].find((checkpoint) => checkpoint.step === step);
     if (found === undefined) throw new CheckpointMissingError(join(checkpoints, checkpointName(step)));
     return found.path;
   }
@@ -112,11 +112,11 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       }
       const { checkpoint, steppedOver } = await lastGoodCheckpoint(source);
       notes.push(...steppedOver.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` })));
-      const why =
+      const reason =
         steppedOver.length === 0
           ? 'it is the latest checkpoint, and its checksums match'
           : 'it is the latest intact checkpoint';
-      notes.push({ level: 'note', text: `resuming from ${checkpoint.path}: ${why}` });
+      notes.push({ level: 'note', text: `resuming from ${checkpoint.path}: ${reason}` });
       return { ...(await offer(checkpoint.path, checkpoint.step)), notes };
     },
     async find({ step = 0 }) {
@@ -159,7 +159,7 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       // Without a draft this is a repeated request, if the right content already has the final name.
       const isRepeated = !existsSync(draft);
       const source = isRepeated ? path : draft;
-      await mustHaveDigest(isCheckpoint ? join(source, 'state.json') : source, sha256);
+      await assertDigest(isCheckpoint ? join(source, 'state.json') : source, sha256);
       if (isRepeated) {
         if (isCheckpoint) await pointLatestAt(checkpoints, checkpointName(step));
       } else if (isCheckpoint) {
@@ -175,12 +175,12 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       await (isCheckpoint ? mirror?.saveCheckpoint(step) : mirror?.saveFile(allowedName(name, false)));
     },
     async list() {
-      const local = (await inTurn(() => listCheckpoints(checkpoints))).map(({ step }) => step);
+      const local = (await enqueue(() => listCheckpoints(checkpoints))).map(({ step }) => step);
       return { steps: [...new Set([...local, ...((await mirror?.steps()) ?? [])])] };
     },
     async prune({ keepLast = 1, steps = [] }) {
       const retention = { keepLast, isKept: (step: number) => steps.includes(step) };
-      await inTurn(() => pruneCheckpoints(checkpoints, retention));
+      await enqueue(() => pruneCheckpoints(checkpoints, retention));
       await mirror?.prune(retention);
     },
   };
@@ -197,7 +197,8 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
   }
 
   return {
-    answer: (request) => (UNQUEUED.includes(request.operation) ? handle(request) : inTurn(() => handle(request))),
+    answer: (request) =>
+      UNQUEUED_OPERATIONS.includes(request.operation) ? handle(request) : enqueue(() => handle(request)),
   };
 }
 
@@ -213,7 +214,7 @@ async function sizeOf(path: string): Promise<number> {
   return size;
 }
 
-async function mustHaveDigest(path: string, expected: string): Promise<void> {
+async function assertDigest(path: string, expected: string): Promise<void> {
   const { sha256 } = await fileDigest(path, false);
   if (sha256 !== expected) throw new Error(`${basename(path)} arrived with SHA-256 ${sha256} instead of ${expected}`);
 }

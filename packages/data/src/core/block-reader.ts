@@ -1,14 +1,13 @@
 import type { FileHandle } from 'node:fs/promises';
 import { PassThrough, type Readable } from 'node:stream';
 import { RandomAccessReader } from 'yauzl';
+import { readAt } from './window.ts';
 
 const blockBytes = 2 ** 20;
 
 /**
- * Gives yauzl a zip file in blocks of 1 MB. Its own reader asks the system twice per entry for some fifty bytes each,
- * which makes a directory of a million entries a matter of minutes; in blocks it is seconds.
- *
- * Closes the file with itself.
+ * Reads a zip file for yauzl in blocks of 1 MB. yauzl's own reader makes two small system calls for each entry, which
+ * takes minutes instead of seconds for a million entries. Closing the reader closes the file.
  */
 export class BlockReader extends RandomAccessReader {
   readonly #file: FileHandle;
@@ -40,22 +39,15 @@ export class BlockReader extends RandomAccessReader {
     );
   }
 
-  /** yauzl streams contents only; this package reads those itself. */
+  /** yauzl calls this only for an entry's contents, which this package reads without it. */
   override _readStreamForRange(): Readable {
     return new PassThrough().destroy(new Error('a directory reader has no contents'));
   }
 
-  /** Makes the block hold the range, or as much of it as the file has. */
+  /** Loads a block that covers the range, or as much of it as the file has. */
   async #cover(position: number, length: number): Promise<void> {
     if (position >= this.#start && position + length <= this.#start + this.#block.length) return;
-    const block = Buffer.allocUnsafe(Math.max(blockBytes, length));
-    let filled = 0;
-    while (filled < block.length) {
-      const { bytesRead } = await this.#file.read(block, filled, block.length - filled, position + filled);
-      if (bytesRead === 0) break;
-      filled += bytesRead;
-    }
+    this.#block = await readAt(this.#file, position, Math.max(blockBytes, length));
     this.#start = position;
-    this.#block = block.subarray(0, filled);
   }
 }

@@ -24,8 +24,8 @@ export interface IndexOptions extends ReaderOptions, LayoutOptions {
    */
   readonly sourcePattern?: RegExp | string;
   /**
-   * Images that lie in no class folder are taken too, with '' as the name of their class, and one image file is a data set of its own:
-   * for what embeds images and asks no labels of them. Default: false.
+   * Accepts images outside any class folder, with '' as their class name, and accepts a single image file as a data
+   * set. This is for commands that embed images and need no labels. Default: false.
    */
   readonly allowLooseImages?: boolean;
 }
@@ -37,7 +37,7 @@ export interface FoundFile {
   readonly bytes: number;
 }
 
-/** What a folder or an archive holds. */
+/** A listing holds the files and folders that were found in a folder or an archive. */
 export interface Listing<File extends FoundFile> {
   /** The path that the user gave, for messages. */
   readonly root: string;
@@ -45,9 +45,9 @@ export interface Listing<File extends FoundFile> {
   readonly files: readonly File[];
   /** The paths of all folders below the root. */
   readonly folders: Iterable<string>;
-  /** The folders that were not entered. */
+  /** These hidden or system folders were not entered. */
   readonly litterFolders?: readonly string[];
-  /** What was left out while listing. The index adds to it. */
+  /** This records the files that were skipped while listing. The index adds to it. */
   readonly skipLog: SkipLog;
   readonly caveats?: readonly string[];
   locate(this: void, file: File): ImageLocation;

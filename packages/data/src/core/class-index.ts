@@ -1,6 +1,9 @@
 import type { Dataset } from '../contract.ts';
 
-/** The items of every class: those of class c are `items[starts[c]] … items[starts[c + 1] − 1]`, ascending. */
+/**
+ * This groups the items by class, in CSR form. Those of class c are `items[starts[c]] … items[starts[c + 1] − 1]`, in
+ * ascending order.
+ */
 export interface ClassIndex {
   readonly starts: Int32Array;
   readonly items: Int32Array;
@@ -18,16 +21,16 @@ export function countPaired(sizes: Int32Array): number {
   return sizes.reduce((count, size) => count + Number(size >= 2), 0);
 }
 
-/** Two arrays instead of one list per class: 10 million images cost 40 MB. */
+/** Groups the items by class. With two flat arrays instead of a list for each class, 10 million images cost 40 MB. */
 export function indexByClass(dataset: Pick<Dataset, 'classes' | 'items'>): ClassIndex {
   const starts = new Int32Array(dataset.classes.length + 1);
   classSizes(dataset).forEach((size, c) => (starts[c + 1] = (starts[c] as number) + size));
   const items = new Int32Array(dataset.items.length);
   const next = starts.slice();
   dataset.items.forEach((item, itemIndex) => {
-    const at = next[item.classIndex] as number;
-    items[at] = itemIndex;
-    next[item.classIndex] = at + 1;
+    const position = next[item.classIndex] as number;
+    items[position] = itemIndex;
+    next[item.classIndex] = position + 1;
   });
   return { starts, items };
 }

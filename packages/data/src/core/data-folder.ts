@@ -4,51 +4,56 @@ import { DataError, DataUnreadableError, OutsideLinkError } from '../errors.ts';
 import { systemPath } from './file-names.ts';
 
 export interface LinkOptions {
-  /** Links in a folder may lead out of it: for data sets made of links. Default: false, such a link is an error. */
+  /**
+   * Allows symbolic links that point outside the folder, for data sets that are made of links. By default such a link
+   * is an error.
+   */
   readonly outsideLinks?: boolean;
 }
 
 /**
- * A folder that a user named. What is read of it is asked for here, so that no link in it leads anywhere else. Names have `/` between
- * their parts, none of which is `..`.
+ * Readers access a user's data folder through this interface, which rejects symbolic links that point outside it. Names
+ * are relative paths with `/` separators and without `..`.
  */
 export interface DataFolder {
-  /** Absolute. */
+  /** This path is absolute. */
   readonly path: string;
   readonly has: (name: string) => boolean;
-  /** The path of something in it, be it there or not. @throws OutsideLinkError, DataUnreadableError */
+  /** Returns the absolute path of an entry, which need not exist. @throws OutsideLinkError, DataUnreadableError */
   readonly at: (name: string) => string;
-  /** Of what is there, behind any links. @throws OutsideLinkError, DataUnreadableError, errors of the file system */
+  /**
+   * Returns an entry's stats, following links. @throws OutsideLinkError, DataUnreadableError, errors of the file system
+   */
   readonly statsOf: (name: string) => Stats;
 }
 
-/** @param path may itself be a link */
+/** Opens a data folder. `path` itself may be a link. */
 export function dataFolder(path: string, { outsideLinks = false }: LinkOptions): DataFolder {
   const root = resolve(path);
   let realRoot: string | undefined;
-  const look = (name: string): Stats => {
+  const checkedStat = (name: string): Stats => {
     const stats = lstatSync(systemPath(join(root, name)));
     if (!stats.isSymbolicLink()) return stats;
-    const ofTarget = statSync(systemPath(join(root, name)));
-    if (!outsideLinks) mustLeadInside((realRoot ??= realPath(root)), join(root, name));
-    return ofTarget;
+    const targetStats = statSync(systemPath(join(root, name)));
+    if (!outsideLinks) assertLinkStaysInside((realRoot ??= realPath(root)), join(root, name));
+    return targetStats;
   };
-  // What lies in a folder that is inside is inside too, unless it is a link: a file costs one call, as it does without any check.
+  // Each folder is checked once, so a file that is not a link costs a single system call.
   const foldersInside = new Set<string>();
   const statsOf = (name: string): Stats => {
     for (let end = name.indexOf('/'); end >= 0; end = name.indexOf('/', end + 1)) {
       const folder = name.slice(0, end);
       if (foldersInside.has(folder)) continue;
-      look(folder);
+      checkedStat(folder);
       foldersInside.add(folder);
     }
-    return look(name);
+    return checkedStat(name);
   };
   const at = (name: string): string => {
     try {
       statsOf(name);
     } catch (error) {
-      // What cannot be looked at cannot be read either: whoever tries will say so.
+      // Other errors recur when the file is read, and are reported then.
       if (error instanceof DataError) throw error;
     }
     return join(root, name);
@@ -56,10 +61,10 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
   return { path: root, has: (name) => existsSync(join(root, name)), at, statsOf };
 }
 
-function mustLeadInside(realRoot: string, link: string): void {
+function assertLinkStaysInside(realRoot: string, link: string): void {
   const target = realPath(link);
-  const way = relative(realRoot, target);
-  if (way === '..' || way.startsWith(`..${sep}`)) throw new OutsideLinkError(link, target);
+  const relativePath = relative(realRoot, target);
+  if (relativePath === '..' || relativePath.startsWith(`..${sep}`)) throw new OutsideLinkError(link, target);
 }
 
 function realPath(path: string): string {

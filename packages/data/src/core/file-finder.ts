@@ -18,8 +18,8 @@ export class FileFinder {
    */
   find(path: string): string | null {
     let found = '';
-    for (const wanted of path.split('/')) {
-      const name = this.#namesIn(found).match(wanted);
+    for (const listedName of path.split('/')) {
+      const name = this.#namesIn(found).match(listedName);
       if (name === null) return null;
       found = found === '' ? name : `${found}/${name}`;
     }
@@ -41,8 +41,10 @@ export class FileFinder {
 const composed = (name: string): string => printablePath(name).normalize('NFC');
 const folded = (name: string): string => composed(name).toLowerCase();
 
-/** From strict to loose: the key of a name on disk, and the key of a wanted name. */
-const SPELLINGS: readonly (readonly [(name: string) => string, (wanted: string) => string])[] = [
+/**
+ * These comparisons go from strict to loose. Each has a key function for names on disk, and one for names in the list.
+ */
+const SPELLINGS: readonly (readonly [(name: string) => string, (listedName: string) => string])[] = [
   [composed, composed],
   [folded, folded],
   [(name) => folded(isImageName(name, READER_VERSION) ? name.slice(0, name.lastIndexOf('.')) : name), folded],
@@ -61,10 +63,10 @@ class FolderNames {
     }
   }
 
-  match(wanted: string): string | null {
-    if (this.exact.has(wanted)) return wanted;
-    for (const [level, [keyOfName, keyOfWanted]] of SPELLINGS.entries()) {
-      const name = (this.#bySpelling[level] ??= this.#index(keyOfName)).get(keyOfWanted(wanted));
+  match(listedName: string): string | null {
+    if (this.exact.has(listedName)) return listedName;
+    for (const [level, [keyOfName, keyOfListedName]] of SPELLINGS.entries()) {
+      const name = (this.#bySpelling[level] ??= this.#index(keyOfName)).get(keyOfListedName(listedName));
       if (name !== undefined) return name;
     }
     return null;

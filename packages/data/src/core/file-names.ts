@@ -11,7 +11,7 @@ const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
 /** Image formats that the decoder cannot read. They are reported apart from files that are not images at all. */
 const UNSUPPORTED_IMAGE = /\.(?:hei[cf]|hif|jxl|jp2|j2k|pbm|svg|psd|ico|tga|exr|dcm|dng|cr[23]|nef|arw|raf|orf|rw2)$/i;
 
-/** What Windows, macOS, file systems, NAS boxes and common tools leave in folders, in lower case. */
+/** Windows, macOS, file systems, NAS boxes and common tools leave these names in folders. They are in lower case. */
 const LITTER: ReadonlySet<string> = new Set([
   ...['thumbs.db', 'ehthumbs.db', 'desktop.ini', '$recycle.bin', 'recycler', 'system volume information'],
   ...['__macosx', 'icon\r', 'network trash folder', 'temporary items', 'thevolumesettingsfolder', 'lost+found'],

@@ -19,8 +19,8 @@ export function splitDataset(
   { unseenEvery: every, unseenBy: by }: HoldOutRule,
   preferred: EvaluationSplit = 'validation',
 ): DatasetSplit {
-  const own = splitByParts(dataset, preferred);
-  if (own !== null) return own;
+  const predefined = splitByParts(dataset, preferred);
+  if (predefined !== null) return predefined;
   if (every === 0) return splitClasses(dataset, { kind: 'none' });
   return by === 'image' ? splitImages(dataset, every) : splitClasses(dataset, { kind: 'every-nth', every, by });
 }

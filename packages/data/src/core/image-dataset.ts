@@ -12,20 +12,25 @@ import type { IgnoredReason, SkippedFiles } from './skipped-files.ts';
  */
 export type Decoding = 'viewer' | 'reference' | 'version-1';
 
-/** All that a decoding process needs to know of an image, and a plain object so that it can be sent there. */
+/**
+ * This is everything that a decoder process needs to read an image. It is a plain object, so that it can be sent there.
+ */
 export type ImageLocation = StoredAt & {
-  /** Clockwise, once it has the square shape that is wanted. Default: none. */
+  /** The image is rotated clockwise by this many quarter turns, after it is resized to a square. Default: none. */
   readonly quarterTurns?: 1 | 2 | 3;
   /** Default: `viewer`. */
   readonly decoding?: Decoding;
 };
 
-/** Where an image's bytes are. */
+/** This says where an image's bytes are. */
 type StoredAt =
   | {
       readonly kind: 'file';
       readonly path: string;
-      /** x and y of left eye, right eye, nose, left and right corner of the mouth, in pixels: the face is aligned by them. */
+      /**
+       * The face is aligned by these pixel coordinates: x and y of both eyes, the nose and both mouth corners, left
+       * before right.
+       */
       readonly landmarks?: readonly number[];
       /** Left, top, right and bottom in pixels: the image is cropped to this box, unless it has landmarks. */
       readonly box?: readonly number[];
@@ -41,13 +46,13 @@ type StoredAt =
       readonly crc32: number;
     }
   | {
-      /** An image file inside of another file. */
+      /** This is an image file inside another file, such as a tar file. */
       readonly kind: 'bytes';
       readonly path: string;
       readonly offset: number;
-      /** In that file. */
+      /** This is the stored length in the containing file. */
       readonly bytes: number;
-      /** Each byte is a character U+0000 to U+00FF there, written as UTF-8. Default: false. */
+      /** Whether each byte is stored as a character from U+0000 to U+00FF, in UTF-8. Default: false. */
       readonly isLatin1Text?: boolean;
     }
   | {
@@ -61,7 +66,7 @@ type StoredAt =
       readonly kind: 'prepared';
       readonly path: string;
       readonly offset: number;
-      /** Of the whole record, header and padding included. */
+      /** This is the size of the full record, including header and padding. */
       readonly bytes: number;
       /** Downloads the record of a set in object storage. */
       readonly fetch?: () => Promise<Buffer>;
@@ -85,7 +90,7 @@ type StoredAt =
       readonly contents: Buffer;
     }
   | {
-      /** Pixels without any encoding, [height, width, channels] row-major. */
+      /** These are raw pixels, [height, width, channels] in row-major order. */
       readonly kind: 'pixels';
       readonly path: string;
       readonly offset: number;
@@ -94,35 +99,35 @@ type StoredAt =
       readonly channels: 1 | 3;
     };
 
-/** A data set whose images the loader can find. What `openDataset`, `subset` and `splitClasses` return. */
+/** This is a data set whose images the loader can locate. `openDataset`, `subset` and `splitClasses` return it. */
 export interface ImageDataset extends Dataset {
   locate(itemIndex: number): ImageLocation;
-  /** What was passed over while indexing, by reason. */
+  /** This counts the files that were skipped while indexing, by reason. */
   readonly ignored: Readonly<Record<IgnoredReason, number>>;
-  /** The same in detail, with examples. `caveats` has a line for each entry. */
+  /** This lists the skipped files in more detail, with examples. `caveats` has a line for each entry. */
   readonly skipped?: readonly SkippedFiles[];
-  /** Where the labels came from, in words, for folders, archives and tables. */
+  /** For folders, archives and tables, this describes where the labels came from. */
   readonly layout?: string;
-  /** Names behind `Item.sourceIndex`, where there are any: vendors or cameras. */
+  /** `Item.sourceIndex` indexes these names of cameras or emoji vendors. The list may be empty. */
   readonly sources: readonly string[];
-  /** Pairs that the data set brings with it, and whether each is of the same person. */
+  /** These are the data set's verification pairs, if it has any. */
   readonly pairs?: DatasetPairs;
-  /** What else a score of it needs. */
+  /** An evaluation protocol needs these files besides the images. */
   readonly lists: readonly DatasetList[];
 }
 
-/** A file beside the images: templates, media, pairs of templates. */
+/** This is a metadata file of a benchmark, such as IJB's list of templates or template pairs. */
 export interface DatasetList {
-  /** Below the data set's folder. */
+  /** The name is relative to the data set's folder. */
   readonly name: string;
   readonly path: string;
 }
 
-/** Pair p is of items 2p and 2p + 1 of `items`. */
+/** Verification pair p consists of `items[2 * p]` and `items[2 * p + 1]`. */
 export interface DatasetPairs {
   /** [2P] */
   readonly items: Int32Array;
-  /** [P] 1: same, 0: different. */
+  /** The shape is [P]. 1 means the same identity, and 0 a different one. */
   readonly same: Uint8Array;
 }
 
@@ -151,7 +156,7 @@ const nothingIgnored: Readonly<Record<IgnoredReason, number>> = {
   duplicate: 0,
 };
 
-/** Only the index is held: there is nothing open to close, so disposal has nothing to do. */
+/** Creates a data set from an index in memory. No file stays open, so disposing of it does nothing. */
 export function imageDataset(parts: ImageDatasetParts): ImageDataset {
   return {
     ...parts,
@@ -163,12 +168,12 @@ export function imageDataset(parts: ImageDatasetParts): ImageDataset {
   };
 }
 
-/** Characters. */
-const HASHED_AT_ONCE = 2 ** 14;
+/** Lines are hashed in chunks of about this many characters. */
+const HASH_CHUNK_LENGTH = 2 ** 14;
 
 /**
- * Hash over classes, item names and sizes, in order: two workers with the same fingerprint mean the same image by the
- * same item index. Contents are not read, so that a terabyte costs no more than its directory.
+ * Hashes the classes and the items' names and sizes, in order. Two workers with the same fingerprint get the same image
+ * for the same index. File contents are not read, so the cost depends only on the number of images.
  */
 export function fingerprintOf(classes: readonly string[], items: Items, sizeOf: (itemIndex: number) => number): string {
   const hash = createHash('sha256');
@@ -177,11 +182,11 @@ export function fingerprintOf(classes: readonly string[], items: Items, sizeOf: 
   let lines = '';
   items.forEach(({ classIndex, sourceIndex, part, id }, i) => {
     lines += `${classIndex} ${sourceIndex ?? ''} ${part === undefined ? '' : `${part} `}${sizeOf(i)} ${id}\0`;
-    // Many at once: each call costs as much as hashing a hundred of them.
-    if (lines.length < HASHED_AT_ONCE) return;
+    // Each call to `update` costs as much as hashing a hundred lines, so they are batched.
+    if (lines.length < HASH_CHUNK_LENGTH) return;
     hash.update(lines);
     lines = '';
   });
   hash.update(lines);
-  return hash.digest('hex').slice(0, 32); // 128 bits: accidents, not attacks
+  return hash.digest('hex').slice(0, 32); // 128 bits guard against accidents, not attacks.
 }

@@ -1,9 +1,10 @@
 import type { Item, Items } from '../contract.ts';
 
 /**
- * Items that are made when they are looked at: what is kept are the columns that `itemAt` reads, not an object for each image.
+ * Returns an array-like view that creates each item on access, so that a large data set needs no object for each image.
  *
- * @param itemAt for indices from 0 to `length` − 1; its `id` may be a getter, since hardly anybody asks for it
+ * @param itemAt Creates the item for an index from 0 to `length` − 1. Its `id` may be a getter, because it is seldom
+ * read.
  */
 export function itemTable(length: number, itemAt: (index: number) => Item): Items {
   return {
@@ -12,7 +13,7 @@ export function itemTable(length: number, itemAt: (index: number) => Item): Item
     forEach(visit) {
       for (let index = 0; index < length; index++) visit(itemAt(index), index);
     },
-    map: (each) => Array.from({ length }, (_, index) => each(itemAt(index), index)),
+    map: (transform) => Array.from({ length }, (_, index) => transform(itemAt(index), index)),
     keys: () => new Array(length).keys(),
     *entries() {
       for (let index = 0; index < length; index++) yield [index, itemAt(index)];
@@ -23,7 +24,7 @@ export function itemTable(length: number, itemAt: (index: number) => Item): Item
   };
 }
 
-/** What is known of an item without its name. */
+/** These are an item's class, camera and split. */
 export type ItemFacts = Omit<Item, 'id'>;
 
 export function factsOf({ classIndex, sourceIndex, part }: Item): ItemFacts {
@@ -34,12 +35,12 @@ export function factsOf({ classIndex, sourceIndex, part }: Item): ItemFacts {
   };
 }
 
-/** An item whose name is made when it is asked for. */
-export function lazyItem(idOf: () => string, facts: ItemFacts): Item {
+/** Creates an item whose `id` is computed on access. */
+export function lazyItem(idOf: () => string, labels: ItemFacts): Item {
   return {
     get id() {
       return idOf();
     },
-    ...facts,
+    ...labels,
   };
 }

@@ -1,12 +1,14 @@
 import { column } from './columns.ts';
 
-/** Labels as they come, numbers or names, made into classes at the end. */
+/** This collects a numeric or text label for each image, and then maps the labels to dense class indices. */
 export interface LabelledClasses {
   push(label: string): void;
   finish(): { readonly classes: readonly string[]; readonly classIndex: Int32Array };
 }
 
-/** Classes sort by number where all are numbers, which then have as many digits each, else by code unit. */
+/**
+ * If all labels are numbers, they are zero-padded and so sort numerically. Otherwise classes sort by UTF-16 code unit.
+ */
 export function labelledClasses(): LabelledClasses {
   const firstSeen = new Map<string, number>();
   const order = column((length) => new Int32Array(length));
@@ -40,5 +42,5 @@ export function labelledClasses(): LabelledClasses {
 }
 
 function longest(labels: readonly string[]): number {
-  return labels.reduce((most, { length }) => Math.max(most, length), 0);
+  return labels.reduce((max, { length }) => Math.max(max, length), 0);
 }

@@ -10,7 +10,7 @@ import { isWholeTrainingSet, partOfName, settleParts, splitsAmong } from './spli
  *
  * - `classes`: every folder that holds images is a class.
  * - `splits`: folders such as `train` and `val` are splits, and the folders in them are classes.
- * - `names`: file names tell the identity and the camera, within splits if there are any.
+ * - `names`: file names give the identity and the camera, within splits if there are any.
  * - `auto`: whichever fits, and an error if several do.
  */
 export const LAYOUTS = ['auto', 'classes', 'splits', 'names'] as const;
@@ -31,12 +31,12 @@ export interface ImageLabel {
 }
 
 export interface Labeling {
-  /** Tells the user what was understood. */
+  /** This tells the user how the labels were derived. */
   readonly description: string;
   readonly labelOf: (path: string) => ImageLabel | SkipReason;
 }
 
-/** Where a folder of images stands: its split, and its path below that split, which is '' for the split's own folder. */
+/** This is an image folder's split, and its path below that split, which is '' for the split folder itself. */
 interface Placement {
   readonly part: Part | undefined;
   readonly below: string;
@@ -99,13 +99,13 @@ export function chooseLayout(root: string, paths: readonly string[], options: La
     ]);
   }
   if (readName !== null && layout === 'auto') {
-    mustAgreeWithFolders(root, placed, readName, splits === null ? 'classes' : 'splits');
+    assertNamesMatchFolders(root, placed, readName, splits === null ? 'classes' : 'splits');
   }
   return byFolders(placements, labeled, readName !== null && hasSeveralCameras(placed, readName) ? readName : null);
 }
 
 function byNames(placements: Placements, readName: NameReader): Labeling {
-  const settle = settlerOf(placements);
+  const resolveSplit = splitResolver(placements);
   return {
     description: `identities in file names${describeSplits(placements)}`,
     labelOf(path) {
@@ -114,14 +114,14 @@ function byNames(placements: Placements, readName: NameReader): Labeling {
       const name = readName(path);
       if (name === null) return 'noMatch';
       if (name.identity === '-1') return 'junk';
-      return { className: name.identity, camera: name.camera, part: settle(placement.part) };
+      return { className: name.identity, camera: name.camera, part: resolveSplit(placement.part) };
     },
   };
 }
 
 /** @param labeled - The placements that are classes. */
 function byFolders(placements: Placements, labeled: Placements, readName: NameReader | null): Labeling {
-  const settle = settlerOf(labeled);
+  const resolveSplit = splitResolver(labeled);
   return {
     description: `one folder per class${describeSplits(labeled)}${readName === null ? '' : ', cameras in file names'}`,
     labelOf(path) {
@@ -130,7 +130,7 @@ function byFolders(placements: Placements, labeled: Placements, readName: NameRe
       const { below = '', part } = labeled.get(folder) ?? {};
       if (below === '') return 'outsideClasses';
       if (below === '-1' && part === 'gallery') return 'junk';
-      return { className: below, part: settle(part), camera: readName?.(path)?.camera };
+      return { className: below, part: resolveSplit(part), camera: readName?.(path)?.camera };
     },
   };
 }
@@ -171,9 +171,11 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
       AS_CLASSES,
     ]);
   }
-  const twins = names.filter((name) => names.some((other) => other !== name && splits.get(other) === splits.get(name)));
-  if (twins.some((name) => splits.get(name) !== 'train') && !isForced) {
-    throw new DataLayoutError(root, `has several folders for one split (${listOf(twins)})`, [
+  const sameSplitFolders = names.filter((name) =>
+    names.some((other) => other !== name && splits.get(other) === splits.get(name)),
+  );
+  if (sameSplitFolders.some((name) => splits.get(name) !== 'train') && !isForced) {
+    throw new DataLayoutError(root, `has several folders for one split (${listOf(sameSplitFolders)})`, [
       '--layout=splits merges them',
       AS_CLASSES,
     ]);
@@ -197,7 +199,7 @@ function placeTree(
   top: string,
   part: Part,
   tree: ReadonlyMap<string, readonly string[]>,
-  isScored: boolean,
+  isEvaluated: boolean,
 ): [string, Placement][] {
   const children = [...new Set([...tree.values()].flatMap((below) => below.slice(0, 1)))];
   const childParts = new Map(children.map((child) => [child, partOfName(child)]));
@@ -210,8 +212,8 @@ function placeTree(
     const names = below.slice(isRetrieval || isWrapper ? 1 : 0);
     if (names.length > 1 && IMAGE_FOLDER.test(fileNameOf(folder)) && numChildren.get(parentOf(folder)) === 1)
       names.pop();
-    const ownPart = isRetrieval && isScored ? (childParts.get(below[0] ?? '') ?? part) : part;
-    return [folder, { part: ownPart, below: names.join('/') }];
+    const folderPart = isRetrieval && isEvaluated ? (childParts.get(below[0] ?? '') ?? part) : part;
+    return [folder, { part: folderPart, below: names.join('/') }];
   });
 }
 
@@ -249,8 +251,11 @@ function withClassFolders(splits: Placements): Placements {
   return new Map([...splits].filter(([, { below }]) => below !== ''));
 }
 
-/** Folders such as `cam1` and `cam2` would pass for classes, although the file names in them tell many identities. */
-function mustAgreeWithFolders(root: string, paths: readonly string[], readName: NameReader, layout: Layout): void {
+/**
+ * Rejects folders such as `cam1` and `cam2`, which would pass for classes although their file names give many
+ * identities.
+ */
+function assertNamesMatchFolders(root: string, paths: readonly string[], readName: NameReader, layout: Layout): void {
   const identityIn = new Map<string, string>();
   for (const path of paths) {
     const folder = parentOf(path);
@@ -278,9 +283,9 @@ function partsOf(placements: Placements): Set<Part> {
   return new Set([...placements.values()].flatMap(({ part }) => part ?? []));
 }
 
-function settlerOf(placements: Placements): (part: Part | undefined) => Part | undefined {
-  const settle = settleParts(partsOf(placements));
-  return (part) => (part === undefined ? undefined : settle(part));
+function splitResolver(placements: Placements): (part: Part | undefined) => Part | undefined {
+  const resolveSplit = settleParts(partsOf(placements));
+  return (part) => (part === undefined ? undefined : resolveSplit(part));
 }
 
 function describeSplits(placements: Placements): string {

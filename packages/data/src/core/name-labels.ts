@@ -1,7 +1,7 @@
 import { DataOptionsError } from '../errors.ts';
 import { fileNameOf } from './file-names.ts';
 
-/** The identity and the camera that a file name tells. */
+/** This is the identity and the camera that a file name encodes. */
 export interface NameLabel {
   readonly identity: string;
   readonly camera: string | undefined;
@@ -39,9 +39,9 @@ export function recognizeNames(paths: readonly string[]): NameReader | null {
  */
 export function patternReader(option: string, pattern: string | RegExp): NameReader {
   const expression = compile(option, pattern);
-  const isOfPath = expression.source.includes('\\/');
+  const matchesFullPath = expression.source.includes('\\/');
   return (path) => {
-    const match = expression.exec((isOfPath ? path : fileNameOf(path)).normalize('NFC'));
+    const match = expression.exec((matchesFullPath ? path : fileNameOf(path)).normalize('NFC'));
     if (match === null) return null;
     const { id, label, identity = id ?? label, cam, camera = cam } = match.groups ?? {};
     if (identity !== undefined) return { identity, camera };

@@ -1,7 +1,9 @@
-/** Classes that a file numbers: dense labels in the order of the numbers, and names that sort in that order. */
+/**
+ * This maps a file's numeric labels to dense class indices. The class names are zero-padded, so they sort numerically.
+ */
 export interface NumberedClasses {
   readonly classes: readonly string[];
-  /** [N] dense class of each image, from the number it has in the file. */
+  /** This holds the dense class index of each image. The shape is [N]. */
   readonly classIndex: Int32Array;
 }
 
@@ -16,7 +18,7 @@ export function numberClasses(labels: Int32Array): NumberedClasses {
   };
 }
 
-/** @returns the class that a label read as a float says; null where it is none */
+/** Returns a label that was stored as a float, or null unless it is a non-negative int32. */
 export function classOfFloat(label: number): number | null {
   return Number.isInteger(label) && label >= 0 && label < 2 ** 31 ? label : null;
 }

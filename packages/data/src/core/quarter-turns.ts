@@ -6,8 +6,8 @@ import { factsOf, itemTable, lazyItem } from './item-table.ts';
 const TURNS = [0, 1, 2, 3] as const;
 
 /**
- * Every class four times: as it is, and turned by 90, 180 and 270 degrees, which are classes of their own. For characters and other
- * drawings, of which there are few classes (Santoro et al., Meta-Learning with Memory-Augmented Neural Networks, ICML 2016).
+ * Adds every class rotated by 90, 180 and 270 degrees as three new classes. This helps with characters and other
+ * drawings, which have few classes (Santoro et al., Meta-Learning with Memory-Augmented Neural Networks, ICML 2016).
  */
 export function withQuarterTurns(dataset: ImageDataset): ImageDataset {
   const { items, classes, name } = dataset;
@@ -16,7 +16,7 @@ export function withQuarterTurns(dataset: ImageDataset): ImageDataset {
   return imageDataset({
     ...dataset,
     name: `${name} (and turned)`,
-    classes: TURNS.flatMap((turn) => classes.map((of) => named(of, turn))),
+    classes: TURNS.flatMap((turn) => classes.map((className) => named(className, turn))),
     items: itemTable(TURNS.length * items.length, (index) => {
       const turn = turnOf(index);
       const item = items.at(index % items.length) as Item;

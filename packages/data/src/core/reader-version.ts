@@ -4,7 +4,7 @@
  */
 export type ReaderVersion = 1 | 2;
 
-/** The version that everything new is read with. */
+/** New runs and outputs use this version. */
 export const READER_VERSION: ReaderVersion = 2;
 
 export interface ReaderOptions {

@@ -22,7 +22,7 @@ export type SkipReason =
   | 'sampleWithoutImage'
   | 'duplicate';
 
-/** For each reason: the words that follow "skipped N", and the counter of `ImageDataset.ignored` that it adds to. */
+/** Each reason has the text that follows "skipped N", and the counter of `ImageDataset.ignored` that it adds to. */
 const REASONS: Readonly<Record<SkipReason, readonly [string, IgnoredReason | null]>> = {
   litter: ['hidden or system file(s)', 'hidden'],
   litterFolder: ['hidden, system or tool folder(s)', null],
@@ -88,12 +88,12 @@ export class SkipLog {
     return counts;
   }
 
-  /** One line of output for each reason. */
+  /** Returns one line of output for each reason. */
   get lines(): string[] {
     return this.skipped.map(({ reason, count, examples }) => {
-      const what = REASONS[reason][0].replace('(s)', count === 1 ? '' : 's');
+      const description = REASONS[reason][0].replace('(s)', count === 1 ? '' : 's');
       const names = examples.map((name) => readable(name, 100)).join(', ');
-      return `skipped ${count} ${what}: ${names}${count > examples.length ? ', …' : ''}`;
+      return `skipped ${count} ${description}: ${names}${count > examples.length ? ', …' : ''}`;
     });
   }
 }

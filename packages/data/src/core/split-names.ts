@@ -17,7 +17,7 @@ const PART_OF_WORD: ReadonlyMap<string, Part> = new Map(
 /** These words add nothing to a split's name, as in `train_images` or `bounding_box_test`. */
 const FILLER = /^(?:set|data|dataset|split|images?|imgs?|photos?|bounding|box)$/;
 
-/** A name such as `cars_train`: the split that it mentions, and its other words. */
+/** A name such as `cars_train` consists of a split and a qualifier, which is its other words. */
 export interface SplitName {
   readonly part: Part;
   /** This is '' for a plain split name such as `Train`, `val2017` or `test_set`. */
@@ -63,15 +63,16 @@ export function splitsAmong(names: readonly string[]): Map<string, Part> {
       qualifier === '' || named.some((other) => other.qualifier === qualifier && other.part !== part),
   );
   const parts = new Map(splits.map(({ name, part }) => [name, part]));
-  const [whole] = names.filter(isWholeTrainingSet).sort();
-  if (whole === undefined || parts.size === 0 || [...parts.values()].includes('train')) return parts;
-  if (/val/i.test(whole)) for (const [name, part] of parts) if (part === 'validation') parts.delete(name);
-  return parts.set(whole, 'train');
+  const [fullTrainingSet] = names.filter(isWholeTrainingSet).sort();
+  if (fullTrainingSet === undefined || parts.size === 0 || [...parts.values()].includes('train')) return parts;
+  if (/val/i.test(fullTrainingSet)) for (const [name, part] of parts) if (part === 'validation') parts.delete(name);
+  return parts.set(fullTrainingSet, 'train');
 }
 
 /**
- * Gives each of a data set's splits its role. Queries need a gallery, for which the test or validation images serve, as in VeRi-776,
- * and the other way round. A data set with a single split has no split of its own.
+ * Returns a function that maps each split to its role in evaluation. If there are queries but no gallery, or the
+ * reverse, the test or validation images take the missing role, as in VeRi-776. A data set with a single split counts
+ * as having none.
  */
 export function settleParts(present: ReadonlySet<Part>): (part: Part) => Part | undefined {
   if (present.size < 2) return () => undefined;

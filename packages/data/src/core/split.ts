@@ -6,12 +6,13 @@ import { partOfName } from './split-names.ts';
 import { subset } from './subset.ts';
 
 /**
- * Which classes are kept from training, so that scores are measured on unseen classes:
+ * This selects the classes that are held out from training, so that metrics are measured on classes the model has not
+ * seen:
  *
- * - `every-nth`: every n-th class of the sorted names is held out (2: the odd indices, the emoji set's pinned split); by folder, every
- *   n-th of the folders that hold the classes, with all its classes (Omniglot's alphabets);
- * - `unseen-folders`: classes at or below one of these folders are unseen, for example `['test']` or two alphabets;
- * - `none`: everything is trained, nothing is unseen.
+ * - `every-nth` holds out every n-th of the sorted classes. With `by: 'folder'` it holds out every n-th parent folder,
+ * such as an alphabet of Omniglot, with all its classes.
+ * - `unseen-folders` holds out the classes at or below the given folders, such as `['test']`.
+ * - `none` trains on everything.
  */
 export type SplitRule =
   | { readonly kind: 'every-nth'; readonly every: number; readonly by: 'class' | 'folder' }
@@ -20,12 +21,15 @@ export type SplitRule =
 
 export interface DatasetSplit {
   readonly train: ImageDataset;
-  /** The images that are evaluated and not trained. {@link countTrainedClasses} tells whether their classes are held out too. */
+  /**
+   * These held-out images are evaluated and not trained. {@link countTrainedClasses} tells whether their classes are
+   * held out too.
+   */
   readonly unseen: ImageDataset | null;
 }
 
 /**
- * Cuts a data set by class: no class is on both sides. Both sides have dense labels.
+ * Splits a data set into disjoint training and held-out classes. Both sides have dense labels.
  *
  * @throws TooFewClassesError when one side would be empty
  */
@@ -33,7 +37,7 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
   if (rule.kind === 'none') return { train: dataset, unseen: null };
   if (rule.kind === 'unseen-folders' && dataset.items.at(0)?.part !== undefined) {
     // Split folders are not part of the class names, so the images' own paths decide.
-    const isBelow = unseenTest([], rule);
+    const isBelow = heldOutPredicate([], rule);
     const note = `split: ${describe(rule)}`;
     return {
       train: imagesWhere(
@@ -50,11 +54,11 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
       ),
     };
   }
-  const isUnseen = unseenTest(dataset.classes, rule);
+  const isHeldOut = heldOutPredicate(dataset.classes, rule);
   const all = dataset.classes.map((_, classIndex) => classIndex);
-  const unseen = all.filter((classIndex) => isUnseen(dataset.classes[classIndex] as string, classIndex));
-  const unseenSet = new Set(unseen);
-  const train = all.filter((classIndex) => !unseenSet.has(classIndex));
+  const unseen = all.filter((classIndex) => isHeldOut(dataset.classes[classIndex] as string, classIndex));
+  const heldOutSet = new Set(unseen);
+  const train = all.filter((classIndex) => !heldOutSet.has(classIndex));
   if (train.length === 0 || unseen.length === 0) {
     throw new TooFewClassesError(`split of ${dataset.name} (${describe(rule)}), on each side`, 1, 0);
   }
@@ -82,9 +86,9 @@ export function evaluatedParts({ items }: ImageDataset, preferred: EvaluationSpl
 }
 
 /**
- * Cuts a data set that has a split of its own into its part `train` and its {@link evaluatedParts}.
+ * Splits a data set by its predefined splits, which the code calls parts: `train`, and its {@link evaluatedParts}.
  *
- * @returns null where the set has no parts
+ * @returns null if the data set has no predefined splits
  * @throws TooFewClassesError when one side would be empty
  */
 export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit = 'validation'): DatasetSplit | null {
@@ -108,8 +112,8 @@ export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit =
 }
 
 /**
- * Counts the evaluated classes that are also trained. A score is one on held-out classes only if this is 0. Where split folders
- * were read as classes, `train/cat` and `val/cat` count as the same class.
+ * Counts the evaluated classes that are also trained. A metric is on held-out classes only if this is 0. Where split
+ * folders were read as classes, `train/cat` and `val/cat` count as the same class.
  */
 export function countTrainedClasses({ train, unseen }: DatasetSplit): number {
   if (unseen === null) return 0;
@@ -134,11 +138,11 @@ function imagesWhere(
   isKept: (item: Item) => boolean,
   noteFor: (numClasses: number) => string,
 ): ImageDataset {
-  const has = new Uint8Array(dataset.classes.length);
+  const hasImages = new Uint8Array(dataset.classes.length);
   dataset.items.forEach((item) => {
-    if (isKept(item)) has[item.classIndex] = 1;
+    if (isKept(item)) hasImages[item.classIndex] = 1;
   });
-  const classIndices = [...has.keys()].filter((classIndex) => has[classIndex] === 1);
+  const classIndices = [...hasImages.keys()].filter((classIndex) => hasImages[classIndex] === 1);
   if (classIndices.length === 0)
     throw new TooFewClassesError(
       `${name} images of ${dataset.name}`,
@@ -149,9 +153,12 @@ function imagesWhere(
   return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 
-type Cutting = Exclude<SplitRule, { kind: 'none' }>;
+type HoldOutSplitRule = Exclude<SplitRule, { kind: 'none' }>;
 
-function unseenTest(classes: readonly string[], rule: Cutting): (className: string, classIndex: number) => boolean {
+function heldOutPredicate(
+  classes: readonly string[],
+  rule: HoldOutSplitRule,
+): (className: string, classIndex: number) => boolean {
   if (rule.kind === 'unseen-folders') {
     const { folders } = rule;
     return (name) => folders.some((folder) => name === folder || name.startsWith(`${folder.replace(/\/+$/, '')}/`));
@@ -168,7 +175,7 @@ function folderOf(className: string): string {
   return className.slice(0, Math.max(0, className.lastIndexOf('/')));
 }
 
-function describe(rule: Cutting): string {
+function describe(rule: HoldOutSplitRule): string {
   if (rule.kind === 'unseen-folders') return `classes below ${rule.folders.join(', ')} are held out`;
   return `one ${rule.by === 'class' ? 'class' : 'folder of classes'} in ${rule.every} of the sorted names is held out`;
 }

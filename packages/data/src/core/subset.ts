@@ -4,11 +4,11 @@ import { imageDataset, type ImageDataset } from './image-dataset.ts';
 import { factsOf, itemTable, lazyItem } from './item-table.ts';
 
 /**
- * The images of some classes, with labels from 0 without gaps: `classIndices[k]` becomes class k. Names stay sorted as
- * long as the indices ascend. The index is shared with the original; `locate` goes through it.
+ * Returns a view of the images of some classes, with dense labels: `classIndices[k]` becomes class k. The class names
+ * stay sorted if the indices ascend.
  *
- * @param note a sentence for the output that says what was kept
- * @param isKept which of their images; default: all
+ * @param note A sentence for the user that says which images were kept.
+ * @param isKept Filters the images of those classes. By default all are kept.
  */
 export function subset(
   dataset: ImageDataset,
@@ -26,7 +26,7 @@ export function subset(
   const originalIndex = Int32Array.from(kept);
   const items = itemTable(originalIndex.length, (index) => {
     const item = dataset.items.at(originalIndex[index] as number) as Item;
-    // Its name stays unread: it may be in a file.
+    // The id is read lazily, because it may need a file read.
     return lazyItem(() => item.id, { ...factsOf(item), classIndex: newIndexOf[item.classIndex] as number });
   });
   return imageDataset({
@@ -42,7 +42,7 @@ export function subset(
   });
 }
 
-/** What the items are is in the original's fingerprint. */
+/** The original's fingerprint already covers the items, so only their indices are added. */
 function fingerprintOfSubset(original: string, kept: Int32Array): string {
   const hash = createHash('sha256').update(`circlet-subset-1\n${original}\n`);
   hash.update(new Uint8Array(kept.buffer, kept.byteOffset, kept.byteLength));

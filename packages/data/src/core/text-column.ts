@@ -1,6 +1,9 @@
 import { column } from './columns.ts';
 
-/** Texts one behind the other in UTF-8: 10 million names of 20 bytes are 280 MB, not gigabytes of strings. */
+/**
+ * This packs strings into one UTF-8 buffer. 10 million names of 20 bytes take 280 MB, where JavaScript strings would
+ * take gigabytes.
+ */
 export interface TextColumn {
   push(text: string): void;
   at(index: number): string;

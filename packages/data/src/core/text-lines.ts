@@ -4,32 +4,33 @@ import { FormatError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
 import { MAX_LINE_BYTES } from '../limits.ts';
 
-/** A line of a text file, without what ends it. */
+/** This is a line of a text file, without its line ending. */
 export interface Line {
   readonly text: string;
-  /** From 1. */
+  /** Line numbers start at 1. */
   readonly number: number;
 }
 
-/** Marks of its byte order, as PowerShell and Notepad write them. */
-const UTF16: readonly string[] = ['fffe', 'feff'];
+/** PowerShell and Notepad write these byte order marks. */
+const UTF16_BOMS: readonly string[] = ['fffe', 'feff'];
 
 /**
- * The lines of a text file of any length, one megabyte at a time. Lines end with LF or CRLF; a mark of byte order at the front and
- * blank lines are passed over. UTF-16 and lines that end with CR alone are refused: they would be read as other lines than were written.
+ * Streams the lines of a text file, which end with LF or CRLF. Blank lines and a byte order mark are skipped. UTF-16
+ * and CR line endings are rejected, because they would be misread.
  *
- * @param format what the file should be, for messages
+ * @param format Names the expected format in error messages.
  * @throws DataMissingError, DataUnreadableError, FormatError
  */
 export async function* textLines(path: string, format: string): AsyncGenerator<Line> {
   let rest: Buffer = Buffer.alloc(0);
   let number = 0;
-  const wrong = (reason: string): FormatError => new FormatError(path, format, reason);
-  const lineOf = (bytes: Buffer): Line | null => {
+  const formatError = (reason: string): FormatError => new FormatError(path, format, reason);
+  const parseLine = (bytes: Buffer): Line | null => {
     number++;
-    if (number === 1 && UTF16.includes(bytes.toString('hex', 0, 2))) throw wrong('it is UTF-16; save it as UTF-8');
+    if (number === 1 && UTF16_BOMS.includes(bytes.toString('hex', 0, 2)))
+      throw formatError('it is UTF-16; save it as UTF-8');
     const text = decodeUtf8OrWindows(bytes).replace(number === 1 ? /^\ufeff|\r+$/g : /\r+$/, '');
-    if (text.includes('\r')) throw wrong(`line ${number} ends with CR alone; save it with LF or CRLF`);
+    if (text.includes('\r')) throw formatError(`line ${number} ends with CR alone; save it with LF or CRLF`);
     return text.trim() === '' ? null : { text, number };
   };
   try {
@@ -37,18 +38,18 @@ export async function* textLines(path: string, format: string): AsyncGenerator<L
       const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
       let from = 0;
       for (let end = bytes.indexOf(10, from); end >= 0; end = bytes.indexOf(10, from)) {
-        const line = lineOf(bytes.subarray(from, end));
+        const line = parseLine(bytes.subarray(from, end));
         from = end + 1;
         if (line !== null) yield line;
       }
       rest = bytes.subarray(from);
       if (rest.length > MAX_LINE_BYTES) {
-        throw wrong(`line ${number + 1} has more than ${MAX_LINE_BYTES} bytes`);
+        throw formatError(`line ${number + 1} has more than ${MAX_LINE_BYTES} bytes`);
       }
     }
   } catch (error) {
     throw asDataError(path, error);
   }
-  const last = rest.length > 0 ? lineOf(rest) : null;
+  const last = rest.length > 0 ? parseLine(rest) : null;
   if (last !== null) yield last;
 }

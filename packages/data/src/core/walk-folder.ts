@@ -14,11 +14,11 @@ import { SkipLog } from './skipped-files.ts';
 // The callback functions cost less CPU time per call than those of node:fs/promises.
 const [lstatOf, statOf] = [promisify(lstat), promisify(stat)];
 
-/** This many files are asked for at once: enough to hide a network's latency, and few enough to cost no memory. */
-const STATS_AT_ONCE = 256;
+/** This many concurrent calls hide a network file system's latency, and need little memory. */
+const MAX_CONCURRENT_STATS = 256;
 
-/** Nothing there, a link to itself, a link through a file. */
-const LEADS_NOWHERE: readonly string[] = ['ENOENT', 'ELOOP', 'ENOTDIR'];
+/** These codes mean a missing target, a link loop, and a link through a regular file. */
+const BROKEN_LINK_CODES: readonly string[] = ['ENOENT', 'ELOOP', 'ENOTDIR'];
 
 interface FolderFile extends FoundFile {
   /** The path on disk, if it is not UTF-8 and therefore differs from the printable one. */
@@ -39,16 +39,16 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
   const folders: string[] = [];
   const skipLog = new SkipLog();
   const litterFolders: string[] = [];
-  const waysTo = new Map<string, number>();
+  const visitCounts = new Map<string, number>();
 
   const enter = async (below: string, ancestors: readonly string[]): Promise<void> => {
     const names = (await readdir(systemPath(join(root, below)), 'latin1')).map(nameOfBytes);
     const isRunFolder = below !== '' && names.includes('run.json') && names.includes('recipe.yaml');
     if (isRunFolder && readerVersion > 1) return void litterFolders.push(printablePath(below));
     if (below !== '') folders.push(printablePath(below));
-    for (let start = 0; start < names.length; start += STATS_AT_ONCE) {
+    for (let start = 0; start < names.length; start += MAX_CONCURRENT_STATS) {
       const children = names
-        .slice(start, start + STATS_AT_ONCE)
+        .slice(start, start + MAX_CONCURRENT_STATS)
         .map((name) => (below === '' ? name : `${below}/${name}`));
       const entries = await Promise.all(children.map((child) => entryAt(root, child)));
       for (const { child, isLink, stats } of entries) {
@@ -68,14 +68,14 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
           skipLog.add('specialFile', shown);
         } else if (isLitter(child, readerVersion)) {
           litterFolders.push(shown);
-        } else if (!ancestors.includes(identity(stats))) {
-          mustEnd(root, shown, ancestors.length, identity(stats), waysTo);
-          await enter(child, [...ancestors, identity(stats)]);
+        } else if (!ancestors.includes(inodeKey(stats))) {
+          assertWalkIsBounded(root, shown, ancestors.length, inodeKey(stats), visitCounts);
+          await enter(child, [...ancestors, inodeKey(stats)]);
         }
       }
     }
   };
-  await enter('', [identity(await statOf(root))]);
+  await enter('', [inodeKey(await statOf(root))]);
   for (const litter of litterFolders) skipLog.add('litterFolder', litter);
   const recoded = files.filter(({ stored }) => stored !== undefined);
   const example = readable(recoded[0]?.path ?? '', 100);
@@ -108,27 +108,33 @@ function withUniquePaths(files: readonly FolderFile[]): FolderFile[] {
 async function entryAt(root: string, child: string): Promise<{ child: string; isLink: boolean; stats: Stats | null }> {
   const path = systemPath(`${root}/${child}`);
   try {
-    const own = await lstatOf(path);
-    const isLink = own.isSymbolicLink();
-    return { child, isLink, stats: isLink ? await statOf(path) : own };
+    const linkStats = await lstatOf(path);
+    const isLink = linkStats.isSymbolicLink();
+    return { child, isLink, stats: isLink ? await statOf(path) : linkStats };
   } catch (error) {
-    if (!LEADS_NOWHERE.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    if (!BROKEN_LINK_CODES.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     return { child, isLink: false, stats: null };
   }
 }
 
-/** @throws DataUnreadableError where the walk would go too deep, or round and round by links */
-function mustEnd(root: string, child: string, depth: number, folder: string, waysTo: Map<string, number>): void {
+/** Throws DataUnreadableError if the folders nest too deeply, or if too many links lead to the same folder. */
+function assertWalkIsBounded(
+  root: string,
+  child: string,
+  depth: number,
+  folder: string,
+  visitCounts: Map<string, number>,
+): void {
   if (depth > MAX_FOLDER_DEPTH) {
     throw new DataUnreadableError(root, `${child} lies more than ${MAX_FOLDER_DEPTH} folders deep`);
   }
-  const ways = (waysTo.get(folder) ?? 0) + 1;
-  waysTo.set(folder, ways);
-  if (ways > MAX_WAYS_TO_FOLDER) {
+  const numVisits = (visitCounts.get(folder) ?? 0) + 1;
+  visitCounts.set(folder, numVisits);
+  if (numVisits > MAX_WAYS_TO_FOLDER) {
     throw new DataUnreadableError(root, `links lead to ${child} in more than ${MAX_WAYS_TO_FOLDER} ways`);
   }
 }
 
-function identity(stats: Stats): string {
+function inodeKey(stats: Stats): string {
   return `${stats.dev}:${stats.ino}`;
 }

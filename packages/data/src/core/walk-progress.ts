@@ -2,21 +2,24 @@ import { statSync } from 'node:fs';
 
 export interface ProgressOptions {
   /**
-   * Told how much is behind while a data set is opened, where more than a list is read: bytes of containers without an index, or
-   * emoji that are drawn the first time.
+   * Receives the progress of slow indexing: the bytes scanned in containers that have no index, or the emoji rendered
+   * on first use.
    */
-  readonly onProgress?: (numDone: number, numAll: number) => void;
+  readonly onProgress?: (numDone: number, totalBytes: number) => void;
 }
 
-/** For a walk through files one after the other. @returns told which of them it is in, and at which byte */
+/**
+ * Returns a callback for scanning files in order. It takes a file's index and a byte offset, and reports the total
+ * progress.
+ */
 export function walkProgress(
   files: readonly string[],
   { onProgress }: ProgressOptions,
 ): (file: number, offset: number) => void {
   if (onProgress === undefined) return () => undefined;
-  const begins = [0];
-  let numAll = 0;
-  // A file that is not there is told of by whoever opens it.
-  for (const file of files) begins.push((numAll += statSync(file, { throwIfNoEntry: false })?.size ?? 0));
-  return (file, offset) => onProgress((begins[file] as number) + offset, numAll);
+  const fileOffsets = [0];
+  let totalBytes = 0;
+  // A missing file is reported when it is opened.
+  for (const file of files) fileOffsets.push((totalBytes += statSync(file, { throwIfNoEntry: false })?.size ?? 0));
+  return (file, offset) => onProgress((fileOffsets[file] as number) + offset, totalBytes);
 }

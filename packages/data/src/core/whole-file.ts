@@ -3,14 +3,14 @@ import { FormatError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
 
 /**
- * Reads a file that is decoded as a whole.
- * @param format for a message, after "is not"
- * @throws FormatError where it has more bytes than one can have; DataMissingError, DataUnreadableError
+ * Reads a file of at most `maxBytes` into memory.
+ * @param format Names the expected format in error messages, after "is not".
+ * @throws FormatError if the file is larger; DataMissingError, DataUnreadableError
  */
-export function readWholeFile(path: string, format: string, mostBytes: number): Buffer {
+export function readWholeFile(path: string, format: string, maxBytes: number): Buffer {
   try {
     const { size } = statSync(path);
-    if (size > mostBytes) throw new FormatError(path, format, `${size} bytes, above the limit of ${mostBytes}`);
+    if (size > maxBytes) throw new FormatError(path, format, `${size} bytes, above the limit of ${maxBytes}`);
     return readFileSync(path);
   } catch (error) {
     throw asDataError(path, error);

@@ -2,16 +2,16 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { DataKindError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
 
-/** A file of any size, looked at through a window that moves forward: what lies close together is read at once. */
+/** This reads a large file through a sliding buffer, so that nearby reads share one system call. */
 export interface FileWindow extends AsyncDisposable {
   readonly bytes: number;
-  /** Some bytes of the file, valid until the next look; fewer only where the file ends. */
+  /** Returns bytes that stay valid until the next call. They are fewer than `length` only at the end of the file. */
   look(offset: number, length: number): Buffer | Promise<Buffer>;
 }
 
 const WINDOW_BYTES = 2 ** 18;
 
-/** @throws DataMissingError, DataUnreadableError, DataKindError where it is no file */
+/** @throws DataMissingError, DataUnreadableError, or DataKindError if the path is not a regular file */
 export async function openWindow(path: string): Promise<FileWindow> {
   const file = await open(path, 'r').catch((error: unknown) => {
     throw asDataError(path, error);
@@ -46,7 +46,8 @@ export async function openWindow(path: string): Promise<FileWindow> {
   };
 }
 
-async function readAt(file: FileHandle, offset: number, length: number): Promise<Buffer> {
+/** Reads `length` bytes at an offset, or fewer at the end of the file. */
+export async function readAt(file: FileHandle, offset: number, length: number): Promise<Buffer> {
   const buffer = Buffer.allocUnsafe(length);
   let filled = 0;
   while (filled < length) {

@@ -23,11 +23,11 @@ const UTF8_FLAG = 0x800;
 const UNICODE_PATH_FIELD = 0x7075;
 
 /**
- * A zip file of images, used as it is: only its directory is read, images come out one by one by their offset.
- * Zip64 is understood; entries may be stored or deflated.
+ * Opens a zip file of images without unpacking it. Only its central directory is read here, and images are read later
+ * by offset. Zip64 is supported, and entries may be stored or deflated.
  *
- * @throws DataMissingError, DataUnreadableError, ArchiveCorruptError, ArchiveUnsupportedError, FormatUnsupportedError, NoImagesError,
- *   EmptyClassError
+ * @throws DataMissingError, DataUnreadableError, ArchiveCorruptError, ArchiveUnsupportedError, FormatUnsupportedError,
+ * NoImagesError, EmptyClassError
  */
 export async function openZip(path: string, options: IndexOptions = {}): Promise<ImageDataset> {
   const zip = await openArchive(path);
@@ -36,7 +36,7 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
   try {
     for await (const entry of zip.eachEntry()) {
       const { name, isFolder } = nameOf(entry, options.readerVersion ?? READER_VERSION);
-      mustHaveName(path, name, entry);
+      assertValidEntryName(path, name, entry);
       addFolder(folders, isFolder ? name : parentOf(name));
       if (!isFolder) files.push(foundFile(resolve(path), name, entry, zip.fileSize));
     }
@@ -63,9 +63,9 @@ function nameOf(entry: Entry, version: ReaderVersion): { readonly name: string; 
     const name = getFileNameLowLevel(flags, bytes, extraFields, false);
     return { name: name.replace(/\/+$/, ''), isFolder: name.endsWith('/') };
   }
-  const hasOwnBytes = isUtf8(bytes) || (flags & UTF8_FLAG) !== 0 || versionMadeBy >> 8 === MADE_ON_UNIX;
+  const isRawName = isUtf8(bytes) || (flags & UTF8_FLAG) !== 0 || versionMadeBy >> 8 === MADE_ON_UNIX;
   const decoded =
-    hasOwnBytes && !extraFields.some(({ id }) => id === UNICODE_PATH_FIELD)
+    isRawName && !extraFields.some(({ id }) => id === UNICODE_PATH_FIELD)
       ? printablePath(nameOfBytes(bytes.toString('latin1')))
       : getFileNameLowLevel(flags, bytes, extraFields, true);
   // Some Windows tools separate with backslashes. In Shift JIS and GBK, that byte can be the second half of a character.
@@ -84,21 +84,21 @@ async function openArchive(path: string): Promise<ZipFile> {
     return await fromRandomAccessReaderPromise(new BlockReader(file), size, options);
   } catch (error) {
     await file.close();
-    // What the system refused has an errno; everything else is yauzl finding no zip directory.
+    // System errors have an errno. Any other error means that yauzl found no central directory.
     if ((error as NodeJS.ErrnoException).errno !== undefined) throw asDataError(path, error);
     throw new ArchiveCorruptError(path, (error as Error).message, { cause: error });
   }
 }
 
-/** Each folder on the way is kept by its path: a name of a thousand folders would be a thousand paths. */
-function mustHaveName(path: string, fileName: string, { fileNameLength }: Entry): void {
+/** Limits a name's length and depth, because the index stores the path of each of its parent folders. */
+function assertValidEntryName(path: string, fileName: string, { fileNameLength }: Entry): void {
   const problem = validateFileName(fileName);
   if (problem !== null) throw new ArchiveCorruptError(path, problem);
   const depth = fileName.split('/').length - 1;
   if (fileNameLength <= MAX_ENTRY_NAME_BYTES && depth <= MAX_FOLDER_DEPTH) return;
   const found = fileNameLength > MAX_ENTRY_NAME_BYTES ? `of ${fileNameLength} bytes` : `of ${depth} folders`;
-  const most = `${MAX_ENTRY_NAME_BYTES} bytes and ${MAX_FOLDER_DEPTH} folders`;
-  throw new ArchiveCorruptError(path, `expected names of at most ${most}, got one ${found}`);
+  const limits = `${MAX_ENTRY_NAME_BYTES} bytes and ${MAX_FOLDER_DEPTH} folders`;
+  throw new ArchiveCorruptError(path, `expected names of at most ${limits}, got one ${found}`);
 }
 
 function foundFile(path: string, fileName: string, entry: Entry, fileBytes: number): ZipEntry {
@@ -107,7 +107,7 @@ function foundFile(path: string, fileName: string, entry: Entry, fileBytes: numb
   if (compressionMethod !== 0 && compressionMethod !== 8) {
     throw new ArchiveUnsupportedError(path, fileName, `compressed with method ${compressionMethod}`);
   }
-  // 30 bytes of local header and the name stand before the data.
+  // The 30-byte local header and the name precede the data.
   if (headerOffset + 30 + entry.fileNameLength + compressedSize > fileBytes) {
     throw new ArchiveCorruptError(path, `entry "${fileName}" lies beyond the end of the file`);
   }

@@ -20,14 +20,14 @@ const KEYS = ['label', 'path', 'id', 'split', 'camera'];
 export async function openPluginDataset(
   definition: DatasetDefinition,
   source: string,
-  given?: OptionValues,
+  recipeOptions?: OptionValues,
 ): Promise<ImageDataset> {
   const { name } = definition;
-  const options = optionsFor(definition, given);
+  const options = optionsFor(definition, recipeOptions);
   const listed = await listItems(definition, source, options);
   const folder = fileSize(source) === null ? source : dirname(source);
-  const classes = namesOf(listed.map(({ label }) => label));
-  const cameras = namesOf(listed.flatMap(({ camera }) => camera ?? []));
+  const classes = indexNames(listed.map(({ label }) => label));
+  const cameras = indexNames(listed.flatMap(({ camera }) => camera ?? []));
   const items = listed.map(({ path, id = path, label, split, camera }): Item => ({
     id: String(id),
     classIndex: classes.get(String(label)) as number,
@@ -60,8 +60,9 @@ export async function openPluginDataset(
 }
 
 /**
- * Has an active plugin read an image. What `read` throws passes as it is, so that the image counts as corrupt.
- * @throws PluginError when it returns something that is no image
+ * Reads an image with an active plugin's `read`. An error that `read` throws passes through, so that the image counts
+ * as corrupt.
+ * @throws PluginError if `read` returns something that is not an image
  */
 export async function readPluginImage({
   dataset,
@@ -106,7 +107,7 @@ async function listItems(definition: DatasetDefinition, source: string, options:
       );
     }
     for await (const item of listing as AsyncIterable<DatasetItem>) {
-      const problem = problemOf(item, items[0] ?? item, definition.read !== undefined, ids);
+      const problem = validateItem(item, items[0] ?? item, definition.read !== undefined, ids);
       if (problem !== null)
         throw pluginFailure(definition, `lists an invalid item at index ${items.length}: ${problem}.`);
       ids.add(String(item.id ?? item.path));
@@ -118,7 +119,12 @@ async function listItems(definition: DatasetDefinition, source: string, options:
   return items;
 }
 
-function problemOf(item: DatasetItem, first: DatasetItem, canRead: boolean, ids: ReadonlySet<string>): string | null {
+function validateItem(
+  item: DatasetItem,
+  first: DatasetItem,
+  canRead: boolean,
+  ids: ReadonlySet<string>,
+): string | null {
   if (typeof item !== 'object' || item === null) return `expected { path, label }, got ${describeValue(item)}`;
   const unknown = Object.keys(item).find((key) => !KEYS.includes(key));
   if (unknown !== undefined) return `unknown key ${unknown}; expected ${KEYS.join(', ')}`;
@@ -141,7 +147,7 @@ function problemOf(item: DatasetItem, first: DatasetItem, canRead: boolean, ids:
 }
 
 /** Numbers the distinct names in sorted order. Numbers sort by value, before all strings. */
-function namesOf(values: readonly (string | number)[]): Map<string, number> {
+function indexNames(values: readonly (string | number)[]): Map<string, number> {
   const distinct = [...new Set(values)];
   const numbers = distinct.filter((value) => typeof value === 'number').sort((a, b) => a - b);
   const names = new Set([...numbers.map(String), ...distinct.filter((value) => typeof value === 'string').sort()]);

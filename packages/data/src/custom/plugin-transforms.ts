@@ -16,11 +16,11 @@ export async function applyTransforms(
   data: Uint8Array,
   shape: ImageShape,
   entries: readonly TransformEntry[],
-  [seed, ...place]: PositionKey,
+  [seed, ...position]: PositionKey,
 ): Promise<void> {
   for (const [index, { kind, options }] of entries.entries()) {
     const definition = findDefinition<TransformDefinition>('transform', kind, []);
-    const random = keyedRandom(seed, randomUse.plugin, ...place, index);
+    const random = keyedRandom(seed, randomUse.plugin, ...position, index);
     const result: unknown = await callPlugin(definition, () =>
       definition.apply({ ...shape, data }, { options, random }),
     );

@@ -5,31 +5,30 @@ import { DecoderStartError } from '../errors.ts';
 import { type BrokenJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
 import { maybeSharedMemory, type SharedMemory } from './shared-memory.ts';
 
-/** One running decoding process. */
+/** This is the parent's handle to one decoder process. */
 export interface DecoderProcess {
   readonly pid: number;
   send(message: ToDecoder): void;
-  /** While true, the process keeps this one's event loop alive: true exactly while something is awaited from it. */
-  keepAlive(isWanted: boolean): void;
-  /** Ends it at once. */
+  /** Sets whether the child keeps the parent's event loop alive. Enable it only while a reply is awaited. */
+  keepAlive(enabled: boolean): void;
+  /** Kills the process with SIGKILL. */
   kill(): void;
   readonly exited: Promise<void>;
 }
 
 export interface DecoderEvents {
   ready(): void;
-  /** @param pixels [jobs, height, width, channels] */
+  /** Receives a finished task. `pixels` has the shape [jobs, height, width, channels]. */
   decoded(task: number, pixels: Uint8Array, broken: readonly BrokenJob[]): void;
-  /** @param how for a message: `exited with code 1`, `was killed by SIGKILL` */
-  exit(how: string): void;
+  /** `exitReason` completes a message, such as `exited with code 1` or `was killed by SIGKILL`. */
+  exit(exitReason: string): void;
 }
 
 /**
- * Starts a decoding process. It ends by itself when this one dies.
+ * Starts a decoder process, which exits when its parent dies. It inherits the environment but not Node's flags, and
+ * gets a libuv pool of `settings.threads` threads.
  *
- * The environment is passed on, with a libuv pool of the process's own size; flags of this process are not.
- *
- * @param entry the program; tests put another in its place
+ * @param entry The program to run. Tests replace it.
  * @throws DecoderStartError
  */
 export function startDecoder(
@@ -41,14 +40,14 @@ export function startDecoder(
   if (!existsSync(program)) throw new DecoderStartError(`"${program}" does not exist`);
   const memory = maybeSharedMemory();
   const child = fork(program, [], {
-    serialization: 'advanced', // typed arrays as they are: 800 MB/s against JSON's text
+    serialization: 'advanced', // This sends typed arrays in binary, at 800 MB/s, instead of as JSON.
     stdio: ['ignore', 'ignore', 'pipe', 'ipc', memory?.descriptor ?? 'ignore'],
     execArgv: [],
     // Node parses all extra certificates when it starts, and a decoder opens no connection.
     env: { ...process.env, UV_THREADPOOL_SIZE: String(settings.threads), NODE_EXTRA_CA_CERTS: undefined },
   });
-  let complaint = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => (complaint = (complaint + text).slice(-2000)));
+  let stderrTail = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderrTail = (stderrTail + text).slice(-2000)));
   child.on('message', (received) => {
     const message = received as FromDecoder;
     if (message.kind === 'ready') {
@@ -58,10 +57,10 @@ export function startDecoder(
     const { task, pixels, broken } = message;
     events.decoded(task, pixels instanceof Uint8Array ? pixels : (memory as SharedMemory).read(pixels), broken);
   });
-  const exited = ended(child).then((how) => {
-    child.removeAllListeners('message'); // none is awaited any more, and the memory is gone
+  const exited = waitForExit(child).then((exitReason) => {
+    child.removeAllListeners('message'); // A late message must not read the shared memory after it is closed.
     memory?.[Symbol.dispose]();
-    events.exit(complaint === '' ? how : `${how} saying "${lastLine(complaint)}"`);
+    events.exit(stderrTail === '' ? exitReason : `${exitReason} saying "${lastLine(stderrTail)}"`);
   });
   const send = (message: ToDecoder): void => {
     // A process that has just died cannot be written to; its exit is reported anyway.
@@ -71,19 +70,22 @@ export function startDecoder(
   return {
     pid: child.pid ?? -1,
     send,
-    keepAlive: (isWanted) => keepAlive(child, isWanted),
+    keepAlive: (enabled) => keepAlive(child, enabled),
     kill: () => void child.kill('SIGKILL'),
     exited,
   };
 }
 
-/** Next to this file when built. From sources (vitest) the built program is taken, since a child cannot load TypeScript on Node 20. */
+/**
+ * Returns the decoder's program. Tests that run from source use the built file, because a child cannot load TypeScript
+ * on Node 20.
+ */
 function decoderEntry(): URL {
   const isSource = import.meta.url.endsWith('.ts');
   return new URL(isSource ? '../../dist/decoder/main.js' : './main.js', import.meta.url);
 }
 
-function ended(child: ChildProcess): Promise<string> {
+function waitForExit(child: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     child.once('error', (error) => resolve(`could not be started (${error.message})`));
     child.once('close', (code, signal) =>
@@ -92,10 +94,10 @@ function ended(child: ChildProcess): Promise<string> {
   });
 }
 
-function keepAlive(child: ChildProcess, isWanted: boolean): void {
+function keepAlive(child: ChildProcess, enabled: boolean): void {
   const stderr = child.stderr as (NodeJS.ReadableStream & { ref(): void; unref(): void }) | null;
   for (const handle of [child, child.channel, stderr]) {
-    if (isWanted) handle?.ref();
+    if (enabled) handle?.ref();
     else handle?.unref();
   }
 }

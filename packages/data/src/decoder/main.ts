@@ -10,14 +10,16 @@ import type { BrokenJob, DecodeJob, DecoderSettings, FromDecoder, ToDecoder } fr
 import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
 
 /**
- * The decoding process: reads, decodes and augments, and nothing else. A process of its own because sharp works on
- * libuv's pool, which belongs to a whole process: in the worker it would compete with blocked TensorFlow calls.
+ * Runs a decoder process, which reads, decodes and augments images like a `DataLoader` worker. It is a separate process
+ * because sharp uses libuv's thread pool, for which it would compete with blocking TensorFlow calls in the training
+ * worker.
  */
 function main(): void {
   setSharpLoader((load) => {
     try {
       const sharp = load();
-      // Parallel by image, not inside one; and no image is decoded twice in a row, so a cache would only cost memory.
+      // Images are decoded in parallel, with one thread each. No image is decoded twice in a row, so a cache would only
+      // cost memory.
       sharp.concurrency(1);
       sharp.cache(false);
       return sharp;
@@ -27,7 +29,7 @@ function main(): void {
       process.exit(1);
     }
   });
-  // The parent is gone, however it went: the channel closes even after kill -9.
+  // The IPC channel closes whenever the parent dies, even after kill -9.
   process.on('disconnect', () => process.exit(0));
   // Ctrl-C reaches the whole process group; the parent still wants the batches of its last step.
   process.on('SIGINT', () => {});
@@ -35,20 +37,20 @@ function main(): void {
 
   let settings: DecoderSettings | null = null;
   let reader: ImageReader | null = null;
-  let put = pixelSender(0, null);
-  let last: Promise<void> = Promise.resolve();
+  let sendPixels = pixelSender(0, null);
+  let previousTask: Promise<void> = Promise.resolve();
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
       reader = imageReader(settings.resize, settings.keepsImages ? keptImages() : undefined);
-      put = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
+      sendPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
       return;
     }
     const { task, jobs } = message;
-    last = last.then(async () => {
+    previousTask = previousTask.then(async () => {
       if (settings === null || reader === null) throw new Error('decode before configure');
       const { pixels, broken } = await decodeAll(jobs, settings, reader);
-      reply({ kind: 'decoded', task, pixels: put(pixels), broken });
+      reply({ kind: 'decoded', task, pixels: sendPixels(pixels), broken });
     });
   });
   reply({ kind: 'ready' });
@@ -70,7 +72,7 @@ async function decodeAll(
   const pixels = new Uint8Array(jobs.length * imageBytes);
   const broken: BrokenJob[] = [];
   let next = 0;
-  const lane = async (): Promise<void> => {
+  const runJobs = async (): Promise<void> => {
     while (next < jobs.length) {
       const jobIndex = next++;
       const { location, place } = jobs[jobIndex] as DecodeJob;
@@ -83,7 +85,7 @@ async function decodeAll(
         if (isTransformed) await applyTransforms(values, shape, transforms, [seed, ...place]);
         pixels.set(values, jobIndex * imageBytes);
       } catch (error) {
-        // Broken images are the loader's to count and replace; here they are an ordinary answer.
+        // A corrupt image is an ordinary result here. The loader counts and replaces it.
         broken.push({
           jobIndex,
           reason: firstLine(error),
@@ -92,7 +94,7 @@ async function decodeAll(
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(threads, jobs.length) }, lane));
+  await Promise.all(Array.from({ length: Math.min(threads, jobs.length) }, runJobs));
   return { pixels, broken };
 }
 

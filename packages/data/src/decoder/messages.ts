@@ -4,7 +4,7 @@ import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import type { ResizeOptions } from '../image/decode.ts';
 import type { AugmentOptions } from '../transforms/augment.ts';
 
-/** What is the same for all images of a loader. */
+/** These settings apply to all images of a loader. */
 export interface DecoderSettings {
   readonly shape: ImageShape;
   readonly resize: ResizeOptions;
@@ -14,15 +14,15 @@ export interface DecoderSettings {
   /** The plugins of the process that started the decoder. It loads them when an image first needs one. */
   readonly plugins?: { readonly files: readonly string[]; readonly hash: string };
   readonly seed: number;
-  /** Images in work at once: the size of the process's own libuv pool. */
+  /** This many images are decoded concurrently. It is the size of the process's libuv pool. */
   readonly threads: number;
-  /** Whether decoded images are kept for the next epoch. */
+  /** Whether decoded images are cached for the next epoch. */
   readonly keepsImages: boolean;
 }
 
 export interface DecodeJob {
   readonly location: ImageLocation;
-  /** Null: no augmentation. */
+  /** This position in the training order seeds the augmentation. Null disables augmentation. */
   readonly place: readonly [epoch: number, step: number, shard: number, index: number] | null;
 }
 
@@ -30,7 +30,7 @@ export type ToDecoder =
   | {
       readonly kind: 'configure';
       readonly settings: DecoderSettings;
-      /** Whether there is shared memory (shared-memory.ts). */
+      /** Whether the process has inherited shared memory for its results (shared-memory.ts). */
       readonly hasMemory: boolean;
     }
   | { readonly kind: 'decode'; readonly task: number; readonly jobs: readonly DecodeJob[] };
@@ -40,20 +40,20 @@ export type FromDecoder =
   | {
       readonly kind: 'decoded';
       readonly task: number;
-      /** [jobs, height, width, channels]; zeros where an image is broken. */
+      /** The shape is [jobs, height, width, channels]. A corrupt image is all zeros. */
       readonly pixels: Uint8Array | PlaceInMemory;
       readonly broken: readonly BrokenJob[];
     };
 
-/** In shared memory, until the next task but one is sent. */
+/** This locates a task's pixels in shared memory. They stay valid until two more tasks have been sent. */
 export interface PlaceInMemory {
   readonly offset: number;
   readonly numBytes: number;
 }
 
-/** Images per message: large enough to hide the way there and back, small enough to share a batch between processes. */
+/** A task of this size hides the IPC round trip, and still lets several processes share a batch. */
 export const IMAGES_PER_TASK = 32;
-/** One task in work, one waiting in the process, so that it never idles for an answer. */
+/** A process works on one task and has another queued, so that it never waits for the parent. */
 export const TASKS_IN_FLIGHT = 2;
 
 export interface BrokenJob {

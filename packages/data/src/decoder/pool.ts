@@ -4,22 +4,25 @@ import { DecoderCrashedError, DecoderStartError, LoaderClosedError } from '../er
 import { type DecoderEvents, type DecoderProcess, startDecoder } from './decoder-process.ts';
 import { type BrokenJob, type DecodeJob, type DecoderSettings, IMAGES_PER_TASK, TASKS_IN_FLIGHT } from './messages.ts';
 
-/** An image to decode, and where in the batch its pixels belong. */
+/** A job is an image to decode. `slot` is its index in the batch. */
 export interface PoolJob extends DecodeJob {
-  /** Whose name is asked for only when a process dies of it. */
+  /** The item's id is read only to name an image that crashed its decoder. */
   readonly item: Item;
   readonly slot: number;
 }
 
-interface BrokenImage {
+interface CorruptImage {
   readonly slot: number;
   readonly reason: string;
 }
 
-/** Decoding processes behind one queue. What they compute does not depend on how many there are. */
+/**
+ * A pool runs decoder processes behind one queue, and restarts those that crash or hang. The results do not depend on
+ * their number.
+ */
 export interface DecoderPool extends AsyncDisposable {
-  /** Decodes into `pixels` by slot; returns the broken ones. */
-  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<BrokenImage[]>;
+  /** Decodes each job into its slot of `pixels`, and returns the corrupt images. */
+  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<CorruptImage[]>;
   readonly processIds: readonly number[];
 }
 
@@ -29,14 +32,14 @@ export interface PoolOptions extends DecoderSettings {
   readonly entry?: URL;
 }
 
-/** A process killed while it starts gets another chance; one that never starts does not. */
-const maxFailedStarts = 3;
+/** A process that dies during start-up is restarted, until this many starts in a row have failed. */
+const MAX_FAILED_STARTS = 3;
 
 interface Batch {
   readonly pixels: Uint8Array;
-  readonly broken: BrokenImage[];
+  readonly broken: CorruptImage[];
   numLeft: number;
-  readonly resolve: (broken: BrokenImage[]) => void;
+  readonly resolve: (broken: CorruptImage[]) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -44,11 +47,11 @@ interface Task {
   readonly id: number;
   readonly batch: Batch;
   readonly jobs: readonly PoolJob[];
-  /** After a crash an image is tried once more: alone, so that a second crash can be blamed on it. */
+  /** After a crash each image is retried once, alone, so that a second crash can be blamed on it. */
   readonly isRetry: boolean;
 }
 
-interface Seat {
+interface Decoder {
   process: DecoderProcess;
   isReady: boolean;
   readonly inFlight: Map<number, Task>;
@@ -65,23 +68,23 @@ class Pool implements DecoderPool {
   readonly #options: PoolOptions;
   readonly #imageBytes: number;
   readonly #queue: Task[] = [];
-  readonly #seats: Seat[] = [];
+  readonly #decoders: Decoder[] = [];
   #nextTaskId = 0;
-  /** In a row, over all seats. */
+  /** This counts consecutive failures, over all decoders. */
   #failedStarts = 0;
   #failure: Error | null = null;
 
   constructor(options: PoolOptions) {
     this.#options = options;
     this.#imageBytes = options.shape.height * options.shape.width * options.shape.channels;
-    for (let i = 0; i < options.processes; i++) this.#seats.push(this.#seat());
+    for (let i = 0; i < options.processes; i++) this.#decoders.push(this.#startDecoder());
   }
 
   get processIds(): readonly number[] {
-    return this.#seats.map((seat) => seat.process.pid);
+    return this.#decoders.map((decoder) => decoder.process.pid);
   }
 
-  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<BrokenImage[]> {
+  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<CorruptImage[]> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
     if (jobs.length === 0) return Promise.resolve([]);
     return new Promise((resolve, reject) => {
@@ -89,61 +92,66 @@ class Pool implements DecoderPool {
       for (let from = 0; from < jobs.length; from += IMAGES_PER_TASK) {
         this.#queue.push(this.#task(batch, jobs.slice(from, from + IMAGES_PER_TASK), false));
       }
-      this.#handOut();
+      this.#dispatch();
     });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#fail(new LoaderClosedError());
-    for (const seat of this.#seats) seat.process.keepAlive(true); // their end is awaited now
-    await Promise.all(this.#seats.map((seat) => seat.process.exited));
+    for (const decoder of this.#decoders) decoder.process.keepAlive(true); // The event loop must stay alive until they have exited.
+    await Promise.all(this.#decoders.map((decoder) => decoder.process.exited));
   }
 
   #task(batch: Batch, jobs: readonly PoolJob[], isRetry: boolean): Task {
     return { id: this.#nextTaskId++, batch, jobs, isRetry };
   }
 
-  #seat(): Seat {
-    const seat: Omit<Seat, 'process'> = { isReady: false, inFlight: new Map(), timer: undefined, timedOut: false };
+  #startDecoder(): Decoder {
+    const decoder: Omit<Decoder, 'process'> = {
+      isReady: false,
+      inFlight: new Map(),
+      timer: undefined,
+      timedOut: false,
+    };
     const events: DecoderEvents = {
-      ready: () => this.#onReady(seat as Seat),
-      decoded: (task, pixels, broken) => this.#onDecoded(seat as Seat, task, pixels, broken),
-      exit: (how) => this.#onExit(seat as Seat, how),
+      ready: () => this.#onReady(decoder as Decoder),
+      decoded: (task, pixels, broken) => this.#onDecoded(decoder as Decoder, task, pixels, broken),
+      exit: (exitReason) => this.#onExit(decoder as Decoder, exitReason),
     };
     const process = startDecoder(this.#options, events, this.#options.entry);
-    return Object.assign(seat, { process });
+    return Object.assign(decoder, { process });
   }
 
-  #handOut(): void {
+  #dispatch(): void {
     // A late answer must not unreference a process whose end is being awaited.
     if (this.#failure !== null) return;
-    for (const seat of this.#seats) {
-      while (seat.isReady && this.#queue.length > 0 && mayTake(seat, this.#queue[0] as Task)) {
+    for (const decoder of this.#decoders) {
+      while (decoder.isReady && this.#queue.length > 0 && canAccept(decoder, this.#queue[0] as Task)) {
         const task = this.#queue.shift() as Task;
-        seat.inFlight.set(task.id, task);
+        decoder.inFlight.set(task.id, task);
         const jobs = task.jobs.map(({ location, place }) => ({ location, place }));
-        seat.process.send({ kind: 'decode', task: task.id, jobs });
-        this.#watch(seat);
+        decoder.process.send({ kind: 'decode', task: task.id, jobs });
+        this.#resetWatchdog(decoder);
       }
     }
-    // A process is waited for while it works, or while it starts and work waits for it.
-    for (const seat of this.#seats) {
-      seat.process.keepAlive(seat.inFlight.size > 0 || (!seat.isReady && this.#queue.length > 0));
+    // A process keeps the event loop alive while it has tasks, or while it starts and tasks are queued.
+    for (const decoder of this.#decoders) {
+      decoder.process.keepAlive(decoder.inFlight.size > 0 || (!decoder.isReady && this.#queue.length > 0));
     }
   }
 
-  #onReady(seat: Seat): void {
-    seat.isReady = true;
+  #onReady(decoder: Decoder): void {
+    decoder.isReady = true;
     this.#failedStarts = 0;
-    this.#handOut();
+    this.#dispatch();
   }
 
-  #onDecoded(seat: Seat, taskId: number, pixels: Uint8Array, broken: readonly BrokenJob[]): void {
-    const task = seat.inFlight.get(taskId);
-    seat.inFlight.delete(taskId);
-    this.#watch(seat);
+  #onDecoded(decoder: Decoder, taskId: number, pixels: Uint8Array, broken: readonly BrokenJob[]): void {
+    const task = decoder.inFlight.get(taskId);
+    decoder.inFlight.delete(taskId);
+    this.#resetWatchdog(decoder);
     if (task !== undefined) this.#finish(task, pixels, broken);
-    this.#handOut();
+    this.#dispatch();
   }
 
   #finish({ batch, jobs }: Task, pixels: Uint8Array, broken: readonly BrokenJob[]): void {
@@ -155,20 +163,20 @@ class Pool implements DecoderPool {
     });
     for (const { jobIndex, reason } of broken) batch.broken.push({ slot: (jobs[jobIndex] as PoolJob).slot, reason });
     batch.numLeft -= jobs.length;
-    // Which process answered first must not show.
+    // Sorting makes the result independent of which process answered first.
     if (batch.numLeft === 0) batch.resolve(batch.broken.sort((a, b) => a.slot - b.slot));
   }
 
-  #onExit(seat: Seat, how: string): void {
-    clearTimeout(seat.timer);
+  #onExit(decoder: Decoder, exitReason: string): void {
+    clearTimeout(decoder.timer);
     if (this.#failure !== null) return;
-    if (!seat.isReady && ++this.#failedStarts >= maxFailedStarts) {
-      this.#fail(new DecoderStartError(`it ${how}`));
+    if (!decoder.isReady && ++this.#failedStarts >= MAX_FAILED_STARTS) {
+      this.#fail(new DecoderStartError(`it ${exitReason}`));
       return;
     }
-    const reason = seat.timedOut ? `did not answer for ${this.#options.decodeTimeoutMs} ms` : how;
+    const reason = decoder.timedOut ? `did not answer for ${this.#options.decodeTimeoutMs} ms` : exitReason;
     const retries: Task[] = [];
-    for (const task of seat.inFlight.values()) {
+    for (const task of decoder.inFlight.values()) {
       if (task.isRetry) {
         task.batch.reject(new DecoderCrashedError((task.jobs[0] as PoolJob).item.id, reason));
         this.#drop(task.batch);
@@ -178,21 +186,23 @@ class Pool implements DecoderPool {
     }
     this.#queue.unshift(...retries);
     try {
-      this.#seats[this.#seats.indexOf(seat)] = this.#seat();
+      this.#decoders[this.#decoders.indexOf(decoder)] = this.#startDecoder();
     } catch (error) {
       this.#fail(error as Error);
       return;
     }
-    this.#handOut();
+    this.#dispatch();
   }
 
-  /** Starts the clock anew: an answer is due `decodeTimeoutMs` after the last one, as long as something is in flight. */
-  #watch(seat: Seat): void {
-    clearTimeout(seat.timer);
-    if (seat.inFlight.size === 0) return;
-    seat.timer = setTimeout(() => {
-      seat.timedOut = true;
-      seat.process.kill(); // the rest happens when it has exited
+  /**
+   * Restarts the watchdog. While tasks are in flight, each answer is due within `decodeTimeoutMs` of the previous one.
+   */
+  #resetWatchdog(decoder: Decoder): void {
+    clearTimeout(decoder.timer);
+    if (decoder.inFlight.size === 0) return;
+    decoder.timer = setTimeout(() => {
+      decoder.timedOut = true;
+      decoder.process.kill(); // The exit handler retries its tasks.
     }, this.#options.decodeTimeoutMs);
   }
 
@@ -204,18 +214,18 @@ class Pool implements DecoderPool {
   #fail(error: Error): void {
     if (this.#failure !== null) return;
     this.#failure = error;
-    const waiting = [...this.#queue.splice(0), ...this.#seats.flatMap((seat) => [...seat.inFlight.values()])];
+    const waiting = [...this.#queue.splice(0), ...this.#decoders.flatMap((decoder) => [...decoder.inFlight.values()])];
     for (const { batch } of waiting) batch.reject(error);
-    for (const seat of this.#seats) {
-      clearTimeout(seat.timer);
-      seat.process.kill();
+    for (const decoder of this.#decoders) {
+      clearTimeout(decoder.timer);
+      decoder.process.kill();
     }
   }
 }
 
-/** A retried image has its process to itself. */
-function mayTake(seat: Seat, task: Task): boolean {
-  if (seat.inFlight.size === 0) return true;
-  const isAlone = task.isRetry || [...seat.inFlight.values()].some((other) => other.isRetry);
-  return !isAlone && seat.inFlight.size < TASKS_IN_FLIGHT;
+/** Returns whether a decoder can take another task. A retried image must run alone. */
+function canAccept(decoder: Decoder, task: Task): boolean {
+  if (decoder.inFlight.size === 0) return true;
+  const isAlone = task.isRetry || [...decoder.inFlight.values()].some((other) => other.isRetry);
+  return !isAlone && decoder.inFlight.size < TASKS_IN_FLIGHT;
 }

@@ -2,29 +2,28 @@ import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { IMAGES_PER_TASK, type PlaceInMemory, TASKS_IN_FLIGHT } from './messages.ts';
 
 /**
- * The way of pixels from a decoding process to its parent: a file in memory without a name, which the child inherits. Through the
- * channel of messages they go in pieces of what a socket holds, and both sides wait for the processor at each.
+ * Pixels travel from a decoder process to its parent through an unnamed file in memory, which the child inherits. The
+ * IPC channel would split them into socket-sized chunks, and both processes would wait for the scheduler at each.
  */
 export interface SharedMemory extends Disposable {
-  /** For the child's `stdio`. */
+  /** The child inherits this descriptor through `stdio`. */
   readonly descriptor: number;
-  read(place: PlaceInMemory): Uint8Array;
+  read(range: PlaceInMemory): Uint8Array;
 }
 
-/** Linux's file system in memory. */
-const FOLDER = '/dev/shm';
+const TMPFS_FOLDER = '/dev/shm';
 
-/** Linux's flag for a file that never has a name, which Node lacks: whenever a process is killed, nothing is left. */
+/** Node lacks this Linux flag. It creates a file without a name, so a killed process leaves nothing behind. */
 const O_TMPFILE = 0o20_000_000 | constants.O_DIRECTORY;
 
-/** The file's position among the child's `stdio`, behind the channel. */
+/** This is the file's index in the child's `stdio`, after the IPC channel. */
 export const CHILD_DESCRIPTOR = 4;
 
-/** Null where there is none: pixels then go with the messages. */
+/** Creates shared memory, or returns null if the system has none. The pixels are then sent in the messages. */
 export function maybeSharedMemory(): SharedMemory | null {
   let descriptor: number;
   try {
-    descriptor = openSync(FOLDER, O_TMPFILE | constants.O_RDWR, 0o600);
+    descriptor = openSync(TMPFS_FOLDER, O_TMPFILE | constants.O_RDWR, 0o600);
   } catch {
     return null;
   }
@@ -40,10 +39,10 @@ export function maybeSharedMemory(): SharedMemory | null {
 }
 
 /**
- * The child's side.
+ * Returns the child's function for handing over a task's pixels. It writes them to shared memory and returns their
+ * range. If that fails, it returns the pixels themselves.
  *
- * @param descriptor null: there is no memory
- * @returns puts away the pixels of one task after the other, and tells where; returns them where there is no room
+ * @param descriptor This is null if there is no shared memory.
  */
 export function pixelSender(
   imageBytes: number,
@@ -52,13 +51,13 @@ export function pixelSender(
   let numSent = 0;
   return (pixels) => {
     if (descriptor === null) return pixels;
-    // The parent has read the pixels of a task before it sends the next but one.
+    // The parent reads a task's pixels before it sends the second task after it, so the buffers can alternate.
     const offset = (numSent++ % TASKS_IN_FLIGHT) * IMAGES_PER_TASK * imageBytes;
     try {
       const numBytes = writeSync(descriptor, pixels, 0, pixels.length, offset);
       return numBytes === pixels.length ? { offset, numBytes } : pixels;
     } catch {
-      return pixels; // containers have little of it
+      return pixels; // Containers often have a small /dev/shm.
     }
   };
 }

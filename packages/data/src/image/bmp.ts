@@ -8,10 +8,10 @@ const WITH_BIT_FIELDS: readonly number[] = [3, 6];
 const WRAPPING: readonly number[] = [4, 5];
 
 /**
- * Decodes a Windows bitmap to RGB, with transparent parts on white. sharp's prebuilt libvips cannot.
+ * Decodes a Windows bitmap to RGB, with transparent parts on white. sharp's prebuilt libvips cannot read this format.
  *
- * @returns null when the bytes do not start like such a file
- * @throws Error with a sentence when they do, but cannot be decoded
+ * @returns null if the bytes do not start like a BMP file
+ * @throws Error if the file is corrupt or unsupported
  */
 export function maybeDecodeBmp(bytes: Uint8Array): Pixels | null {
   const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -23,7 +23,7 @@ export function maybeDecodeBmp(bytes: Uint8Array): Pixels | null {
   if (file.readUInt32LE(46) > file.length) throw new Error('the BMP palette is larger than the file');
   const { height, width, data } = decode(file, { toRGBA: true, maxResolutionInMP: MAX_IMAGE_PIXELS / 1e6 });
   // Many writers leave the alpha channel at zero, and viewers show such an image as opaque.
-  const hasAlpha = WITH_BIT_FIELDS.includes(compression) && data.some((value, at) => at % 4 === 3 && value !== 0);
-  if (!hasAlpha) for (let at = 3; at < data.length; at += 4) data[at] = 255;
+  const hasAlpha = WITH_BIT_FIELDS.includes(compression) && data.some((value, index) => index % 4 === 3 && value !== 0);
+  if (!hasAlpha) for (let index = 3; index < data.length; index += 4) data[index] = 255;
   return flatten(height, width, data);
 }

@@ -1,7 +1,7 @@
 import { readable } from '@circlet/common';
 import {
   centerCrop,
-  fitPixels as fitPlainly,
+  fitPixels as fitPixelsInJs,
   type Pixels,
   type ResizeKernel,
   sizeBeforeCrop,
@@ -20,16 +20,22 @@ import { loadSharp } from './sharp.ts';
 import { maybeDecodeSmallJpeg, maybeJpegTraits } from './small-jpeg.ts';
 import { maybeDecodeSmallPng } from './small-png.ts';
 
-/** How an image of another size becomes the wanted one. */
+/** These options say how an image is resized to the target shape. */
 export interface ResizeOptions {
-  /** `fill` stretches both sides (as re-ID and face sets do), `cover` keeps the ratio and cuts the middle out. Default: `fill`. */
+  /**
+   * `fill` stretches both sides, as re-ID and face models do. `cover` keeps the aspect ratio and crops the centre.
+   * Default: `fill`.
+   */
   readonly fit?: 'fill' | 'cover';
   /**
-   * `pil-…` are equal to PIL to the bit. The others are libvips': faster, within a mean of 0.2 grey levels of PIL when shrinking and
-   * 1.8 when enlarging. Default: `linear`.
+   * Kernels named `pil-…` match PIL bit for bit. The others are libvips' and faster. On average they differ from PIL by
+   * 0.2 grey levels when shrinking and 1.8 when enlarging. Default: `linear`.
    */
   readonly kernel?: ResizeKernel;
-  /** Resizes to the wanted size divided by this fraction, then crops the centre, like timm's `crop_pct`. Default: no such crop. */
+  /**
+   * Resizes to the target size divided by this fraction, then crops the centre, like timm's `crop_pct`. Default: no
+   * such crop.
+   */
   readonly cropFraction?: number | undefined;
 }
 
@@ -39,11 +45,11 @@ interface DecodeOptions extends ResizeOptions {
 }
 
 /**
- * Decodes to exactly `shape`. Transparent parts become white, 16 bits become 8, and CMYK becomes RGB. The color profile of an RGB
- * image is ignored, as PIL and OpenCV do.
+ * Decodes an image file and resizes it to `shape`. Transparent parts become white, 16 bits become 8, and CMYK becomes
+ * RGB. The color profile of an RGB image is ignored, as PIL and OpenCV do.
  *
- * @param landmarks of a face, which is then aligned: docs/data.md
- * @throws Error with a sentence when the bytes are not a whole image
+ * @param landmarks If five facial landmarks are given, the face is aligned by them (docs/data.md).
+ * @throws Error if the image is corrupt or truncated
  */
 export async function decodeImage(
   bytes: Uint8Array,
@@ -54,12 +60,15 @@ export async function decodeImage(
   const { decoding = 'viewer' } = options;
   if (landmarks !== undefined)
     return fitPixels(alignFace(await decodePixels(bytes, decoding), landmarks), shape, options);
-  const plain = await maybeDecodePlain(bytes, decoding);
-  if (plain !== null) return fitPixels(plain, shape, options);
-  if (isOfPil(options.kernel)) return fitPixels(await decodePixels(bytes, decoding), shape, options);
+  const special = await maybeDecodeSpecialFormat(bytes, decoding);
+  if (special !== null) return fitPixels(special, shape, options);
+  if (isPilKernel(options.kernel)) return fitPixels(await decodePixels(bytes, decoding), shape, options);
   const small = await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction));
   if (small !== null) return fitPixels(small, shape, options);
-  return toChannels(await reading(() => finish(flattened(bytes, decoding), shape, options)), shape.channels);
+  return toChannels(
+    await withShortErrors(() => resizeWithSharp(openFlattened(bytes, decoding), shape, options)),
+    shape.channels,
+  );
 }
 
 /** From this file size on, a JPEG is worth decoding at a reduced scale for a crop. */
@@ -69,7 +78,7 @@ const MIN_SCALED_DECODE_BYTES = 2 ** 18;
  * Decodes a part of an image and stretches it to `shape`. With a libvips kernel a large JPEG is shrunk while it is decoded and cropped
  * afterwards, which moves the box by at most half a pixel of the result.
  *
- * @throws Error with a sentence when the bytes are not a whole image
+ * @throws Error if the image is corrupt or truncated
  */
 export async function decodeCrop(
   bytes: Uint8Array,
@@ -77,19 +86,19 @@ export async function decodeCrop(
   { kernel = 'linear', decoding = 'viewer' }: DecodeOptions,
   chooseCrop: ChooseCrop,
 ): Promise<Uint8Array> {
-  if (isOfPil(kernel) || bytes.length < MIN_SCALED_DECODE_BYTES || maybeJpegTraits(bytes)?.isCmyk !== false) {
+  if (isPilKernel(kernel) || bytes.length < MIN_SCALED_DECODE_BYTES || maybeJpegTraits(bytes)?.isCmyk !== false) {
     return resizeCrop(await decodePixels(bytes, decoding), shape, { kernel }, chooseCrop);
   }
-  return await reading(async () => {
-    const image = flattened(bytes, decoding);
+  return await withShortErrors(async () => {
+    const image = openFlattened(bytes, decoding);
     const metadata = await image.metadata();
     const size = decoding === 'viewer' ? metadata.autoOrient : metadata;
     const [left, top, right, bottom] = chooseCrop(size);
-    const [across, down] = [shape.width / (right - left), shape.height / (bottom - top)];
-    const [width, height] = [Math.round(size.width * across), Math.round(size.height * down)];
+    const [scaleX, scaleY] = [shape.width / (right - left), shape.height / (bottom - top)];
+    const [width, height] = [Math.round(size.width * scaleX), Math.round(size.height * scaleY)];
     image.resize(width, height, { fit: 'fill', kernel }).extract({
-      left: Math.min(Math.round(left * across), width - shape.width),
-      top: Math.min(Math.round(top * down), height - shape.height),
+      left: Math.min(Math.round(left * scaleX), width - shape.width),
+      top: Math.min(Math.round(top * scaleY), height - shape.height),
       width: shape.width,
       height: shape.height,
     });
@@ -108,22 +117,22 @@ export function resizeCrop(
 }
 
 /**
- * Decodes in the image's own size, to RGB, or grey where a PGM is.
- * @throws Error with a sentence when the bytes are not a whole image
+ * Decodes an image at its original size. The result is RGB, or grey for some grey files such as PGM.
+ * @throws Error if the image is corrupt or truncated
  */
 export async function decodePixels(bytes: Uint8Array, decoding: Decoding = 'viewer'): Promise<Pixels> {
   return (
-    (await maybeDecodePlain(bytes, decoding)) ??
+    (await maybeDecodeSpecialFormat(bytes, decoding)) ??
     (await maybeDecodeUprightJpeg(bytes, decoding)) ??
-    (await reading(() => toPixels(flattened(bytes, decoding))))
+    (await withShortErrors(() => toPixels(openFlattened(bytes, decoding))))
   );
 }
 
 /** Decodes the files whose pixels do not come out of sharp's usual pipeline. */
-async function maybeDecodePlain(bytes: Uint8Array, decoding: Decoding): Promise<Pixels | null> {
+async function maybeDecodeSpecialFormat(bytes: Uint8Array, decoding: Decoding): Promise<Pixels | null> {
   const pixels = maybeDecodeNetpbm(bytes) ?? maybeDecodeSmallPng(bytes);
   if (pixels !== null || decoding === 'version-1') return pixels;
-  return maybeDecodeBmp(bytes) ?? (await reading(() => maybeDecodeCmyk(bytes, decoding)));
+  return maybeDecodeBmp(bytes) ?? (await withShortErrors(() => maybeDecodeCmyk(bytes, decoding)));
 }
 
 /** The fast decoder knows nothing of orientations, so it leaves files with EXIF data to sharp. */
@@ -142,28 +151,30 @@ async function maybeDecodeUprightJpeg(
  */
 async function maybeDecodeCmyk(bytes: Uint8Array, decoding: Decoding): Promise<Pixels | null> {
   if (maybeJpegTraits(bytes)?.isCmyk !== true && !TIFF.test(headOf(bytes))) return null;
-  const { space, channels, depth, hasProfile } = await sourceOf(bytes, decoding).metadata();
+  const { space, channels, depth, hasProfile } = await openWithSharp(bytes, decoding).metadata();
   if (space !== 'cmyk' || channels !== 4 || depth !== 'uchar') return null;
-  if (hasProfile && decoding === 'viewer') return await toPixels(sourceOf(bytes, decoding, false));
-  const inks = sourceOf(bytes, decoding).pipelineColourspace('cmyk').toColourspace('cmyk');
+  if (hasProfile && decoding === 'viewer') return await toPixels(openWithSharp(bytes, decoding, false));
+  const inks = openWithSharp(bytes, decoding).pipelineColourspace('cmyk').toColourspace('cmyk');
   const { data, info } = await inks.raw().toBuffer({ resolveWithObject: true });
   // The RGB values overwrite inks that have been read already.
   const values = data.subarray(0, info.height * info.width * 3);
-  for (let at = 0; at < values.length; at++) {
-    const pixel = 4 * Math.floor(at / 3);
-    values[at] = Math.round(((255 - (data[pixel + (at % 3)] as number)) * (255 - (data[pixel + 3] as number))) / 255);
+  for (let index = 0; index < values.length; index++) {
+    const pixel = 4 * Math.floor(index / 3);
+    values[index] = Math.round(
+      ((255 - (data[pixel + (index % 3)] as number)) * (255 - (data[pixel + 3] as number))) / 255,
+    );
   }
   return { height: info.height, width: info.width, channels: 3, values };
 }
 
-function flattened(bytes: Uint8Array, decoding: Decoding): Sharp {
-  return sourceOf(bytes, decoding).flatten({ background: '#ffffff' });
+function openFlattened(bytes: Uint8Array, decoding: Decoding): Sharp {
+  return openWithSharp(bytes, decoding).flatten({ background: '#ffffff' });
 }
 
-/** @throws Error where the bytes are of no format that is decoded */
-function sourceOf(bytes: Uint8Array, decoding: Decoding, ignoreIcc = true): Sharp {
-  mustBePixelFormat(headOf(bytes), decoding);
-  // 'error' takes truncation and damage for errors, and lets pass what decoders merely warn about.
+/** @throws Error if the format is not supported */
+function openWithSharp(bytes: Uint8Array, decoding: Decoding, ignoreIcc = true): Sharp {
+  assertRasterFormat(headOf(bytes), decoding);
+  // With `failOn: 'error'`, truncated and damaged files fail, while files that only cause warnings are decoded.
   return loadSharp()(bytes, {
     failOn: 'error',
     autoOrient: decoding === 'viewer',
@@ -172,17 +183,17 @@ function sourceOf(bytes: Uint8Array, decoding: Decoding, ignoreIcc = true): Shar
   });
 }
 
-async function reading<T>(read: () => Promise<T>): Promise<T> {
+async function withShortErrors<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (cause) {
-    // A line for each warning on the way; the first one says what was wrong first.
+    // libvips reports one line for each warning, and the first names the original fault.
     const [reason = ''] = (cause as Error).message.split('\n', 1);
     throw new Error(readable(reason, 300), { cause });
   }
 }
 
-/** How files start: PNG, JPEG, GIF, WebP and classic TIFF. */
+/** These are the signatures of PNG, JPEG, GIF, WebP and classic TIFF. */
 const VERSION_1_FORMATS = /^(\x89PNG\r\n\x1a\n|\xff\xd8\xff|GIF8|RIFF[^]{4}WEBP|II\*\0|MM\0\*)/;
 /** Classic TIFF and BigTIFF. */
 const TIFF = /^(II[*+]\0|MM\0[*+])/;
@@ -194,8 +205,8 @@ function headOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(32, bytes.length)).toString('latin1');
 }
 
-/** Refuses SVG and whatever else libvips would take in which a document says what is to be read and computed. */
-function mustBePixelFormat(head: string, decoding: Decoding): void {
+/** Rejects SVG and the other document formats of libvips, which could make it read files or compute without limit. */
+function assertRasterFormat(head: string, decoding: Decoding): void {
   if (VERSION_1_FORMATS.test(head)) return;
   if (decoding !== 'version-1' && (TIFF.test(head) || AVIF.test(head))) return;
   if (HEIC.test(head)) throw new Error('a HEIC image, which is not decoded; convert it to JPEG');
@@ -204,31 +215,35 @@ function mustBePixelFormat(head: string, decoding: Decoding): void {
 }
 
 /**
- * Values of an image and its result up to which it is resized here, to the bits of libvips: with more, its vector instructions
- * outweigh the three milliseconds that it takes to build and run a pipeline.
+ * An image is resized in JavaScript, with the same result as libvips, if input and output together have at most this
+ * many values. Beyond that, libvips' SIMD code outweighs the 3 ms that its pipeline costs.
  */
-const MOST_PLAIN_VALUES = 40_000;
+const MAX_JS_RESIZE_VALUES = 40_000;
 
-/** Pixels that are decoded already. */
+/** Resizes decoded pixels to `shape`. */
 export async function fitPixels(pixels: Pixels, shape: ImageShape, options: ResizeOptions): Promise<Uint8Array> {
   const { height, width, channels, values } = pixels;
   const { kernel = 'linear', fit = 'fill', cropFraction } = options;
   const size = sizeBeforeCrop(shape, cropFraction);
   const isResized = height === size.height && width === size.width;
-  const isSmall = values.length + size.height * size.width * channels <= MOST_PLAIN_VALUES;
-  if (isResized || isSmall || isOfPil(kernel)) return fitPlainly(pixels, shape, { kernel, fit, cropFraction }).values;
+  const isSmall = values.length + size.height * size.width * channels <= MAX_JS_RESIZE_VALUES;
+  if (isResized || isSmall || isPilKernel(kernel))
+    return fitPixelsInJs(pixels, shape, { kernel, fit, cropFraction }).values;
   return toChannels(
-    await finish(loadSharp()(values, { raw: { height, width, channels } }), shape, options),
+    await resizeWithSharp(loadSharp()(values, { raw: { height, width, channels } }), shape, options),
     shape.channels,
   );
 }
 
-function isOfPil(kernel: ResizeKernel | undefined): kernel is Extract<ResizeKernel, `pil-${string}`> {
+function isPilKernel(kernel: ResizeKernel | undefined): kernel is Extract<ResizeKernel, `pil-${string}`> {
   return kernel?.startsWith('pil-') ?? false;
 }
 
-/** Always through RGB: libvips' own way to grey is not the luma that image libraries agree on (see `toChannels`). */
-async function finish(image: Sharp, shape: ImageShape, options: ResizeOptions): Promise<Pixels> {
+/**
+ * Resizes to RGB even for grey targets, because libvips' conversion to grey differs from the usual luma (see
+ * `toChannels`).
+ */
+async function resizeWithSharp(image: Sharp, shape: ImageShape, options: ResizeOptions): Promise<Pixels> {
   const { height, width } = sizeBeforeCrop(shape, options.cropFraction);
   const kernel = (options.kernel ?? 'linear') as 'linear' | 'cubic' | 'lanczos3';
   const pixels = await toPixels(image.resize(width, height, { fit: options.fit ?? 'fill', kernel }));

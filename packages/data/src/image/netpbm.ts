@@ -2,11 +2,11 @@ import type { Pixels } from '@circlet/pixels';
 import { MAX_IMAGE_PIXELS } from '../limits.ts';
 
 /**
- * Reads PGM and PPM: P2 and P5 (grey), P3 and P6 (colour), up to 16 bits a value, scaled to 8. sharp's ready-made
- * libvips cannot. Format: https://netpbm.sourceforge.net/doc/pgm.html
+ * Decodes PGM (P2, P5) and PPM (P3, P6) files, and scales values of up to 16 bits to 8. sharp's prebuilt libvips cannot
+ * read them. The format is at https://netpbm.sourceforge.net/doc/pgm.html.
  *
- * @returns null when the bytes do not start like such a file
- * @throws Error with a sentence when they do, but are not whole
+ * @returns null if the bytes do not start like such a file
+ * @throws Error if the file is corrupt or truncated
  */
 export function maybeDecodeNetpbm(bytes: Uint8Array): Pixels | null {
   const kind = bytes[0] === 0x50 /* P */ ? '2356'.indexOf(String.fromCharCode(bytes[1] ?? 0)) : -1;
@@ -22,9 +22,9 @@ export function maybeDecodeNetpbm(bytes: Uint8Array): Pixels | null {
     throw new Error(`${width} × ${height} pixels, above the limit of ${MAX_IMAGE_PIXELS}`);
   }
   const numValues = width * height * channels;
-  // Checked before anything is allocated: a header of a few bytes may promise terabytes.
+  // The length is checked before allocating, because a tiny header may claim terabytes.
   const minBytes = isBinary ? numValues * (maxValue > 255 ? 2 : 1) : 2 * numValues - 1;
-  reader.at += 1; // exactly one blank stands between the header and the values
+  reader.at += 1; // Exactly one whitespace character separates the header from the values.
   if (bytes.length - reader.at < minBytes) throw new Error('PGM or PPM data ends early');
   const values = new Uint8Array(numValues);
   const scale = 255 / maxValue;
@@ -46,7 +46,7 @@ function nextBinary(reader: Reader, maxValue: number): number {
   return maxValue > 255 ? first * 256 + (reader.bytes[reader.at++] as number) : first;
 }
 
-/** A decimal number after blanks and comments (`#` to the end of the line). */
+/** Reads the next decimal number, skipping whitespace and `#` comments. */
 function nextNumber(reader: Reader): number {
   const { bytes } = reader;
   for (; reader.at < bytes.length && !isDigit(bytes[reader.at] as number); reader.at++) {

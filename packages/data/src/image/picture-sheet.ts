@@ -2,20 +2,23 @@ import type { ImageShape } from '../contract.ts';
 import { loadSharp } from './sharp.ts';
 
 export interface PictureSheetOptions {
-  /** Positions in the batch, row after row; one may be there several times. */
+  /** These are the batch indices of the images to show, row by row. An index may repeat. */
   readonly pictures: readonly number[];
   readonly columns: number;
-  /** Larger pictures are made smaller. */
+  /** This is the maximum side of a tile. Larger images are scaled down. */
   readonly mostPixels: number;
 }
 
 export interface PictureSheet {
   readonly jpeg: Buffer;
-  /** Side of a tile, in pixels. */
+  /** This is the side of a tile, in pixels. */
   readonly tile: number;
 }
 
-/** Pictures of a batch in one JPEG, each centred in a white square. @param images [B, height, width, channels] */
+/**
+ * Tiles images of a batch into one JPEG, like torchvision's `make_grid`. Each is centred in a white square.
+ * @param images The shape is [B, height, width, channels].
+ */
 export async function pictureSheet(
   images: Uint8Array,
   { height, width, channels }: ImageShape,

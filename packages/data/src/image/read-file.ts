@@ -3,38 +3,39 @@ import { open } from 'node:fs/promises';
 import { systemPath } from '../core/file-names.ts';
 import { MAX_IMAGE_BYTES } from '../limits.ts';
 
-/** A file that takes longer was not in memory, or the processor was taken away meanwhile: that rarely happens twice in a row. */
-const FROM_MEMORY_MS = 1;
-const SLOW_IN_A_ROW = 2;
-/** Files that are then read several at a time, before one is tried at once again. */
-const NUM_TOGETHER = 64;
+/** A slower read has missed the page cache, or the process was preempted. Preemption rarely happens twice in a row. */
+const PAGE_CACHE_HIT_MS = 1;
+const MAX_CONSECUTIVE_SLOW_READS = 2;
+/** After slow reads, this many files are read asynchronously before a synchronous read is tried again. */
+const NUM_ASYNC_READS = 64;
 
 /**
- * Reads files of one image each. From memory a file takes 0.01 ms when it is read at once, and 0.08 ms by way of libuv's pool; but
- * where there is a disk or a network to wait for, the pool waits for several together.
+ * Returns a file reader that switches between synchronous and asynchronous reads. From the page cache, a synchronous
+ * read takes 0.01 ms and one through libuv's pool 0.08 ms. On a disk or network the pool is faster, because it overlaps
+ * the waits.
  *
- * @param now in milliseconds
+ * @param now Returns the time in milliseconds.
  */
 export function imageFiles(now: () => number = () => performance.now()): (path: string) => Promise<Buffer> {
   let numSlow = 0;
-  let numTogether = 0;
+  let numAsyncLeft = 0;
   return async (path) => {
-    if (numTogether > 0) {
-      numTogether--;
-      return readByPool(path);
+    if (numAsyncLeft > 0) {
+      numAsyncLeft--;
+      return readAsync(path);
     }
     const start = now();
-    const bytes = readAtOnce(path);
-    numSlow = now() - start > FROM_MEMORY_MS ? numSlow + 1 : 0;
-    if (numSlow === SLOW_IN_A_ROW) {
+    const bytes = readBlocking(path);
+    numSlow = now() - start > PAGE_CACHE_HIT_MS ? numSlow + 1 : 0;
+    if (numSlow === MAX_CONSECUTIVE_SLOW_READS) {
       numSlow = 0;
-      numTogether = NUM_TOGETHER;
+      numAsyncLeft = NUM_ASYNC_READS;
     }
     return bytes;
   };
 }
 
-function readAtOnce(path: string): Buffer {
+function readBlocking(path: string): Buffer {
   const descriptor = openSync(systemPath(path), 'r');
   try {
     const { size } = fstatSync(descriptor);
@@ -45,7 +46,7 @@ function readAtOnce(path: string): Buffer {
   }
 }
 
-async function readByPool(path: string): Promise<Buffer> {
+async function readAsync(path: string): Promise<Buffer> {
   const file = await open(systemPath(path), 'r');
   try {
     mustBeSmall((await file.stat()).size);
@@ -55,12 +56,12 @@ async function readByPool(path: string): Promise<Buffer> {
   }
 }
 
-/** @throws Error where so many bytes are no image */
+/** @throws Error if this size exceeds the limit for one image */
 export function mustBeSmall(bytes: number): void {
   if (bytes > MAX_IMAGE_BYTES) throw new Error(`${bytes} bytes, above the limit of ${MAX_IMAGE_BYTES} for one image`);
 }
 
-/** @throws Error where the file has fewer */
+/** Reads exactly `numBytes` at an offset. @throws Error if the file ends earlier */
 export function readExactly(descriptor: number, offset: number, numBytes: number): Buffer {
   const buffer = Buffer.allocUnsafe(numBytes);
   let numRead = 0;

@@ -17,34 +17,35 @@ import { imageFiles, mustBeSmall, readExactly } from './read-file.ts';
 const localHeaderBytes = 30;
 const inflate = promisify(inflateRaw);
 
-/** Containers kept open, those used last: a data set of a thousand shards would have a thousand. */
-const MOST_OPEN = 64;
+/** Only this many recently used container files stay open, because a data set may have thousands of shards. */
+const MAX_OPEN_FILES = 64;
 
 /**
- * Reads images of one or more containers by random access; keeps the containers used last open. They are read synchronously:
- * a few kilobytes from the page cache take microseconds, their way through libuv's pool ten times that, and nothing else
- * waits in a decoding process.
+ * This reads and decodes images by location. Container files such as zip or tar are read synchronously: a few kilobytes
+ * from the page cache take microseconds, libuv's pool takes ten times that, and blocking a decoder process delays
+ * nothing else.
  */
 export interface ImageReader extends Disposable {
   /**
+   * Decodes an image and resizes it to `shape`.
    * @param chooseCrop Its box is stretched to `shape`, in place of the reader's own `fit` and `cropFraction`.
-   * @throws Error with a sentence when the image is broken or cannot be read
+   * @throws Error if the image is corrupt or cannot be read
    */
   read(location: ImageLocation, shape: ImageShape, chooseCrop?: ChooseCrop): Promise<Uint8Array>;
-  /** What is stored, not decoded. @throws Error with a sentence where it is damaged or cannot be read */
+  /** Returns the stored bytes without decoding them. @throws Error if they are damaged or cannot be read */
   stored(location: ImageLocation): Promise<StoredImage>;
 }
 
-/** @param kept where decoded images are looked for and kept; by default none is */
-export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageReader {
-  // In the order of their last use.
+/** Creates a reader. Decoded images are cached only if `cache` is given. */
+export function imageReader(options: ResizeOptions, cache?: KeptImages): ImageReader {
+  // This maps paths to file descriptors, in LRU order.
   const containers = new Map<string, number>();
   const container = (path: string): number => {
     const descriptor = containers.get(path) ?? openSync(path, 'r');
     containers.delete(path);
     containers.set(path, descriptor);
     for (const [oldest, unused] of containers) {
-      if (containers.size <= MOST_OPEN) break;
+      if (containers.size <= MAX_OPEN_FILES) break;
       closeSync(unused);
       containers.delete(oldest);
     }
@@ -80,9 +81,9 @@ export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageRea
       }
     }
   };
-  const upright = async (location: ImageLocation, shape: ImageShape): Promise<Uint8Array> => {
-    const known = kept?.find(location);
-    if (known) return known;
+  const readResized = async (location: ImageLocation, shape: ImageShape): Promise<Uint8Array> => {
+    const cached = cache?.find(location);
+    if (cached) return cached;
     const image = await stored(location);
     if (image.kind === 'pixels') return fitPixels(image.pixels, shape, options);
     const { decoding } = location;
@@ -91,10 +92,14 @@ export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageRea
       location.kind === 'file' && location.box !== undefined
         ? await fitPixels(cropRegion(await decodePixels(image.bytes, decoding), location), shape, options)
         : await decodeImage(image.bytes, shape, { ...options, decoding }, landmarks);
-    kept?.keep(location, values);
+    cache?.keep(location, values);
     return values;
   };
-  const cropped = async (location: ImageLocation, shape: ImageShape, chooseCrop: ChooseCrop): Promise<Uint8Array> => {
+  const readCropped = async (
+    location: ImageLocation,
+    shape: ImageShape,
+    chooseCrop: ChooseCrop,
+  ): Promise<Uint8Array> => {
     const image = await stored(location);
     if (image.kind === 'pixels') return resizeCrop(image.pixels, shape, options, chooseCrop);
     const { decoding } = location;
@@ -105,7 +110,9 @@ export function imageReader(options: ResizeOptions, kept?: KeptImages): ImageRea
   return {
     stored,
     async read(location, shape, chooseCrop) {
-      const values = await (chooseCrop === undefined ? upright(location, shape) : cropped(location, shape, chooseCrop));
+      const values = await (chooseCrop === undefined
+        ? readResized(location, shape)
+        : readCropped(location, shape, chooseCrop));
       return location.quarterTurns === undefined ? values : quarterTurned(values, shape, location.quarterTurns);
     },
     [Symbol.dispose]() {
@@ -121,8 +128,8 @@ function readBytes(descriptor: number, location: Extract<ImageLocation, { readon
   return location.isLatin1Text === true ? Buffer.from(bytes.toString('utf8'), 'latin1') : bytes;
 }
 
-/** A few bytes may hold a million: no more is unpacked than the directory says. */
-async function inflated(stored: Buffer, bytes: number): Promise<Buffer> {
+/** Inflates at most the size that the central directory states, which guards against zip bombs. */
+async function inflateEntry(stored: Buffer, bytes: number): Promise<Buffer> {
   try {
     return await inflate(stored, { maxOutputLength: Math.max(1, bytes) });
   } catch (cause) {
@@ -137,7 +144,7 @@ async function readEntry(archive: number, entry: Extract<ImageLocation, { readon
   if (header.readUInt32LE(0) !== 0x04034b50) throw new Error('no zip entry at its offset');
   const dataOffset = entry.headerOffset + localHeaderBytes + header.readUInt16LE(26) + header.readUInt16LE(28);
   const stored = readExactly(archive, dataOffset, entry.compressedBytes);
-  const bytes = entry.deflated ? await inflated(stored, entry.bytes) : stored;
+  const bytes = entry.deflated ? await inflateEntry(stored, entry.bytes) : stored;
   if (bytes.length !== entry.bytes || crc32(bytes) !== entry.crc32)
     throw new Error('damaged in the zip file (checksum)');
   return bytes;

@@ -2,21 +2,21 @@ import type { Pixels } from '@circlet/pixels';
 import { decode } from 'fast-png';
 
 /**
- * Height times width times channels up to which an image is decoded here. libvips builds a pipeline for each image, which takes twenty
- * times as long as one of 105×105 takes here (0.9 ms of a core, against 5.2 ms).
+ * Images with up to this many values (height × width × channels) are decoded in JavaScript, because libvips builds a
+ * pipeline for each image. At 105×105 that takes 0.9 ms of CPU time, against 5.2 ms with libvips.
  */
-const MOST_VALUES = 40_000;
+const MAX_VALUES = 40_000;
 
-/** Of a file: what it can unpack to is a thousand times as much. */
-const MOST_BYTES = 2 ** 16;
+/** This bounds the decompressed size, which can be a thousand times the file's. */
+const MAX_FILE_BYTES = 2 ** 16;
 
 /**
- * Decodes the PNG files that small training images are, to the bits that sharp decodes them to: grey or RGB, without transparency.
+ * Decodes a small grey or RGB PNG without transparency faster than sharp, and to the same bits.
  *
- * @returns null for everything else and for whatever is not flawless: sharp decides what becomes of it, and says what is wrong
+ * @returns null for any other or damaged file. sharp then decodes it or reports the fault.
  */
 export function maybeDecodeSmallPng(bytes: Uint8Array): Pixels | null {
-  const header = maybePlainHeader(bytes);
+  const header = maybeSimpleHeader(bytes);
   if (header === null) return null;
   const { height, width, channels, depth } = header;
   try {
@@ -24,31 +24,34 @@ export function maybeDecodeSmallPng(bytes: Uint8Array): Pixels | null {
     const lineBytes = Math.ceil((width * channels * depth) / 8);
     if (data.length !== height * lineBytes) return null;
     const packed = new Uint8Array(data.buffer, data.byteOffset, data.length);
-    return { height, width, channels, values: depth === 8 ? packed : unpacked(packed, header) };
+    return { height, width, channels, values: depth === 8 ? packed : unpackBits(packed, header) };
   } catch {
     return null;
   }
 }
 
 interface Header extends Omit<Pixels, 'values'> {
-  /** Bits of a value. */
+  /** This is the number of bits per value. */
   readonly depth: 1 | 2 | 4 | 8;
 }
 
-/** What the chunks promise (PNG, 3rd edition, section 11), where none of them changes a pixel besides the data itself. */
-function maybePlainHeader(bytes: Uint8Array): Header | null {
+/**
+ * Reads the header, or returns null if the file has a chunk that could change its pixels (PNG, 3rd edition, section
+ * 11).
+ */
+function maybeSimpleHeader(bytes: Uint8Array): Header | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (bytes.length < FIRST_CHUNK + 8 + HEADER_BYTES || bytes.length > MOST_BYTES) return null;
+  if (bytes.length < FIRST_CHUNK + 8 + HEADER_BYTES || bytes.length > MAX_FILE_BYTES) return null;
   if (view.getBigUint64(0) !== SIGNATURE) return null;
-  for (let at = FIRST_CHUNK; at + 8 <= bytes.length; at += 12 + view.getUint32(at)) {
-    const type = String.fromCharCode(...bytes.subarray(at + 4, at + 8));
-    if (!HARMLESS.includes(type)) return null;
+  for (let offset = FIRST_CHUNK; offset + 8 <= bytes.length; offset += 12 + view.getUint32(offset)) {
+    const type = String.fromCharCode(...bytes.subarray(offset + 4, offset + 8));
+    if (!ALLOWED_CHUNKS.includes(type)) return null;
   }
-  const at = FIRST_CHUNK + 8;
-  const [width, height] = [view.getUint32(at), view.getUint32(at + 4)];
-  const [depth, colours, , , interlacing] = bytes.subarray(at + 8, at + HEADER_BYTES);
+  const offset = FIRST_CHUNK + 8;
+  const [width, height] = [view.getUint32(offset), view.getUint32(offset + 4)];
+  const [depth, colours, , , interlacing] = bytes.subarray(offset + 8, offset + HEADER_BYTES);
   const channels = colours === GREY ? 1 : colours === RGB ? 3 : null;
-  if (channels === null || interlacing !== 0 || width * height * channels > MOST_VALUES) return null;
+  if (channels === null || interlacing !== 0 || width * height * channels > MAX_VALUES) return null;
   return depth === 8 || (channels === 1 && (depth === 1 || depth === 2 || depth === 4))
     ? { height, width, channels, depth }
     : null;
@@ -58,8 +61,8 @@ const SIGNATURE = 0x89504e470d0a1a0an;
 const FIRST_CHUNK = 8;
 const HEADER_BYTES = 13;
 const [GREY, RGB] = [0, 2];
-/** Not: palettes, transparency. */
-const HARMLESS: readonly string[] = [
+/** Palette and transparency chunks are deliberately missing. */
+const ALLOWED_CHUNKS: readonly string[] = [
   'IHDR',
   'IDAT',
   'IEND',
@@ -74,16 +77,18 @@ const HARMLESS: readonly string[] = [
   'iCCP',
 ];
 
-/** Grey values of less than a byte each, from the highest bits of a byte on; every line begins with a byte. */
-function unpacked(packed: Uint8Array, { height, width, depth }: Header): Uint8Array {
+/**
+ * Unpacks grey values of 1, 2 or 4 bits to bytes. The highest bits come first, and each row starts at a byte boundary.
+ */
+function unpackBits(packed: Uint8Array, { height, width, depth }: Header): Uint8Array {
   const values = new Uint8Array(height * width);
   const lineBytes = packed.length / height;
-  const most = 2 ** depth - 1;
-  for (let row = 0, at = 0; row < height; row++) {
-    for (let column = 0; column < width; column++, at++) {
+  const maxValue = 2 ** depth - 1;
+  for (let row = 0, offset = 0; row < height; row++) {
+    for (let column = 0; column < width; column++, offset++) {
       const bit = column * depth;
       const byte = packed[row * lineBytes + (bit >> 3)] as number;
-      values[at] = ((byte >> (8 - depth - (bit & 7))) & most) * (255 / most);
+      values[offset] = ((byte >> (8 - depth - (bit & 7))) & maxValue) * (255 / maxValue);
     }
   }
   return values;

@@ -1,50 +1,50 @@
 import { type ImageBatch, type LoadRequest } from '../contract.ts';
 
-/** Batches announced but not asked for yet. The first few are in work or ready, the rest wait their turn. */
+/**
+ * This queue holds the batches that will be loaded next. The first few are being decoded or are ready, and the rest
+ * wait.
+ */
 export interface AnnouncedBatches {
   announce(request: LoadRequest): void;
-  /** The announced batch, or one started now when it was not announced. */
+  /** Returns a queued batch, or starts decoding it now if it was not queued. */
   take(request: LoadRequest): Promise<ImageBatch>;
 }
 
-interface Announced {
+interface QueuedBatch {
   readonly key: string;
   readonly request: LoadRequest;
   batch: Promise<ImageBatch> | null;
 }
 
-/**
- * @param maxAhead batches decoded ahead; bounds the memory
- * @param start begins to decode
- */
+/** Creates a queue that decodes up to `maxAhead` batches ahead with `start`. That limit bounds the memory. */
 export function announcedBatches(
   maxAhead: number,
   start: (request: LoadRequest) => Promise<ImageBatch>,
 ): AnnouncedBatches {
-  const queue: Announced[] = [];
+  const queue: QueuedBatch[] = [];
 
   function startAhead(): void {
-    for (const announced of queue.slice(0, maxAhead)) {
-      if (announced.batch !== null) continue;
-      announced.batch = start(announced.request);
-      // Nobody may ever ask for it; whoever does gets the error.
-      announced.batch.catch(() => {});
+    for (const queued of queue.slice(0, maxAhead)) {
+      if (queued.batch !== null) continue;
+      queued.batch = start(queued.request);
+      // The batch may never be taken. If it is, `take` delivers the error.
+      queued.batch.catch(() => {});
     }
   }
 
   return {
     announce(request) {
       const key = keyOf(request);
-      if (queue.some((announced) => announced.key === key)) return;
+      if (queue.some((queued) => queued.key === key)) return;
       queue.push({ key, request: { ...request, items: request.items.slice() }, batch: null });
       startAhead();
     },
     take(request) {
       const key = keyOf(request);
-      const at = queue.findIndex((announced) => announced.key === key);
-      if (at < 0) return start(request);
-      // Announcements come in order: what stands before was skipped (an abandoned plan) and would only block the queue.
-      const taken = queue.splice(0, at + 1).at(-1) as Announced;
+      const index = queue.findIndex((queued) => queued.key === key);
+      if (index < 0) return start(request);
+      // Batches are taken in order, so earlier entries belong to an abandoned plan and would only block the queue.
+      const taken = queue.splice(0, index + 1).at(-1) as QueuedBatch;
       const batch = taken.batch ?? start(request);
       startAhead();
       return batch;
@@ -53,6 +53,6 @@ export function announcedBatches(
 }
 
 function keyOf({ items, augment }: LoadRequest): string {
-  const place = augment === null ? '' : `${augment.epoch}/${augment.step}/${augment.shard}`;
-  return `${place}:${items.join(' ')}`;
+  const position = augment === null ? '' : `${augment.epoch}/${augment.step}/${augment.shard}`;
+  return `${position}:${items.join(' ')}`;
 }

@@ -15,32 +15,32 @@ import { maxDraws, replacementDraw } from './replacement.ts';
 export interface LoaderOptions {
   /** Every image leaves with exactly this height, width and number of channels. */
   readonly shape: ImageShape;
-  /** Decides augmentation and replacements, together with the position. A whole number from 0. */
+  /** The seed and an image's position decide its augmentation and its replacement. It is a non-negative integer. */
   readonly seed: number;
   readonly resize?: ResizeOptions;
-  /** For training requests. Default: nothing. */
+  /** This augmentation applies to training requests. Default: none. */
   readonly augment?: AugmentOptions;
   /** Transforms of the active plugins, which run after `augment`. Default: none. */
   readonly transforms?: readonly TransformEntry[] | undefined;
-  /** Decoding processes. Default: 1, which is plenty for small images. */
+  /** The number of decoder processes. Default: 1, which is plenty for small images. */
   readonly processes?: number;
-  /** Images each process decodes at once. Default: 4. */
+  /** The number of images that each process decodes concurrently. Default: 4. */
   readonly threads?: number;
-  /** Announced batches decoded ahead. Default: 4. Zero: each batch is decoded when it is asked for. */
+  /** The number of batches that are decoded ahead. With 0, each batch is decoded when it is loaded. Default: 4. */
   readonly prefetch?: number;
-  /** Broken images skipped before the loader gives up. Default: 100. */
+  /** The loader fails after skipping more than this many corrupt images. Default: 100. */
   readonly maxBroken?: number;
-  /** A decoding process that answers nothing for this long is ended and its images tried again. Default: 60,000. */
+  /** A decoder process that does not answer for this long is killed, and its images are retried. Default: 60,000. */
   readonly decodeTimeoutMs?: number;
 }
 
 export interface LoaderDependencies {
-  /** The decoding program. Default: this package's own. */
+  /** The program that decoder processes run. Default: this package's. */
   readonly decoderEntry?: URL;
 }
 
 export interface ImageLoader extends Loader {
-  /** Of the decoding processes running now, for status pages. */
+  /** These are the IDs of the running decoder processes. */
   readonly processIds: readonly number[];
 }
 
@@ -66,7 +66,7 @@ export function imageLoader(
 ): ImageLoader {
   const { shape, seed, resize = {}, augment = {}, processes = 1, threads = 4, prefetch = 4, maxBroken = 100 } = options;
   const { decodeTimeoutMs = 60_000 } = options;
-  mustBeUsable(options);
+  validateOptions(options);
   const { decoderEntry: entry } = dependencies;
   const keepsImages = mayBeKept(dataset, shape);
   const { files, hash } = activePlugins();
@@ -74,31 +74,31 @@ export function imageLoader(
   const common = { shape, seed, resize, augment, ...custom, processes, threads, keepsImages, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? common : { ...common, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
-  const broken = new Set<number>();
+  const corrupt = new Set<number>();
   const skipped: { readonly id: string; readonly reason: string }[] = [];
   let byClass: ClassIndex | null = null;
   let isClosed = false;
 
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
-  async function decodeBatch({ items: wanted, augment: position }: LoadRequest): Promise<ImageBatch> {
+  async function decodeBatch({ items: requested, augment: position }: LoadRequest): Promise<ImageBatch> {
     if (isClosed) throw new LoaderClosedError();
-    const items = wanted.slice();
+    const items = requested.slice();
     const images = new Uint8Array(items.length * imageBytes);
     const numDraws = new Int32Array(items.length);
     let slots = [...items.keys()];
     while (slots.length > 0) {
       const jobs: PoolJob[] = [];
       for (const slot of slots) {
-        while (broken.has(items[slot] as number)) {
-          items[slot] = replace(wanted[slot] as number, position, slot, numDraws);
+        while (corrupt.has(items[slot] as number)) {
+          items[slot] = replace(requested[slot] as number, position, slot, numDraws);
         }
         const place = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
         const itemIndex = items[slot] as number;
         jobs.push({ slot, place, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
       }
       const failed = await pool.decode(jobs.some(isRemote) ? await Promise.all(jobs.map(withRecord)) : jobs, images);
-      for (const { slot, reason } of failed) count(items[slot] as number, reason);
+      for (const { slot, reason } of failed) markCorrupt(items[slot] as number, reason);
       slots = failed.map(({ slot }) => slot);
     }
     return { images, labels: items.map((itemIndex) => itemAt(itemIndex).classIndex), items };
@@ -113,21 +113,21 @@ export function imageLoader(
     return replacementDraw(byClass, itemAt(itemIndex).classIndex, seed, place, attempt);
   }
 
-  function count(itemIndex: number, reason: string): void {
-    if (broken.has(itemIndex)) return;
-    broken.add(itemIndex);
+  function markCorrupt(itemIndex: number, reason: string): void {
+    if (corrupt.has(itemIndex)) return;
+    corrupt.add(itemIndex);
     skipped.push({ id: itemAt(itemIndex).id, reason });
     if (skipped.length > maxBroken) throw new TooManyBrokenImagesError(maxBroken, skipped);
   }
 
-  const announced = announcedBatches(prefetch, decodeBatch);
+  const queue = announcedBatches(prefetch, decodeBatch);
   return {
     skipped,
     get processIds() {
       return pool.processIds;
     },
-    prefetch: (request) => announced.announce(request),
-    load: (request) => announced.take(request),
+    prefetch: (request) => queue.announce(request),
+    load: (request) => queue.take(request),
     async [Symbol.asyncDispose]() {
       isClosed = true;
       await pool[Symbol.asyncDispose]();
@@ -146,7 +146,7 @@ async function withRecord(job: PoolJob): Promise<PoolJob> {
   return fetch === undefined ? job : { ...job, location: { ...location, record: await fetch() } };
 }
 
-function mustBeUsable(options: LoaderOptions): void {
+function validateOptions(options: LoaderOptions): void {
   const { shape, seed, augment, processes, threads, prefetch, maxBroken, decodeTimeoutMs } = options;
   const check = checkOptions();
   check.whole('shape.height', shape.height, 1, 16384);

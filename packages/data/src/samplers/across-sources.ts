@@ -1,7 +1,7 @@
 import type { Dataset } from '../contract.ts';
 import { DataOptionsError } from '../errors.ts';
 
-/** The source (camera) of every item. @throws DataOptionsError where one has none */
+/** Returns the source (camera) of every item. @throws DataOptionsError if an item has none */
 export function sourcesOf({ name, items }: Pick<Dataset, 'name' | 'items'>): Int32Array {
   return Int32Array.from(items, ({ id, sourceIndex }) => {
     if (sourceIndex !== undefined && sourceIndex >= 0) return sourceIndex;
@@ -12,40 +12,44 @@ export function sourcesOf({ name, items }: Pick<Dataset, 'name' | 'items'>): Int
 }
 
 /**
- * The images of a class in an order whose slices of K are of as many sources as the images that are left have. In each slice the
- * next image is of a source that the slice does not hold yet, of these one with most images left: those would be alone at the end.
+ * Orders a class's images so that each group of K covers as many sources (cameras) as possible. The next image comes
+ * from the source with the most remaining images among those that the group lacks, since that source would otherwise be
+ * left alone at the end.
  *
- * @param images in random order, which decides among sources with equally many
- * @param sources of every item of the data set
+ * @param images The images in random order, which breaks ties.
+ * @param sources The source of every item in the data set.
  */
 export function acrossSources(images: Int32Array, sources: Int32Array, imagesPerClass: number): Int32Array {
-  const left = new Map<number, number[]>();
+  const remaining = new Map<number, number[]>();
   for (const image of images) {
     const source = sources[image] as number;
-    const list = left.get(source);
-    if (list === undefined) left.set(source, [image]);
+    const list = remaining.get(source);
+    if (list === undefined) remaining.set(source, [image]);
     else list.push(image);
   }
-  let held = new Set<number>();
-  return Int32Array.from(images, (_, place) => {
-    if (place % imagesPerClass === 0 || held.size >= left.size) held = new Set();
-    let next = fullest(left, held);
+  let used = new Set<number>();
+  return Int32Array.from(images, (_, position) => {
+    if (position % imagesPerClass === 0 || used.size >= remaining.size) used = new Set();
+    let next = largestUnusedSource(remaining, used);
     if (next === undefined) {
-      held = new Set();
-      next = fullest(left, held);
+      used = new Set();
+      next = largestUnusedSource(remaining, used);
     }
     const source = next as number;
-    held.add(source);
-    return (left.get(source) as number[]).shift() as number;
+    used.add(source);
+    return (remaining.get(source) as number[]).shift() as number;
   });
 }
 
-/** Of the sources that are not held, the first with most images left; none where they have no image. */
-function fullest(left: ReadonlyMap<number, readonly number[]>, held: ReadonlySet<number>): number | undefined {
+/** Returns the first unused source with the most remaining images, or undefined if all unused sources are empty. */
+function largestUnusedSource(
+  remaining: ReadonlyMap<number, readonly number[]>,
+  used: ReadonlySet<number>,
+): number | undefined {
   let best: number | undefined;
-  let most = 0;
-  for (const [source, { length }] of left) {
-    if (!held.has(source) && length > most) [best, most] = [source, length];
+  let maxLength = 0;
+  for (const [source, { length }] of remaining) {
+    if (!used.has(source) && length > maxLength) [best, maxLength] = [source, length];
   }
   return best;
 }

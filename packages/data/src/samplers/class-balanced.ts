@@ -6,12 +6,12 @@ import { classOrder } from './class-order.ts';
 import { checkBatch, type PlannedSampler, plannedSampler, remembered, type ShuffledPlan } from './plan.ts';
 
 /**
- * Every class as often as any other, however many images it has: the classes come in cycles, each a new permutation of all, and each
- * visit takes the next image of the class, in a new order each time all of them have been taken. For data in which a few classes have
- * most of the images.
+ * Creates a sampler that draws all classes equally often, for long-tailed data. It cycles through random permutations
+ * of the classes. Each visit takes the class's next image, and a class is reshuffled when all its images have been
+ * taken.
  *
- * An epoch is as many steps as one of the shuffled sampler. Images of small classes repeat in it, not all of large ones appear; which
- * ones, each epoch draws anew.
+ * An epoch has as many steps as with the shuffled sampler. Small classes repeat their images, and large classes
+ * contribute a different subset in each epoch.
  *
  * @throws DataOptionsError, BatchNotDivisibleError, TooFewImagesError
  */
@@ -24,30 +24,33 @@ export function classBalancedSampler(
   const stepsPerEpoch = Math.floor(dataset.items.length / globalBatch);
   if (stepsPerEpoch === 0) throw new TooFewImagesError(dataset.name, globalBatch, dataset.items.length);
   const byClass = indexByClass(dataset);
-  const usable = dataset.classes.map((_, index) => index).filter((index) => itemsOfClass(byClass, index).length > 0);
+  const nonEmptyClasses = dataset.classes
+    .map((_, index) => index)
+    .filter((index) => itemsOfClass(byClass, index).length > 0);
   const numPositions = stepsPerEpoch * globalBatch;
   const orderOf = remembered((epoch) =>
-    classOrder(usable.length, 1, numPositions, keyedRandom(seed, randomUse.classOrder, epoch)),
+    classOrder(nonEmptyClasses.length, 1, numPositions, keyedRandom(seed, randomUse.classOrder, epoch)),
   );
-  // Of each class the order last asked for: its visits of a round take one image each, and a large class is shuffled once for them.
+  // Each class's latest order is cached, so that a large class is shuffled once for each pass over it, and not for each
+  // visit.
   const orders = new Map<number, { readonly epoch: number; readonly round: number; readonly images: Int32Array }>();
   const imagesOf = (epoch: number, classIndex: number, round: number): Int32Array => {
-    const known = orders.get(classIndex);
-    if (known?.epoch === epoch && known.round === round) return known.images;
+    const cached = orders.get(classIndex);
+    if (cached?.epoch === epoch && cached.round === round) return cached.images;
     const random = keyedRandom(seed, randomUse.imagesOfClass, epoch, classIndex, round);
     const images = shuffle(itemsOfClass(byClass, classIndex).slice(), random);
     orders.set(classIndex, { epoch, round, images });
     return images;
   };
   const imageAt = (epoch: number, position: number): number => {
-    const classIndex = usable[orderOf(epoch)[position] as number] as number;
+    const classIndex = nonEmptyClasses[orderOf(epoch)[position] as number] as number;
     const numImages = itemsOfClass(byClass, classIndex).length;
     // Every cycle visits every class once.
-    const visit = Math.floor(position / usable.length);
+    const visit = Math.floor(position / nonEmptyClasses.length);
     return imagesOf(epoch, classIndex, Math.floor(visit / numImages))[visit % numImages] as number;
   };
   const notes = [
-    `class-balanced: an epoch has ${stepsPerEpoch} steps of ${globalBatch} images; all ${usable.length} classes are sampled equally often`,
+    `class-balanced: an epoch has ${stepsPerEpoch} steps of ${globalBatch} images; all ${nonEmptyClasses.length} classes are sampled equally often`,
   ];
   return plannedSampler({ kind: 'class-balanced', ...plan }, globalBatch, stepsPerEpoch, notes, (epoch, step) =>
     Int32Array.from({ length: globalBatch }, (_, index) => imageAt(epoch, step * globalBatch + index)),

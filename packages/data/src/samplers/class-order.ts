@@ -1,14 +1,14 @@
 import { countUp, type RandomStream, shuffle } from '../random.ts';
 
 /**
- * The classes of an epoch's batches, P per step: cycles, each a permutation of all C classes, laid end to end and cut
- * off at steps × P. So after any number of slots no class has been visited twice more than another.
+ * Chooses P classes for each step of an epoch, by concatenating random permutations (cycles) of all C classes. The
+ * visit counts of any two classes therefore never differ by more than one.
  *
- * Where C is not a multiple of P, a batch may hold the end of one cycle and the start of the next. To keep its classes
- * different, the next cycle's first entries are exchanged with later ones that the batch does not hold yet. There are
- * always enough: the batch holds t < P classes of the old cycle and needs P − t ≤ C − t others.
+ * If C is not a multiple of P, a batch may span two cycles. To keep its classes distinct, the new cycle's first entries
+ * are swapped with later ones that the batch lacks. There are always enough: the batch has t < P classes of the old
+ * cycle and needs P − t ≤ C − t others.
  *
- * @returns [steps × P] class numbers from 0 to C − 1
+ * @returns [steps × P] class indices from 0 to C − 1
  */
 export function classOrder(
   numClasses: number,
@@ -19,20 +19,21 @@ export function classOrder(
   const order = new Int32Array(numSteps * classesPerBatch);
   for (let start = 0; start < order.length; start += numClasses) {
     const cycle = shuffle(countUp(numClasses), random);
-    const numHeld = start % classesPerBatch; // of the batch that this cycle begins in
-    if (numHeld > 0) avoid(cycle, order.subarray(start - numHeld, start), classesPerBatch - numHeld);
+    const numCarriedOver = start % classesPerBatch; // The previous cycle has filled this many slots of the current batch.
+    if (numCarriedOver > 0)
+      swapOutExcluded(cycle, order.subarray(start - numCarriedOver, start), classesPerBatch - numCarriedOver);
     order.set(cycle.subarray(0, order.length - start), start);
   }
   return order;
 }
 
-/** The classes of an epoch's batches, [steps × P], and for each slot the number of that class's visit. */
+/** For each of an epoch's steps × P batch slots, this gives the class and the number of that class's visit. */
 export interface Visits {
   readonly classes: Int32Array;
   readonly visits: Int32Array;
 }
 
-/** Returns the most batches of P different classes that can be filled when class c can be visited `numVisits[c]` times. */
+/** Returns the maximum number of batches of P distinct classes, if class c can be visited `numVisits[c]` times. */
 export function maxSteps(numVisits: Int32Array, classesPerBatch: number): number {
   const slotsIn = (steps: number): number => numVisits.reduce((sum, count) => sum + Math.min(count, steps), 0);
   let steps = Infinity;
@@ -43,12 +44,13 @@ export function maxSteps(numVisits: Int32Array, classesPerBatch: number): number
 }
 
 /**
- * Spreads `numVisits[c]` visits of each class c over the epoch, at most one in each batch. Fewer than P further visits are left over.
+ * Spreads `numVisits[c]` visits of each class c over the epoch, with at most one in each batch. Fewer than P visits are
+ * left over.
  *
- * The shuffled classes fill the first slot of all batches in a random order of steps, then the second slot, and so on. A class that
- * reaches from one slot into the next avoids the steps that it has already.
+ * The shuffled classes fill the first slot of all batches in a random order of steps, then the second slot, and so on.
+ * A class that continues into the next slot avoids the steps in which it already appears.
  *
- * @param numSteps at most `maxSteps`
+ * @param numSteps It must not exceed `maxSteps`.
  */
 export function proportionalOrder(
   numVisits: Int32Array,
@@ -64,9 +66,9 @@ export function proportionalOrder(
     const count = Math.min(numVisits[classIndex] as number, numSteps);
     for (let visit = 0; visit < count && numFilled < classes.length; visit++, numFilled++) {
       if (numFilled % numSteps === 0) {
-        const held = steps.subarray(steps.length - visit);
+        const excluded = steps.subarray(steps.length - visit);
         steps = shuffle(countUp(numSteps), random);
-        avoid(steps, held, count - visit);
+        swapOutExcluded(steps, excluded, count - visit);
       }
       const slot = (steps[numFilled % numSteps] as number) * classesPerBatch + Math.floor(numFilled / numSteps);
       classes[slot] = classIndex;
@@ -76,15 +78,15 @@ export function proportionalOrder(
   return { classes, visits };
 }
 
-/** Exchanges entries until none of the first `numFirst` is in `held`. */
-function avoid(cycle: Int32Array, held: Int32Array, numFirst: number): void {
-  const taken = new Set(held);
+/** Swaps entries until none of the first `numFirst` is in `excluded`. */
+function swapOutExcluded(cycle: Int32Array, excluded: Int32Array, numFirst: number): void {
+  const taken = new Set(excluded);
   let later = Math.min(numFirst, cycle.length);
   for (let i = 0; i < numFirst && i < cycle.length; i++) {
     if (!taken.has(cycle[i] as number)) continue;
     while (taken.has(cycle[later] as number)) later++;
-    const moved = cycle[i] as number;
+    const swapped = cycle[i] as number;
     cycle[i] = cycle[later] as number;
-    cycle[later++] = moved;
+    cycle[later++] = swapped;
   }
 }

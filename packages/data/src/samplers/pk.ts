@@ -7,17 +7,16 @@ import { classOrder, maxSteps, proportionalOrder, type Visits } from './class-or
 import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, remembered } from './plan.ts';
 
 /**
- * P classes with K images each in every *global* batch (Hermans et al., 2017), class after class, so that pair-level
- * losses find positives and a shard, being a contiguous slice, holds whole classes where K divides its size.
+ * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level
+ * losses find positives. A class's images are adjacent, so a micro-batch holds complete classes if K divides its size.
  *
- * - The P classes of a batch differ. Within an epoch no class is visited twice more than another (`classOrder`).
+ * - The P classes of a batch are distinct, and all classes are visited equally often, give or take one (`classOrder`).
  * - With `everyImage`, an epoch is one round of every class instead, as in reid-strong-baseline (`proportionalOrder`).
- * - A visit takes K images of a class. The class's images are shuffled anew per round; a round gives ⌊n/K⌋ visits
- *   without repetition and leaves n mod K images out. A class with n < K images repeats: each image appears ⌊K/n⌋ or
- *   ⌈K/n⌉ times in a visit.
- * - Across sources, the images of a visit are of as many cameras as the round has left: those with most images left come first
- *   (`acrossSources`). Embeddings that tell cameras apart are of no use in re-identification.
- * - Classes with one image have no positive: they are left out and counted in `notes`.
+ * - A visit takes K images of a class, and a round is one pass over its n shuffled images. A round has ⌊n/K⌋ visits and
+ * drops n mod K images. If n < K, each image appears ⌊K/n⌋ or ⌈K/n⌉ times in a visit.
+ * - With `acrossSources`, a visit's images come from as many cameras as possible, so that re-identification embeddings
+ * do not learn to tell cameras apart.
+ * - Classes with one image have no positive pair. They are left out and counted in `notes`.
  *
  * @throws DataOptionsError, BatchNotDivisibleError, OneImagePerClassError, TooFewClassesError
  */
@@ -91,12 +90,12 @@ function visitsPerRound(numImages: number, imagesPerClass: number): number {
 
 interface ClassImages {
   readonly byClass: ClassIndex;
-  /** Source of each item; null: they do not matter. */
+  /** This holds the source (camera) of each item, or is null if sampling ignores sources. */
   readonly sources: Int32Array | null;
   readonly seed: number;
 }
 
-/** The K images of a class's `visit`-th visit in an epoch. */
+/** Returns the K images of a class's `visit`-th visit in an epoch. */
 function imagesOfVisit(
   { byClass, sources, seed }: ClassImages,
   classIndex: number,

@@ -2,17 +2,17 @@ import type { Sampler } from '../contract.ts';
 import { BatchNotDivisibleError, OutsidePlanError } from '../errors.ts';
 import { checkOptions } from '../options.ts';
 
-/** A sampler and the numbers that describe its plan. */
+/** This is a sampler together with the sizes of its batches and epochs. */
 export interface PlannedSampler extends Sampler {
-  /** V: the global batch is this many shards, whoever runs them. */
+  /** The global batch consists of this many micro-batches (shards), whatever the world size. */
   readonly numShards: number;
   readonly shardSize: number;
   readonly globalBatch: number;
-  /** Positions of one epoch: stepsPerEpoch × globalBatch. */
+  /** An epoch has this many samples, which is stepsPerEpoch × globalBatch. */
   readonly numPositions: number;
-  /** The whole plan as plain data: a saved sampler is this, the data set's fingerprint and a position. */
+  /** The plan is plain data. A saved sampler consists of it, the data set's fingerprint and a step. */
   readonly plan: SamplerPlan;
-  /** Sentences for the run's output: what is repeated, dropped or left out. */
+  /** These sentences for the run's output say which images are repeated or dropped. */
   readonly notes: readonly string[];
 }
 
@@ -23,31 +23,31 @@ export type SamplerPlan =
 
 export interface ShuffledPlan {
   readonly seed: number;
-  /** Images per step, over all shards. */
+  /** The number of images in each step, over all micro-batches. */
   readonly globalBatch: number;
-  /** Images per shard; the global batch must be a multiple of it. */
+  /** The micro-batch size. The global batch size must be a multiple of it. */
   readonly shardSize: number;
 }
 
 export interface PkPlan {
   readonly seed: number;
-  /** P: different classes in a global batch. */
+  /** P, the number of distinct classes in a global batch. */
   readonly classesPerBatch: number;
-  /** K: images of each; the global batch is P × K. */
+  /** K, the number of images of each class. The global batch size is P × K. */
   readonly imagesPerClass: number;
   readonly shardSize: number;
-  /** Default: images ÷ (P × K), rounded down, at least 1: about as many as an epoch of the shuffled sampler. */
+  /** The default is the number of images ÷ (P × K), rounded down and at least 1, as for the shuffled sampler. */
   readonly stepsPerEpoch?: number;
-  /** Whether the K images of a class are of as many sources (cameras) as there are. Default false. */
+  /** Whether a class's K images come from as many sources (cameras) as possible. Default: false. */
   readonly acrossSources?: boolean;
   /** Whether an epoch visits each image once, instead of each class equally often. It then sets its own length. Default false. */
   readonly everyImage?: boolean;
 }
 
-/** Item indices of the whole global batch of a step, in order. */
+/** Returns the item indices of a step's global batch, in order. */
 export type GlobalBatchOf = (epoch: number, step: number) => Int32Array;
 
-/** What both samplers share: shards are contiguous slices of the global batch. */
+/** Builds a sampler whose micro-batches (shards) are contiguous slices of the global batch. */
 export function plannedSampler(
   plan: SamplerPlan,
   globalBatch: number,
@@ -57,7 +57,7 @@ export function plannedSampler(
 ): PlannedSampler {
   const { shardSize } = plan;
   const numShards = globalBatch / shardSize;
-  // A worker with several shards asks for them one after the other.
+  // The last global batch is cached, because a worker asks for its micro-batches one after another.
   let last: { readonly epoch: number; readonly step: number; readonly batch: Int32Array } | null = null;
   return {
     plan,
@@ -68,9 +68,9 @@ export function plannedSampler(
     stepsPerEpoch,
     numPositions: stepsPerEpoch * globalBatch,
     shard(epoch, step, shard) {
-      mustLieIn('epoch', epoch, Number.MAX_SAFE_INTEGER);
-      mustLieIn('step', step, stepsPerEpoch);
-      mustLieIn('shard', shard, numShards);
+      assertInRange('epoch', epoch, Number.MAX_SAFE_INTEGER);
+      assertInRange('step', step, stepsPerEpoch);
+      assertInRange('shard', shard, numShards);
       if (last?.epoch !== epoch || last.step !== step) last = { epoch, step, batch: globalBatchOf(epoch, step) };
       return last.batch.slice(shard * shardSize, (shard + 1) * shardSize);
     },
@@ -91,12 +91,12 @@ export function checkBatch(
   if (globalBatch % shardSize !== 0) throw new BatchNotDivisibleError(globalBatch, shardSize);
 }
 
-/** Keeps the last two results: prefetching looks into the next epoch while the current one goes on. */
+/** Memoizes the last two epochs, because prefetching reaches into the next epoch before the current one ends. */
 export function remembered<T>(compute: (epoch: number) => T): (epoch: number) => T {
   const recent: { epoch: number; value: T }[] = [];
   return (epoch) => {
-    const known = recent.find((entry) => entry.epoch === epoch);
-    if (known !== undefined) return known.value;
+    const cached = recent.find((entry) => entry.epoch === epoch);
+    if (cached !== undefined) return cached.value;
     const value = compute(epoch);
     recent.unshift({ epoch, value });
     recent.length = Math.min(recent.length, 2);
@@ -104,6 +104,6 @@ export function remembered<T>(compute: (epoch: number) => T): (epoch: number) =>
   };
 }
 
-function mustLieIn(what: string, value: number, end: number): void {
-  if (!Number.isSafeInteger(value) || value < 0 || value >= end) throw new OutsidePlanError(what, value, end);
+function assertInRange(name: string, value: number, end: number): void {
+  if (!Number.isSafeInteger(value) || value < 0 || value >= end) throw new OutsidePlanError(name, value, end);
 }

@@ -4,11 +4,10 @@ import { countUp, keyedRandom, randomUse, shuffle } from '../random.ts';
 import { checkBatch, type PlannedSampler, plannedSampler, remembered, type ShuffledPlan } from './plan.ts';
 
 /**
- * All images in a new order each epoch: position p of an epoch is entry p of a permutation drawn from (seed, epoch), and
- * step s takes positions s·B … s·B + B − 1. The last images of the order, fewer than a global batch, are dropped; each
- * epoch drops others.
+ * Creates a sampler that shuffles all images in each epoch, with a permutation that depends on the seed and the epoch.
+ * Step s takes entries s·B … s·B + B − 1. The last incomplete batch is dropped, as with PyTorch's `drop_last`.
  *
- * An epoch's order is kept as one array (40 MB and about a second for 10 million images).
+ * An epoch's order is one array, which takes 40 MB and about a second for 10 million images.
  *
  * @throws DataOptionsError, BatchNotDivisibleError, TooFewImagesError
  */

@@ -5,12 +5,14 @@ import { pkSampler } from './pk.ts';
 import type { PlannedSampler, SamplerPlan } from './plan.ts';
 import { shuffledSampler } from './shuffled.ts';
 
-/** All there is to save: plain data. Batches that were announced but not trained are not counted. */
+/**
+ * This plain data is all that is needed to resume a sampler. Batches that were prefetched but not trained do not count.
+ */
 export interface SamplerState {
   readonly format: 1;
   readonly plan: SamplerPlan;
   readonly fingerprint: string;
-  /** Steps trained since the start; the next one's number. */
+  /** This counts the steps since the start of training, and so is the number of the next step. */
   readonly step: number;
 }
 
@@ -31,20 +33,20 @@ export function createSampler(dataset: Dataset, plan: SamplerPlan): PlannedSampl
       return classBalancedSampler(dataset, plan);
     case 'pk':
       return pkSampler(dataset, plan);
-    default: // Of a saved state that was written by something else.
+    default: // A saved state comes from a file, and may name any kind.
       throw new DataOptionsError(['plan: expected one of the kinds shuffled, class-balanced and pk']);
   }
 }
 
-/** @param step steps trained since the start */
+/** Returns a sampler's state after `step` steps since the start of training. */
 export function samplerState(dataset: Dataset, sampler: PlannedSampler, step: number): SamplerState {
   return { format: 1, plan: sampler.plan, fingerprint: dataset.fingerprint, step };
 }
 
 /**
- * Goes on exactly where the state was taken, with any number of workers.
+ * Resumes a sampler exactly where its state was saved, with any number of workers.
  *
- * @throws DataChangedError when the data is not the same, and what `createSampler` throws
+ * @throws DataChangedError if the data has changed, and the errors of `createSampler`
  */
 export function resumeSampler(dataset: Dataset, state: SamplerState): { sampler: PlannedSampler; step: number } {
   const { fingerprint, plan, step } = fieldsOf(state);
@@ -55,12 +57,12 @@ export function resumeSampler(dataset: Dataset, state: SamplerState): { sampler:
   return { sampler: createSampler(dataset, plan), step };
 }
 
-/** A saved state comes from a file: whatever is no mapping has none of its fields. */
+/** A saved state comes from a file, so it may not be an object. It then counts as having no fields. */
 function fieldsOf(state: SamplerState): Partial<SamplerState> & Pick<SamplerState, 'step'> {
   return typeof state === 'object' && state !== null ? state : { step: 0 };
 }
 
-/** Where a step since the start of training lies: its epoch and its number in it. */
+/** Converts a global step to its epoch and its step within that epoch. */
 export function placeOfStep(
   sampler: Pick<PlannedSampler, 'stepsPerEpoch'>,
   step: number,

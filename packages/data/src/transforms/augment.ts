@@ -7,54 +7,54 @@ import { COLOR_ADJUSTMENTS, type ColorJitterOptions, jitterColors } from './colo
 import { type ChooseCrop, randomResizedCrop, type RandomResizedCropOptions } from './random-resized-crop.ts';
 import { warp } from './warp.ts';
 
-/** What happens to a training image, in this order. Whatever is left out does not happen. */
+/** These augmentations apply to a training image in this order. Those that are left out are skipped. */
 export interface AugmentOptions {
   /** Crops the image at its own resolution, and so replaces the loader's `fit` and `cropFraction`. */
   readonly resizedCrop?: RandomResizedCropOptions | undefined;
   readonly colorJitter?: ColorJitterOptions | undefined;
-  /** Turns the image about its middle and changes its size, by uniform draws. */
+  /** Rotates and scales the image about its centre by uniform random amounts, like torchvision's `RandomAffine`. */
   readonly warp?: {
-    /** At most so far, either way, 0 to 180. */
+    /** The maximum rotation in either direction, from 0 to 180. */
     readonly degrees: number;
-    /** Larger or smaller by at most this share, 0 to 0.9. */
+    /** The scale factor is uniform in [1 − scale, 1 + scale]. It is from 0 to 0.9. */
     readonly scale: number;
-    /** Value of what comes from outside the image, 0 to 255. Default: 0 (black). */
+    /** Pixels from outside the image get this value, from 0 to 255. Default: 0 (black). */
     readonly fill?: number;
   };
-  /** Adds a border on every side, then cuts the original size out at a random place. */
+  /** Pads every side, then crops the original size at a random offset, like torchvision's `RandomCrop` with padding. */
   readonly padCrop?: {
-    /** Width of the border in pixels; 0 = off. */
+    /** The padding in pixels. 0 disables it. */
     readonly pixels: number;
-    /** Value of the border, 0 to 255. Default: 0 (black). Drawings on white want 255. */
+    /** The padding's value, from 0 to 255. Use 255 for drawings on white. Default: 0 (black). */
     readonly fill?: number;
   };
-  /** Share of images mirrored left to right, 0 to 1. */
+  /** The probability of a horizontal flip. */
   readonly flip?: number;
-  /** Share of images turned to grey (Rec. 601 luma in all channels), 0 to 1. */
+  /** The probability of converting to grey, with Rec. 601 luma in all channels. */
   readonly grey?: number;
-  /** Random erasing: a rectangle loses its content (Zhong et al., AAAI 2020; ranges as fast-reid's). */
+  /** Random erasing fills a random rectangle (Zhong et al., AAAI 2020). The default ranges are fast-reid's. */
   readonly erase?: {
-    /** Share of images, 0 to 1. */
+    /** The probability of erasing. */
     readonly share: number;
     /** Area of the rectangle relative to the image. Default: 0.02 to 0.4. */
     readonly minArea?: number;
     readonly maxArea?: number;
-    /** Height by width is uniform between this and its inverse. Default: 0.3. */
+    /** The ratio of height to width is uniform between this and its inverse. Default: 0.3. */
     readonly minAspect?: number;
     /** One value per channel, 0 to 255. Default: ImageNet's mean, 124, 116, 104; 117 for grey images. */
     readonly fill?: readonly number[];
   };
 }
 
-/** The position that decides the draws: (seed, epoch, step, shard, index in the shard). */
+/** This key seeds an image's augmentation. `shard` is the micro-batch, and `index` is the image's index in it. */
 export type PositionKey = readonly [seed: number, epoch: number, step: number, shard: number, index: number];
 
-/** Attempts to place a rectangle before the image is left as it is. */
-const eraseAttempts = 100;
+/** If no rectangle fits after this many draws, the image stays unchanged. */
+const MAX_ERASE_ATTEMPTS = 100;
 
 /** @throws DataOptionsError */
 export function checkAugment(
-  { resizedCrop, colorJitter, warp: turned, padCrop, flip, grey, erase }: AugmentOptions,
+  { resizedCrop, colorJitter, warp: warpOptions, padCrop, flip, grey, erase }: AugmentOptions,
   { height, width, channels }: ImageShape,
 ): void {
   const check = checkOptions();
@@ -79,8 +79,8 @@ export function checkAugment(
     }
     check.share('augment.colorJitter.probability', colorJitter.probability ?? 1);
   }
-  if (turned !== undefined) {
-    const { degrees, scale, fill = 0 } = turned;
+  if (warpOptions !== undefined) {
+    const { degrees, scale, fill = 0 } = warpOptions;
     check.that(degrees >= 0 && degrees <= 180, `augment.warp.degrees must lie between 0 and 180, got ${degrees}`);
     check.that(scale >= 0 && scale <= 0.9, `augment.warp.scale must lie between 0 and 0.9, got ${scale}`);
     check.whole('augment.warp.fill', fill, 0, 255);
@@ -103,13 +103,13 @@ export function checkAugment(
 }
 
 /** Returns the random resized crop of a position, if there is one. The reader applies it, before `augmentImage`. */
-export function trainingCrop({ resizedCrop }: AugmentOptions, [seed, ...place]: PositionKey): ChooseCrop | undefined {
-  return resizedCrop && randomResizedCrop(resizedCrop, keyedRandom(seed, randomUse.resizedCrop, ...place));
+export function trainingCrop({ resizedCrop }: AugmentOptions, [seed, ...indices]: PositionKey): ChooseCrop | undefined {
+  return resizedCrop && randomResizedCrop(resizedCrop, keyedRandom(seed, randomUse.resizedCrop, ...indices));
 }
 
 /**
- * Augments one image in place, [height, width, channels]. A pure function of image, options and position: each kind has
- * a random stream of its own, so that turning one on leaves the draws of the others as they were.
+ * Augments one image of [height, width, channels] in place. The result depends only on the image, options and position.
+ * Each augmentation has its own random stream, so enabling one does not change the others.
  */
 export function augmentImage(
   values: Uint8Array,
@@ -117,13 +117,14 @@ export function augmentImage(
   options: AugmentOptions,
   position: PositionKey,
 ): void {
-  const { colorJitter, warp: turned, padCrop, flip = 0, grey = 0, erase } = options;
-  const [seed, ...place] = position;
+  const { colorJitter, warp: warpOptions, padCrop, flip = 0, grey = 0, erase } = options;
+  const [seed, ...indices] = position;
   const image = { ...shape, data: values };
-  const apply = <Options>(transform: TransformDefinition<Options>, use: number, own: Options): void =>
-    void transform.apply(image, { options: own, random: keyedRandom(seed, use, ...place) });
+  const apply = <Options>(transform: TransformDefinition<Options>, use: number, transformOptions: Options): void =>
+    void transform.apply(image, { options: transformOptions, random: keyedRandom(seed, use, ...indices) });
   if (colorJitter !== undefined) apply(COLOR_JITTER, randomUse.colorJitter, colorJitter);
-  if (turned !== undefined && (turned.degrees > 0 || turned.scale > 0)) apply(WARP, randomUse.warp, turned);
+  if (warpOptions !== undefined && (warpOptions.degrees > 0 || warpOptions.scale > 0))
+    apply(WARP, randomUse.warp, warpOptions);
   if (padCrop !== undefined && padCrop.pixels > 0) apply(PAD_CROP, randomUse.cropPad, padCrop);
   if (flip > 0) apply(FLIP, randomUse.flip, { probability: flip });
   if (grey > 0 && shape.channels === 3) apply(GREY, randomUse.grey, { probability: grey });
@@ -137,14 +138,14 @@ const COLOR_JITTER = defineTransform<ColorJitterOptions>({
 
 const WARP = defineTransform<NonNullable<AugmentOptions['warp']>>({
   name: 'warp',
-  apply: ({ data, ...shape }, { options, random }) => turn(data, shape, options, random),
+  apply: ({ data, ...shape }, { options, random }) => randomWarp(data, shape, options, random),
 });
 
 const PAD_CROP = defineTransform<NonNullable<AugmentOptions['padCrop']>>({
   name: 'pad-crop',
   apply(image, { options: { pixels, fill = 0 }, random }) {
-    const reach = 2 * pixels + 1;
-    shift(image.data, image, random.below(reach) - pixels, random.below(reach) - pixels, fill);
+    const numOffsets = 2 * pixels + 1;
+    shift(image.data, image, random.below(numOffsets) - pixels, random.below(numOffsets) - pixels, fill);
   },
 });
 
@@ -169,17 +170,17 @@ const ERASE = defineTransform<NonNullable<AugmentOptions['erase']>>({
   },
 });
 
-function turn(
+function randomWarp(
   values: Uint8Array,
   shape: ImageShape,
   { degrees, scale, fill }: NonNullable<AugmentOptions['warp']>,
-  draw: RandomStream,
+  random: RandomStream,
 ): void {
-  const angle = (draw.between(-degrees, degrees) * Math.PI) / 180;
-  const size = draw.between(1 - scale, 1 + scale);
+  const angle = (random.between(-degrees, degrees) * Math.PI) / 180;
+  const size = random.between(1 - scale, 1 + scale);
   const [a, b] = [size * Math.cos(angle), size * Math.sin(angle)];
   const [x, y] = [(shape.width - 1) / 2, (shape.height - 1) / 2];
-  // The middle stays where it is.
+  // The translation keeps the centre fixed.
   const moved = { a, b, tx: x - a * x + b * y, ty: y - b * x - a * y };
   values.set(warp({ ...shape, values }, moved, shape, fill).values);
 }
@@ -193,17 +194,17 @@ function shift(
   fill: number,
 ): void {
   const rowBytes = width * channels;
-  const by = dy * rowBytes + dx * channels;
-  values.copyWithin(Math.max(0, -by), Math.max(0, by));
+  const byteShift = dy * rowBytes + dx * channels;
+  values.copyWithin(Math.max(0, -byteShift), Math.max(0, byteShift));
   values.fill(fill, 0, Math.max(0, -dy) * rowBytes);
   values.fill(fill, (height - Math.max(0, dy)) * rowBytes);
-  // Beyond the left and right edge lay the neighbouring rows.
+  // The flat copy has wrapped pixels from neighbouring rows around the left or right edge, so they are filled too.
   const from = dx > 0 ? (width - dx) * channels : 0;
   const to = from + Math.abs(dx) * channels;
   for (let row = 0; row < values.length; row += rowBytes) values.fill(fill, row + from, row + to);
 }
 
-/** Turns every row round, in place. */
+/** Flips an image horizontally, in place. */
 export function mirror(values: Uint8Array, { width, channels }: ImageShape): void {
   const rowBytes = width * channels;
   for (let row = 0; row < values.length; row += rowBytes) {
@@ -220,7 +221,7 @@ export function mirror(values: Uint8Array, { width, channels }: ImageShape): voi
 function toGrey(values: Uint8Array): void {
   for (let i = 0; i < values.length; i += 3) {
     const grey = luma(values[i] as number, values[i + 1] as number, values[i + 2] as number);
-    // Not fill(): a call for each pixel takes three times as long.
+    // Calling fill() for each pixel would take three times as long.
     values[i] = grey;
     values[i + 1] = grey;
     values[i + 2] = grey;
@@ -231,17 +232,17 @@ function eraseRectangle(
   values: Uint8Array,
   { height, width, channels }: ImageShape,
   { minArea = 0.02, maxArea = 0.4, minAspect = 0.3, fill }: NonNullable<AugmentOptions['erase']>,
-  draw: RandomStream,
+  random: RandomStream,
 ): void {
   const colour = fill ?? (channels === 3 ? [124, 116, 104] : [117]);
-  for (let attempt = 0; attempt < eraseAttempts; attempt++) {
-    const area = draw.between(minArea, maxArea) * height * width;
-    const aspect = draw.between(minAspect, 1 / minAspect);
+  for (let attempt = 0; attempt < MAX_ERASE_ATTEMPTS; attempt++) {
+    const area = random.between(minArea, maxArea) * height * width;
+    const aspect = random.between(minAspect, 1 / minAspect);
     const h = Math.round(Math.sqrt(area * aspect));
     const w = Math.round(Math.sqrt(area / aspect));
     if (h >= height || w >= width) continue;
-    const top = draw.below(height - h + 1);
-    const left = draw.below(width - w + 1);
+    const top = random.below(height - h + 1);
+    const left = random.below(width - w + 1);
     for (let y = top; y < top + h; y++) {
       for (let x = left; x < left + w; x++) values.set(colour, (y * width + x) * channels);
     }

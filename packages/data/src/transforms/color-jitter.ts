@@ -55,33 +55,33 @@ function blend(from: number, to: number, factor: number): number {
 
 function blendWithGrey(values: Uint8Array, grey: number, factor: number): void {
   const table = Uint8Array.from({ length: 256 }, (_, value) => blend(grey, value, factor));
-  for (let at = 0; at < values.length; at++) values[at] = table[values[at] as number] as number;
+  for (let offset = 0; offset < values.length; offset++) values[offset] = table[values[offset] as number] as number;
 }
 
 function blendWithLuma(values: Uint8Array, factor: number): void {
-  for (let at = 0; at < values.length; at += 3) {
-    const grey = lumaAt(values, at);
-    for (let c = at; c < at + 3; c++) values[c] = blend(grey, values[c] as number, factor);
+  for (let offset = 0; offset < values.length; offset += 3) {
+    const grey = lumaAt(values, offset);
+    for (let c = offset; c < offset + 3; c++) values[c] = blend(grey, values[c] as number, factor);
   }
 }
 
-function lumaAt(values: Uint8Array, at: number): number {
-  return luma(values[at] as number, values[at + 1] as number, values[at + 2] as number);
+function lumaAt(values: Uint8Array, offset: number): number {
+  return luma(values[offset] as number, values[offset + 1] as number, values[offset + 2] as number);
 }
 
 function meanLuma(values: Uint8Array, channels: 1 | 3): number {
   let sum = 0;
-  for (let at = 0; at < values.length; at += channels)
-    sum += channels === 1 ? (values[at] as number) : lumaAt(values, at);
+  for (let offset = 0; offset < values.length; offset += channels)
+    sum += channels === 1 ? (values[offset] as number) : lumaAt(values, offset);
   return Math.round(sum / (values.length / channels));
 }
 
 /** Converts to PIL's 8-bit HSV, adds `shift` to the hue modulo 256, and converts back. The roundings to float32 are PIL's. */
 function shiftHue(values: Uint8Array, shift: number): void {
-  for (let at = 0; at < values.length; at += 3) {
-    const red = values[at] as number;
-    const green = values[at + 1] as number;
-    const blue = values[at + 2] as number;
+  for (let offset = 0; offset < values.length; offset += 3) {
+    const red = values[offset] as number;
+    const green = values[offset + 1] as number;
+    const blue = values[offset + 2] as number;
     const value = Math.max(red, green, blue);
     const chroma = value - Math.min(red, green, blue);
     if (chroma === 0) continue;
@@ -93,16 +93,16 @@ function shiftHue(values: Uint8Array, shift: number): void {
     const hue = (Math.trunc(fround(turns - Math.floor(turns)) * 255) + shift) & 255;
     const saturation = fround(Math.trunc(fround(chroma / value) * 255) / 255);
 
-    const whole = Math.floor((hue * 6) / 255);
-    const within = fround((hue * 6) / 255 - whole);
-    const sector = whole % 6;
+    const sextant = Math.floor((hue * 6) / 255);
+    const fraction = fround((hue * 6) / 255 - sextant);
+    const sector = sextant % 6;
     const low = Math.round(value * (1 - saturation));
     // The middle channel rises in even sectors and falls in odd ones.
     const middle = Math.round(
-      value * (1 - (sector % 2 === 0 ? saturation * (1 - within) : fround(saturation * within))),
+      value * (1 - (sector % 2 === 0 ? saturation * (1 - fraction) : fround(saturation * fraction))),
     );
-    values[at] = sector === 0 || sector === 5 ? value : sector === 1 || sector === 4 ? middle : low;
-    values[at + 1] = sector === 1 || sector === 2 ? value : sector === 0 || sector === 3 ? middle : low;
-    values[at + 2] = sector === 3 || sector === 4 ? value : sector === 2 || sector === 5 ? middle : low;
+    values[offset] = sector === 0 || sector === 5 ? value : sector === 1 || sector === 4 ? middle : low;
+    values[offset + 1] = sector === 1 || sector === 2 ? value : sector === 0 || sector === 3 ? middle : low;
+    values[offset + 2] = sector === 3 || sector === 4 ? value : sector === 2 || sector === 5 ? middle : low;
   }
 }

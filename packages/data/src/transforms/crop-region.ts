@@ -11,7 +11,7 @@ export interface Region {
 /**
  * Aligns the face if the region has landmarks, and otherwise crops to its box. A box that reaches over the edge is clipped.
  *
- * @throws Error with a sentence if the region selects nothing
+ * @throws Error if the region is empty
  */
 export function cropRegion(image: Pixels, { landmarks, box }: Region): Pixels {
   if (landmarks !== undefined) return alignFace(image, landmarks);

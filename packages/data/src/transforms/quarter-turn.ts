@@ -1,9 +1,6 @@
 import type { ImageShape } from '../contract.ts';
 
-/**
- * Turns a square image clockwise.
- * @param values [height, width, channels]
- */
+/** Rotates a square image of [height, width, channels] clockwise by quarter turns. */
 export function quarterTurned(values: Uint8Array, { width, channels }: ImageShape, turns: 1 | 2 | 3): Uint8Array {
   const last = width - 1;
   const turned = new Uint8Array(values.length);

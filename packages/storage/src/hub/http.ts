@@ -11,7 +11,7 @@ import type { HubSettings } from './settings.ts';
 const MAX_REDIRECTS = 10;
 const RETRY_DELAYS_MS = [250, 1_000, 3_000];
 
-/** What the hub says about a file. */
+/** The Hub reports these properties of a file. */
 export interface FileMetadata {
   readonly commit: string;
   /** The SHA-256 of a file in Git LFS, and the Git blob id of any other file. */

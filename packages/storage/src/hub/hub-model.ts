@@ -20,7 +20,7 @@ export interface HubOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
 }
 
-/** In order of preference. */
+/** The files are tried in this order. */
 const WEIGHTS_FILES = ['model.safetensors', 'pytorch_model.bin'];
 const PROGRESS_INTERVAL_MS = 3_000;
 /** Smaller files are downloaded without a message. */

@@ -25,7 +25,7 @@ export function hubSettings(env: NodeJS.ProcessEnv): HubSettings {
   const first = (...names: string[]): string | undefined => names.map((name) => env[name]).find(Boolean);
   const isOn = (...names: string[]): boolean => /^(1|on|yes|true)$/i.test(first(...names) ?? '');
   const expanded = (path: string): string =>
-    resolve(expandHome(path).replace(/\$\{?(\w+)\}?/g, (whole, name: string) => env[name] ?? whole));
+    resolve(expandHome(path).replace(/\$\{?(\w+)\}?/g, (match, name: string) => env[name] ?? match));
   const timeoutMs = (name: string): number => {
     const seconds = Number(first(name) ?? 0);
     if (!(seconds >= 0)) throw new UsageError(`${name} must be a number of seconds, but it is "${env[name]}".`);

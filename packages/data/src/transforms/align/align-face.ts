@@ -4,10 +4,11 @@ import { faceTemplate, FACE_SIDE } from './landmarks.ts';
 import { similarityTransform } from './similarity.ts';
 
 /**
- * The face of an image, turned and scaled so that its landmarks come nearest to the template's: what face networks are trained on.
+ * Aligns a face as face recognition models expect: it rotates, scales and crops the image so that the landmarks best
+ * match the template.
  *
- * @param landmarks x and y of left eye, right eye, nose, left and right corner of the mouth, in pixels of the image
- * @throws Error with a sentence where the landmarks say nothing
+ * @param landmarks Pixel x and y of the left eye, right eye, nose, left mouth corner and right mouth corner.
+ * @throws Error if the landmarks coincide or are not finite
  */
 export function alignFace(
   image: Pixels,

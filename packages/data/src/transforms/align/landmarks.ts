@@ -1,19 +1,20 @@
 /**
- * Where the five landmarks of an aligned face are, in pixels of a face of 112 × 112: x and y of left eye, right eye, nose, left and
- * right corner of the mouth. Source: deepinsight/insightface python-package/insightface/utils/face_align.py.
+ * These are ArcFace's five landmarks in an aligned face of 112 × 112 pixels: x and y of the left eye, right eye, nose,
+ * left mouth corner and right mouth corner. They come from deepinsight/insightface
+ * python-package/insightface/utils/face_align.py.
  */
 export const FACE_TEMPLATE: readonly number[] = [
   38.2946, 51.6963, 73.5318, 51.5014, 56.0252, 71.7366, 41.5493, 92.3655, 70.7299, 92.2041,
 ];
 
-/** Side of the face that the template is of. */
+/** The template is for a square of this side. */
 export const FACE_SIDE = 112;
 
 /**
- * The template for a face of another size. Multiples of 112 scale it; multiples of 128 are those of 112 with a margin of 8 on the left
- * and right, as InsightFace's own are; 112 high and 96 wide is SphereFace's, 8 narrower on each side.
+ * Returns the landmark template for a face size. Multiples of 112 scale it. Multiples of 128 add a margin of 8 on the
+ * left and right, as InsightFace does. 112 × 96 is SphereFace's size, which is 8 narrower on each side.
  *
- * @throws RangeError for other sizes: what a template would be there nobody has defined
+ * @throws RangeError for other sizes, which have no established template
  */
 export function faceTemplate(height: number, width: number): readonly number[] {
   if (height === 112 && width === 96) return FACE_TEMPLATE.map((value, i) => (i % 2 === 0 ? value - 8 : value));
@@ -26,8 +27,9 @@ export function faceTemplate(height: number, width: number): readonly number[] {
 }
 
 /**
- * Five landmarks of the 68 of dlib and iBUG: eyes as the means of their corners (36, 39 and 42, 45), nose 30, mouth 48 and 54.
- * @param points68 [68 × 2] x and y
+ * Reduces the 68 landmarks of dlib and iBUG to five. Each eye is the mean of its corners (36 and 39, 42 and 45), the
+ * nose is 30, and the mouth corners are 48 and 54.
+ * @param points68 The x and y of each landmark, [68 × 2].
  */
 export function fiveOf68(points68: readonly number[]): number[] {
   if (points68.length !== 136) throw new RangeError(`expected 68 landmarks, got ${points68.length / 2}`);

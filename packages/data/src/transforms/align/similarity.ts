@@ -1,13 +1,13 @@
 import type { SimilarityTransform } from '../warp.ts';
 
 /**
- * The similarity that brings points nearest to others, in the least squares sense (Umeyama, PAMI 1991). In the plane and without
- * mirroring it has a closed form: with centred points s and d, a = Σ s·d ∕ Σ|s|², b = Σ (s × d) ∕ Σ|s|². In a profile the right eye may
- * lie left of the left one: it is turned and scaled as well as that goes, not mirrored.
+ * Returns the least-squares similarity transform from one set of points to another (Umeyama, PAMI 1991). In 2D it has a
+ * closed form: with centred points s and d, a = Σ s·d ∕ Σ|s|² and b = Σ (s × d) ∕ Σ|s|². It never mirrors, even for a
+ * profile in which the right eye lies left of the left one.
  *
- * @param from [P × 2] x and y of each point
- * @param to [P × 2]
- * @throws Error with a sentence where the points say nothing: all in one place, or not finite
+ * @param from The x and y of each source point, [P × 2].
+ * @param to The target points, [P × 2].
+ * @throws Error if the source points coincide or are not finite
  */
 export function similarityTransform(from: readonly number[], to: readonly number[]): SimilarityTransform {
   const numPoints = from.length / 2;
@@ -16,16 +16,16 @@ export function similarityTransform(from: readonly number[], to: readonly number
   }
   const [fromX, fromY] = centre(from);
   const [toX, toY] = centre(to);
-  let [length, along, across] = [0, 0, 0];
+  let [squaredNorm, dot, cross] = [0, 0, 0];
   for (let p = 0; p < numPoints; p++) {
     const [sx, sy] = [(from[2 * p] as number) - fromX, (from[2 * p + 1] as number) - fromY];
     const [dx, dy] = [(to[2 * p] as number) - toX, (to[2 * p + 1] as number) - toY];
-    length += sx * sx + sy * sy;
-    along += sx * dx + sy * dy;
-    across += sx * dy - sy * dx;
+    squaredNorm += sx * sx + sy * sy;
+    dot += sx * dx + sy * dy;
+    cross += sx * dy - sy * dx;
   }
-  const [a, b] = [along / length, across / length];
-  if (!(length > 0) || !Number.isFinite(a) || !Number.isFinite(b) || (a === 0 && b === 0)) {
+  const [a, b] = [dot / squaredNorm, cross / squaredNorm];
+  if (!(squaredNorm > 0) || !Number.isFinite(a) || !Number.isFinite(b) || (a === 0 && b === 0)) {
     throw new Error('the landmarks of the face are all at the same point');
   }
   return { a, b, tx: toX - a * fromX + b * fromY, ty: toY - b * fromX - a * fromY };
