@@ -211,7 +211,7 @@ export class EmptyClassError extends DataError {
 
   constructor(path: string, folders: readonly string[]) {
     super(
-      `data: every class folder in "${path}" needs an image, ${folders.length} have none: ${someOf(folders)}; remove them`,
+      `data: every class folder in "${path}" needs an image, ${folders.length} have none: ${listFirstTen(folders)}; remove them`,
     );
     this.folders = folders;
   }
@@ -293,7 +293,7 @@ export class EmojiSetsError extends DataError {
   }
 }
 
-/** The cache of rasterised images cannot be written: disk full or no permission. */
+/** The cache of rasterised images cannot be written, because the disk is full or permission is missing. */
 export class DataCacheError extends DataError {
   readonly code = 'CIRCLET_DATA_CACHE';
   readonly path: string;
@@ -307,19 +307,19 @@ export class DataCacheError extends DataError {
   }
 }
 
-/** More broken images than the limit allows. */
+/** The number of corrupt images exceeds the limit. */
 export class TooManyBrokenImagesError extends DataError {
   readonly code = 'CIRCLET_DATA_TOO_MANY_BROKEN';
 
   constructor(limit: number, broken: readonly { readonly id: string; readonly reason: string }[]) {
     const named = broken.map((b) => `${b.id} (${b.reason})`);
     super(
-      `loader: at most ${limit} corrupt images are skipped, found ${broken.length}: ${someOf(named)}; repair or remove them, or raise the limit: in training --set=data.maxBroken=N`,
+      `loader: at most ${limit} corrupt images are skipped, found ${broken.length}: ${listFirstTen(named)}; repair or remove them, or raise the limit: in training --set=data.maxBroken=N`,
     );
   }
 }
 
-/** A decoding process died or hung twice on the same image. */
+/** A decoder process crashed or hung twice on the same image. */
 export class DecoderCrashedError extends DataError {
   readonly code = 'CIRCLET_DATA_DECODER_CRASHED';
   readonly image: string;
@@ -332,7 +332,7 @@ export class DecoderCrashedError extends DataError {
   }
 }
 
-/** A decoding process cannot be started at all. */
+/** A decoder process cannot be started. */
 export class DecoderStartError extends DataError {
   readonly code = 'CIRCLET_DATA_DECODER_START';
 
@@ -353,8 +353,8 @@ export class LoaderClosedError extends DataError {
   }
 }
 
-/** Long lists are cut in messages: ten names help, ten thousand do not. */
-function someOf(names: readonly string[]): string {
+/** Lists the first ten names, so that a message stays readable. */
+function listFirstTen(names: readonly string[]): string {
   const shown = names.slice(0, 10).join(', ');
   return names.length > 10 ? `${shown} and ${names.length - 10} more` : shown;
 }

@@ -62,7 +62,7 @@ export const MAX_MAT_DEPTH = 16;
  */
 export const MAX_WEBDATASET_SHARDS: number = 2 ** 16;
 
-/** The maximum number of labels per image in RecordIO and TFRecord files. Further labels are not read. */
+/** The maximum number of labels per image in a RecordIO file. Further labels are not read. */
 export const MAX_LABELS = 16;
 
 /**

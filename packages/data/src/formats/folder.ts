@@ -27,7 +27,7 @@ export function listFolder(path: string, options: IndexOptions & LinkOptions): P
   });
 }
 
-/** One image as a data set, which only `allowLooseImages` makes of it. @throws DataMissingError, DataUnreadableError */
+/** Opens a single image as a data set, which needs `allowLooseImages`. @throws DataMissingError, DataUnreadableError */
 export async function openImageFile(path: string, options: IndexOptions): Promise<ImageDataset> {
   const file = resolve(path);
   try {
@@ -40,7 +40,7 @@ export async function openImageFile(path: string, options: IndexOptions): Promis
   }
 }
 
-/** Turns an error of the file system into one of ours. */
+/** Converts a file system error to a DataError. */
 export function asDataError(path: string, error: unknown): Error {
   if (error instanceof DataError) return error;
   const { code, message } = error as NodeJS.ErrnoException;

@@ -6,7 +6,7 @@ import { DataKindError, FormatUnsupportedError } from '../errors.ts';
 import { asDataError } from './folder.ts';
 import { MANIFEST } from './prepared/manifest.ts';
 
-/** Kinds of data sets: docs/data.md describes them. */
+/** docs/data.md describes these data set formats. */
 export const DATASET_KINDS = [
   'emoji',
   'folder',
@@ -32,25 +32,24 @@ export const DATASET_KINDS = [
 
 export type DatasetKind = (typeof DATASET_KINDS)[number];
 
-/** By how a file ends. */
-const ENDINGS: readonly (readonly [RegExp, DatasetKind])[] = [
+const KIND_BY_EXTENSION: readonly (readonly [RegExp, DatasetKind])[] = [
   [/\.zip$/i, 'zip'],
   [/\.(?:csv|tsv|jsonl|ndjson|parquet)$/i, 'table'],
   [/\.rec$/i, 'recordio'],
   [/\.lst$/i, 'lst'],
   [/\.bin$/i, 'verification-bin'],
   [/\.(?:tar|tgz|tar\.(?:gz|bz2|xz|zst))$/i, 'webdataset'],
-  // TensorFlow's own scripts number shards behind the ending, or leave it out: train-00000-of-01024.
+  // TensorFlow's scripts put the shard number after the extension, or use no extension: train-00000-of-01024.
   [/(?:\.tfrecords?|-\d{5}-of-\d{5})(?:\.gz)?$/i, 'tfrecord'],
   [/splits_(?:classic|new)_(?:labeled|detected)[\w-]*\.json$/, 'cuhk03'],
 ];
 
-/** What a folder of the kind has. */
-const SIGNS: readonly (readonly [DatasetKind, readonly string[]])[] = [
+/** A folder is of a kind if it has all of that kind's marker files. */
+const MARKER_FILES: readonly (readonly [DatasetKind, readonly string[]])[] = [
   ['prepared', [MANIFEST]],
   ['market1501', ['bounding_box_train', 'query', 'bounding_box_test']],
   ['msmt17', ['list_train.txt', 'list_query.txt', 'list_gallery.txt']],
-  // Above its folders of images, of which one must be named.
+  // These match the parent of CUHK03's image folders. Its reader then asks the user to name one of them.
   ['cuhk03', ['images_labeled', 'cuhk03_new_protocol_config_labeled.mat']],
   ['cuhk03', ['images_detected', 'cuhk03_new_protocol_config_detected.mat']],
   ['cub', ['images.txt', 'image_class_labels.txt', 'images']],
@@ -64,8 +63,8 @@ const SIGNS: readonly (readonly [DatasetKind, readonly string[]])[] = [
   ['recordio', ['train.rec']],
 ];
 
-/** Signs that folders of images have by accident. */
-const COMMON: readonly string[] = [
+/** An ordinary image folder may have one of these markers by accident. */
+const AMBIGUOUS_MARKERS: readonly string[] = [
   'query',
   'images',
   'images.txt',
@@ -75,42 +74,46 @@ const COMMON: readonly string[] = [
   'list_train.txt',
 ];
 
-/** A folder with more folders than this is not looked through for sets: it is one of classes. */
-const MOST_SETS = 32;
+/** A folder with more subfolders than this holds classes, and is not searched for data sets. */
+const MAX_SUBFOLDERS_SEARCHED = 32;
 
-/** @returns null where a file's ending says nothing */
+/** Detects a file's format from its extension, or returns null if that is unknown. */
 export function kindOfFile(path: string): DatasetKind | null {
-  return ENDINGS.find(([ending]) => ending.test(path))?.[1] ?? null;
+  return KIND_BY_EXTENSION.find(([pattern]) => pattern.test(path))?.[1] ?? null;
 }
 
 /**
- * A folder of images in folders of their classes, unless it has the signs of another kind. Half a set, and a folder above one, would
- * pass for a folder of a few odd classes, and its scores for scores.
+ * Detects a folder's format from its marker files, and defaults to class folders. An incomplete benchmark and the
+ * parent folder of a benchmark are rejected, because they would be read as a few odd classes and give meaningless
+ * metrics.
  *
- * @throws DataKindError for these; DataUnreadableError
+ * @throws DataKindError in those two cases; DataUnreadableError
  */
 export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSION): DatasetKind {
   const boxes = /^images_(labeled|detected)$/.exec(basename(resolve(path)))?.[1];
   if (boxes !== undefined && existsSync(join(path, `../cuhk03_new_protocol_config_${boxes}.mat`))) return 'cuhk03';
-  const known = kindBySigns((name) => existsSync(join(path, name)));
+  const known = kindByMarkers((name) => existsSync(join(path, name)));
   if (known !== null) return known;
-  for (const [kind, names] of SIGNS) {
-    const there = names.filter((name) => existsSync(join(path, name)));
-    if (there.length < 2 && there.every((name) => COMMON.includes(name))) continue;
+  for (const [kind, names] of MARKER_FILES) {
+    const present = names.filter((name) => existsSync(join(path, name)));
+    if (present.length < 2 && present.every((name) => AMBIGUOUS_MARKERS.includes(name))) continue;
     // Queries and a gallery can be evaluated without training images.
-    if (version > 1 && there.join() === 'query,bounding_box_test') continue;
-    const missing = names.filter((name) => !there.includes(name)).join(' and ');
-    throw new DataKindError(path, `of kind ${kind} by its ${there.join(' and ')}, but has no ${missing}`);
+    if (version > 1 && present.join() === 'query,bounding_box_test') continue;
+    const missing = names.filter((name) => !present.includes(name)).join(' and ');
+    throw new DataKindError(path, `of kind ${kind} by its ${present.join(' and ')}, but has no ${missing}`);
   }
   const entries = entriesOf(path).filter(({ name }) => !isLitter(name, version));
-  // Links may lead to folders, and shards are linked as often as copied.
+  // A symbolic link counts as a folder unless it is named like a data file, because shards are often linked.
   const folders = entries.filter((entry) => !entry.isFile() && kindOfFile(entry.name) === null).map(({ name }) => name);
-  const sets = setsAmong(folders, (name) => existsSync(join(path, name)));
-  if (sets.length > 0) {
-    throw new DataKindError(path, `a folder above ${sets.map(({ kind, folder }) => `${folder} (${kind})`).join(', ')}`);
+  const datasets = datasetsAmong(folders, (name) => existsSync(join(path, name)));
+  if (datasets.length > 0) {
+    throw new DataKindError(
+      path,
+      `a folder above ${datasets.map(({ kind, folder }) => `${folder} (${kind})`).join(', ')}`,
+    );
   }
   if (folders.length > 0 || entries.some(({ name }) => isImageName(name, version))) return 'folder';
-  // What its files are, if not images.
+  // A folder without subfolders or images may hold shards.
   const kinds = entries.map(({ name }) => kindOfFile(name));
   return (['webdataset', 'tfrecord'] as const).find((kind) => kinds.includes(kind)) ?? 'folder';
 }
@@ -123,18 +126,21 @@ function entriesOf(path: string): Dirent[] {
   }
 }
 
-type Has = (name: string) => boolean;
+type Exists = (name: string) => boolean;
 
-/** @returns null where it has not all signs of any kind */
-function kindBySigns(has: Has): DatasetKind | null {
-  return SIGNS.find(([, names]) => names.every(has))?.[0] ?? null;
+/** Returns the first kind whose markers all exist, or null. */
+function kindByMarkers(exists: Exists): DatasetKind | null {
+  return MARKER_FILES.find(([, names]) => names.every(exists))?.[0] ?? null;
 }
 
-/** Which of these folders are sets of a kind with signs. */
-function setsAmong(folders: readonly string[], has: Has): { readonly folder: string; readonly kind: DatasetKind }[] {
-  if (folders.length > MOST_SETS) return [];
+/** Returns the folders that are data sets, judged by their markers. */
+function datasetsAmong(
+  folders: readonly string[],
+  exists: Exists,
+): { readonly folder: string; readonly kind: DatasetKind }[] {
+  if (folders.length > MAX_SUBFOLDERS_SEARCHED) return [];
   return folders.flatMap((folder) => {
-    const kind = kindBySigns((name) => has(`${folder}/${name}`));
+    const kind = kindByMarkers((name) => exists(`${folder}/${name}`));
     return kind === null ? [] : [{ folder, kind }];
   });
 }
@@ -152,9 +158,9 @@ export function mustNotBePackedSet(
   folders: ReadonlySet<string>,
 ): void {
   const names = new Set([...folders, ...files]);
-  const has = (name: string): boolean => names.has(name);
+  const exists = (name: string): boolean => names.has(name);
   const outermost = [...folders].filter((folder) => !folder.includes('/'));
-  const kind = kindBySigns(has) ?? setsAmong(outermost, has)[0]?.kind;
+  const kind = kindByMarkers(exists) ?? datasetsAmong(outermost, exists)[0]?.kind;
   if (kind === undefined) return;
   throw new FormatUnsupportedError(path, `${format} of kind ${kind}`, 'unpack it and name the folder');
 }

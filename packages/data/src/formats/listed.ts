@@ -8,21 +8,21 @@ import { SkipLog } from '../core/skipped-files.ts';
 import { DataError, FormatError, NoImagesError } from '../errors.ts';
 import { asDataError } from './folder.ts';
 
-/** An image that a list or a rule for names says something of. */
+/** This is an image with the labels that a list file or a naming scheme gives it. */
 export interface ListedImage {
-  /** Path below the folder, with `/`. */
+  /** The id is normally the path below the folder, with `/` separators. */
   readonly id: string;
   readonly className: string;
   readonly source?: string | undefined;
   readonly part?: Part | undefined;
-  /** Its path, where that is not the id. */
+  /** This is the image's path if that differs from the id. */
   readonly file?: string;
   readonly landmarks?: readonly number[] | undefined;
   readonly box?: readonly number[] | undefined;
 }
 
 export interface ListedImages {
-  /** What the user named, for messages. */
+  /** This is the path that the user gave, for messages. */
   readonly path: string;
   readonly name: string;
   readonly folder: DataFolder;
@@ -36,8 +36,8 @@ export interface ListedImages {
 }
 
 /**
- * A data set of files that a list names. Classes are sorted, numbers among them by their value; items keep the order of the list.
- * Every file must be there, and within the folder: a list must not lead anywhere else.
+ * Builds a data set from listed images. Classes are sorted, with numbers by value, and items keep the list's order.
+ * Every file must exist and lie inside the folder.
  *
  * @throws NoImagesError, FormatError, OutsideLinkError
  */
@@ -45,9 +45,11 @@ export function listedDataset(listed: ListedImages): ImageDataset {
   const { path, name, images, caveats = [], numIgnored = 0, lists = [], folder } = listed;
   const { skipLog = new SkipLog(), isLocated = false } = listed;
   if (images.length === 0) throw new NoImagesError(path, 'nothing is listed');
-  const classes = [...new Set(images.map(({ className }) => className))].sort(byNumber);
+  const classes = [...new Set(images.map(({ className }) => className))].sort(compareNatural);
   const classIndexOf = new Map(classes.map((className, index) => [className, index]));
-  const sources = [...new Set(images.flatMap(({ source }) => (source === undefined ? [] : [source])))].sort(byNumber);
+  const sources = [...new Set(images.flatMap(({ source }) => (source === undefined ? [] : [source])))].sort(
+    compareNatural,
+  );
   const sourceIndexOf = new Map(sources.map((source, index) => [source, index]));
   const sizes = new Float64Array(images.length);
   const seen = new Set<string>();
@@ -120,8 +122,8 @@ function listError(
   return new FormatError(path, `a list of images in ${folder.path}`, found, { fault });
 }
 
-/** 2 before 10, and everything else as its characters sort. */
-function byNumber(a: string, b: string): number {
+/** Compares two numbers by value, so that 2 comes before 10, and anything else by code unit. */
+function compareNatural(a: string, b: string): number {
   if (/^\d{1,15}$/.test(a) && /^\d{1,15}$/.test(b)) return Number(a) - Number(b) || (a < b ? -1 : 1);
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -12,16 +12,17 @@ import { type BytesOf, isArray, type PickleBytes, type PickleValue } from './pic
 const FORMAT = 'a verification set (.bin)';
 
 /**
- * A verification set as InsightFace distributes them (lfw.bin, cfp_fp.bin, agedb_30.bin …): a pickle of a list of encoded images and
- * a list that says of each two in a row whether they show the same person. Images stay in the file; the pickle is interpreted as
- * data, in all dialects that Python 2 and 3 and numpy write.
+ * Opens a face verification set in InsightFace's format, such as lfw.bin, cfp_fp.bin or agedb_30.bin. It is a pickle of
+ * two lists: encoded images, and for each consecutive pair whether it shows the same person. The pickle is parsed as
+ * data, as written by Python 2 or 3 and numpy, and the images stay in the file.
  *
- * `pairs` has the pairs. As classes only what they say is known: the images of a pair of the same person share one.
+ * The result's `pairs` has the pairs. Identities are unknown, so the two images of a matching pair share a class, and
+ * every other image has its own.
  *
  * @throws DataMissingError, DataUnreadableError, FormatError
  */
 export function openVerificationBin(path: string): ImageDataset {
-  const descriptor = opened(path);
+  const descriptor = openOrThrow(path);
   try {
     const stats = fstatSync(descriptor);
     if (!stats.isFile()) throw new DataKindError(path, 'not a file');
@@ -29,7 +30,7 @@ export function openVerificationBin(path: string): ImageDataset {
     let same: Uint8Array;
     try {
       const pickle = readPickle(fileSource(descriptor, stats.size), { names: NUMPY_NAMES });
-      [images, same] = pairsOf(pickle, (at) => byteAt(descriptor, at));
+      [images, same] = pairsOf(pickle, (offset) => byteAt(descriptor, offset));
     } catch (cause) {
       throw new FormatError(path, FORMAT, (cause as Error).message, { cause });
     }
@@ -39,7 +40,7 @@ export function openVerificationBin(path: string): ImageDataset {
   }
 }
 
-function opened(path: string): number {
+function openOrThrow(path: string): number {
   try {
     return openSync(path, 'r');
   } catch (error) {
@@ -47,7 +48,7 @@ function opened(path: string): number {
   }
 }
 
-/** @throws Error with a sentence */
+/** Extracts the images and the same-person flags. @throws Error if the pickle has another structure */
 function pairsOf({ value, bytesOf }: ReadPickle, byte: (offset: number) => number): [PickleBytes[], Uint8Array] {
   const [images, same] = isArray(value) && value.length === 2 ? value : [];
   if (!isArray(images)) throw new Error('expected a list of images and a list of pairs, got something else');
@@ -61,20 +62,20 @@ function pairsOf({ value, bytesOf }: ReadPickle, byte: (offset: number) => numbe
 
 function imageOf(value: PickleValue, index: number, bytesOf: BytesOf): PickleBytes {
   const data = value instanceof PickledArray ? value.data : bytesOf(value);
-  const isBytes = !(value instanceof PickledArray) || (value.type?.code === 'u1' && isWhole(value));
+  const isBytes = !(value instanceof PickledArray) || (value.type?.code === 'u1' && hasAllBytes(value));
   if (data !== null && isBytes) return data;
   throw new Error(`image ${index} is neither bytes nor an array of bytes`);
 }
 
-/** Text takes up to two bytes for one. */
-function isWhole({ size, data }: PickledArray): boolean {
+/** Checks an array's size against its data. Bytes that are stored as UTF-8 text take up to two bytes each. */
+function hasAllBytes({ size, data }: PickledArray): boolean {
   return data !== null && (data.isLatin1Text ? size <= data.length : size === data.length);
 }
 
 function flagsOf(value: PickleValue | undefined, byte: (offset: number) => number): Uint8Array {
-  if (value instanceof PickledArray && value.type?.code === 'b1' && value.data !== null && isWhole(value)) {
+  if (value instanceof PickledArray && value.type?.code === 'b1' && value.data !== null && hasAllBytes(value)) {
     const { offset } = value.data;
-    // A byte of 0 or 1 is the same in text.
+    // The bytes 0 and 1 are the same in UTF-8 text, so both storage forms are read alike.
     return Uint8Array.from({ length: value.size }, (_, i) => flag(byte(offset + i), i));
   }
   if (!isArray(value)) throw new Error('expected a list that says which pairs are the same, got something else');
@@ -92,9 +93,9 @@ function flag(value: number, index: number): number {
 }
 
 function byteAt(descriptor: number, offset: number): number {
-  const one = Buffer.alloc(1);
-  if (readSync(descriptor, one, 0, 1, offset) !== 1) throw new Error('it ends within its list of pairs');
-  return one[0] as number;
+  const value = Buffer.alloc(1);
+  if (readSync(descriptor, value, 0, 1, offset) !== 1) throw new Error('it ends within its list of pairs');
+  return value[0] as number;
 }
 
 function datasetOf(path: string, images: readonly PickleBytes[], same: Uint8Array): ImageDataset {
@@ -103,15 +104,15 @@ function datasetOf(path: string, images: readonly PickleBytes[], same: Uint8Arra
   const classes: string[] = [];
   const items = images.map((_, index): Item => {
     const pair = index >> 1;
-    const isOfClassBefore = index % 2 === 1 && same[pair] === 1;
-    if (!isOfClassBefore) {
-      const which = same[pair] === 1 ? '' : index % 2 === 0 ? '-a' : '-b';
-      classes.push(`pair-${String(pair).padStart(digits, '0')}${which}`);
+    const sharesPreviousClass = index % 2 === 1 && same[pair] === 1;
+    if (!sharesPreviousClass) {
+      const suffix = same[pair] === 1 ? '' : index % 2 === 0 ? '-a' : '-b';
+      classes.push(`pair-${String(pair).padStart(digits, '0')}${suffix}`);
     }
     return { id: `${name}#${String(index).padStart(digits, '0')}`, classIndex: classes.length - 1 };
   });
-  const numSame = same.reduce((sum, one) => sum + one, 0);
-  const full = resolve(path);
+  const numSame = same.reduce((sum, value) => sum + value, 0);
+  const absolutePath = resolve(path);
   return imageDataset({
     name,
     classes,
@@ -121,7 +122,7 @@ function datasetOf(path: string, images: readonly PickleBytes[], same: Uint8Arra
     fingerprint: fingerprintOf(classes, items, (index) => images[index]?.length ?? 0),
     locate: (index) => {
       const { offset, length, isLatin1Text } = images[index] as PickleBytes;
-      return { kind: 'bytes', path: full, offset, bytes: length, ...(isLatin1Text ? { isLatin1Text } : {}) };
+      return { kind: 'bytes', path: absolutePath, offset, bytes: length, ...(isLatin1Text ? { isLatin1Text } : {}) };
     },
   });
 }

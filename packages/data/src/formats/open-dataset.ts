@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { findDefinition, type OptionValues } from '@circlet/plugins';
-import { decodeText } from '@circlet/common';
+import { decodeText, isFile } from '@circlet/common';
 import { isS3Url } from '@circlet/storage';
 import { buildIndex, type IndexOptions } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
@@ -36,7 +36,10 @@ import { openTfRecord } from './tfrecord/open-tfrecord.ts';
 import { openWebDataset } from './webdataset/open-webdataset.ts';
 
 export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOptions, TableOptions {
-  /** A DatasetKind, or the name of an active plugin's data set. Default: `auto`, by the ending of a file and by what a folder holds. */
+  /**
+   * A DatasetKind, or the name of an active plugin's data set. The default, `auto`, detects it from a file's extension
+   * or a folder's contents.
+   */
   readonly kind?: string;
   /** The options of a plugin's data set. */
   readonly pluginOptions?: OptionValues | undefined;
@@ -44,13 +47,13 @@ export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOpti
 
 type Open = (source: string, options: OpenDatasetOptions) => ImageDataset | Promise<ImageDataset>;
 
-const OPEN: Readonly<Record<DatasetKind, Open>> = {
+const READERS: Readonly<Record<DatasetKind, Open>> = {
   emoji: (_, options) => openEmoji(options),
   folder: openAnyFolder,
   zip: (source, options) => openZip(source, { layout: 'auto', ...options }),
   tar: (source, options) => openTar(source, { layout: 'auto', ...options }),
   table: async (source, options) =>
-    (await isFile(source))
+    isFile(source)
       ? openTables(source, [source], options)
       : openFolderOrTables(await listFolder(source, options), options, true),
   prepared: openPrepared,
@@ -70,7 +73,7 @@ const OPEN: Readonly<Record<DatasetKind, Open>> = {
   tfrecord: openTfRecord,
 };
 
-const BUILT_IN = Object.entries(OPEN).map(([name, open]) =>
+const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
   defineDataset<OpenDatasetOptions>({ name, open: ({ source, options }) => open(source, options) }),
 );
 
@@ -86,11 +89,11 @@ const BUILT_IN = Object.entries(OPEN).map(([name, open]) =>
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
-  if (isS3Url(source) && (kind === 'auto' || kind in OPEN)) return await openRemotePrepared(source);
-  if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && (await isFile(source))) {
+  if (isS3Url(source) && (kind === 'auto' || kind in READERS)) return await openRemotePrepared(source);
+  if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && isFile(source)) {
     return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));
   }
-  const found = kind === 'auto' ? await kindOf(source, options) : kind;
+  const found = kind === 'auto' ? await detectKind(source, options) : kind;
   const definition = findDefinition('dataset', found, BUILT_IN);
   if (definition.file !== undefined) return await openPluginDataset(definition, source, options.pluginOptions);
   const dataset = (await definition.open({ source, options })) as ImageDataset;
@@ -123,11 +126,14 @@ function withDecoding(dataset: ImageDataset, decoding: Decoding): ImageDataset {
   return { ...dataset, locate: (itemIndex) => ({ ...dataset.locate(itemIndex), decoding }) };
 }
 
-/** Only a folder that nothing is said about is searched for tables and splits. The kind `folder` means class folders. */
+/**
+ * Searches a folder for tables and splits unless the user chose a kind or layout. The explicit kind `folder` means
+ * class folders.
+ */
 async function openAnyFolder(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
   const { kind = 'auto', readerVersion, allowLooseImages = false, columns = {}, imageRoot } = options;
   const listing = await listFolder(source, options);
-  if (readerVersion === 1 || hasOwnLayout(options)) return buildIndex(listing, options);
+  if (readerVersion === 1 || hasExplicitLayout(options)) return buildIndex(listing, options);
   if (kind !== 'auto') return buildIndex(listing, { ...options, layout: 'classes' });
   const withLayout = { ...options, layout: 'auto' } as const;
   if (Object.keys(columns).length > 0 || imageRoot !== undefined)
@@ -135,7 +141,7 @@ async function openAnyFolder(source: string, options: OpenDatasetOptions): Promi
   return allowLooseImages ? buildIndex(listing, withLayout) : await openFolderOrTables(listing, withLayout, false);
 }
 
-function hasOwnLayout({ layout = 'auto', namePattern }: OpenDatasetOptions): boolean {
+function hasExplicitLayout({ layout = 'auto', namePattern }: OpenDatasetOptions): boolean {
   return layout !== 'auto' || namePattern !== undefined;
 }
 
@@ -146,11 +152,7 @@ async function listsImages(path: string): Promise<boolean> {
   return words.some((word) => isImageName(word, READER_VERSION));
 }
 
-async function isFile(path: string): Promise<boolean> {
-  return (await stat(path).catch(() => undefined))?.isFile() ?? false;
-}
-
-async function kindOf(source: string, options: OpenDatasetOptions): Promise<DatasetKind> {
+async function detectKind(source: string, options: OpenDatasetOptions): Promise<DatasetKind> {
   const { readerVersion = READER_VERSION } = options;
   if (source === 'emoji') return 'emoji';
   // A range of shards is a pattern, not a path.
@@ -158,7 +160,7 @@ async function kindOf(source: string, options: OpenDatasetOptions): Promise<Data
   const stats = await stat(source).catch((error: unknown) => {
     throw asDataError(source, error);
   });
-  if (stats.isDirectory()) return hasOwnLayout(options) ? 'folder' : kindOfFolder(source, readerVersion);
+  if (stats.isDirectory()) return hasExplicitLayout(options) ? 'folder' : kindOfFolder(source, readerVersion);
   if (!stats.isFile()) throw new DataKindError(source, 'neither a folder nor a file');
   const kind = kindOfFile(source);
   if (kind === 'webdataset' && readerVersion > 1) return 'tar';

@@ -53,7 +53,7 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
   const files = new Map<string, TarFile>();
   const folders = new Set<string>();
   const skipLog = new SkipLog();
-  const walked = walkProgress([tar], options);
+  const reportProgress = walkProgress([tar], options);
   await using window = await openWindow(tar);
   try {
     for await (const member of tarMembers(window, (bytes) => printablePath(nameOfBytes(bytes.toString('latin1'))))) {
@@ -69,7 +69,7 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
       if (files.has(name)) skipLog.add('duplicate', name);
       if (contents === undefined) skipLog.add(link === null ? 'specialFile' : 'brokenLink', name);
       else files.set(name, { path: name, bytes: contents.bytes, offset: contents.offset });
-      walked(0, member.offset + member.bytes);
+      reportProgress(0, member.offset + member.bytes);
     }
   } catch (cause) {
     throw cause instanceof DataError ? cause : new FormatError(path, FORMAT, (cause as Error).message, { cause });

@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
 
 /**
- * How many lines lists of published sets have, without a header. Nothing else in these formats shows that one was cut off at the end of a
- * line. Sources: Song et al., CVPR 2016 (Stanford Online Products); Wei et al., CVPR 2018 (MSMT17); deepinsight/insightface
- * recognition/_evaluation_/ijb/ijb_evals.py (IJB).
+ * These are the line counts of the published benchmark lists, without headers. Nothing else would reveal a list that
+ * was truncated at a line end. Sources: Song et al., CVPR 2016 (Stanford Online Products); Wei et al., CVPR 2018
+ * (MSMT17); deepinsight/insightface recognition/_evaluation_/ijb/ijb_evals.py (IJB).
  */
-const PUBLISHED: Readonly<Record<string, number>> = {
+const PUBLISHED_LINE_COUNTS: Readonly<Record<string, number>> = {
   'Ebay_train.txt': 59_551,
   'Ebay_test.txt': 60_502,
   'list_train.txt': 30_248,
@@ -16,14 +16,16 @@ const PUBLISHED: Readonly<Record<string, number>> = {
   'ijbc_template_pair_label.txt': 15_658_489,
 };
 
-/** Says that a list is shorter than the published one of its name, which is no fault where somebody has made it so. */
+/**
+ * Warns if a list is shorter than the published one of that name. It is not an error, because users may shorten lists.
+ */
 export function shortListNotes(list: string, length: number): string[] {
   const name = basename(list);
-  const published = PUBLISHED[name] ?? 0;
-  // An empty one has been emptied on purpose, or is refused.
+  const published = PUBLISHED_LINE_COUNTS[name] ?? 0;
+  // An empty list was emptied on purpose, or is rejected by its reader.
   if (length === 0 || length >= published) return [];
-  const [has, had] = [length, published].map((count) => count.toLocaleString('en'));
+  const [actual, expected] = [length, published].map((count) => count.toLocaleString('en'));
   return [
-    `${name} has ${has} lines where the published list has ${had}: it is truncated, unless you shortened it on purpose`,
+    `${name} has ${actual} lines where the published list has ${expected}: it is truncated, unless you shortened it on purpose`,
   ];
 }

@@ -5,46 +5,49 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { isAlive, replaceFile } from '@circlet/common';
 import { DataCacheError, DataError } from '../../errors.ts';
 
-/** A builder that has not touched its lock for this long is taken for dead, whatever its process number says. */
+/** A builder that has not touched its lock for this long counts as dead, even if its process ID still exists. */
 const staleLockMs = 60_000;
 const heartbeatMs = 5_000;
 const pollMs = 200;
 
 export interface BuildOnce {
-  /** The finished file. */
+  /** This is the path of the finished file. */
   readonly path: string;
-  /** The contents if the file is there and whole, else null. */
+  /** Returns the file's contents, or null if it is missing or damaged. */
   readonly maybeRead: () => Promise<Uint8Array | null>;
   readonly build: () => Promise<Uint8Array>;
 }
 
 /**
- * The contents of a cached file, built by one process while others wait for it.
+ * Returns the contents of a cached file. If it is missing, one process builds it while the others wait.
  *
- * The file appears in one piece (written aside, renamed), so no reader ever sees half of it. The lock only saves work:
- * should two processes both hold it (one was stopped for longer than `staleLockMs`), both build the same bytes and the
- * second rename changes nothing.
+ * The file is written atomically, so the lock only saves work. If two processes hold it, because one was paused for
+ * longer than `staleLockMs`, both build the same bytes.
  *
  * @throws DataCacheError when the folder cannot be written
  */
 export function buildOnce({ path, maybeRead, build }: BuildOnce): Promise<Uint8Array> {
-  return once(path, maybeRead, async () => {
+  return buildUnderLock(path, maybeRead, async () => {
     const contents = await build();
-    await writeWhole(path, contents);
+    await writeAtomically(path, contents);
     return contents;
   });
 }
 
 /** Works like {@link buildOnce} for a file that is too large for memory. @throws DataCacheError, and any DataError of `chunks` */
 export async function buildFileOnce(path: string, chunks: () => AsyncIterable<Uint8Array>): Promise<void> {
-  await once(
+  await buildUnderLock(
     path,
     () => stat(path).catch(() => null),
-    () => writeWhole(path, chunks()).then(() => stat(path)),
+    () => writeAtomically(path, chunks()).then(() => stat(path)),
   );
 }
 
-async function once<T>(path: string, maybeRead: () => Promise<T | null>, build: () => Promise<T>): Promise<T> {
+async function buildUnderLock<T>(
+  path: string,
+  maybeRead: () => Promise<T | null>,
+  build: () => Promise<T>,
+): Promise<T> {
   const lockPath = `${path}.lock`;
   for (;;) {
     const ready = await maybeRead();
@@ -54,7 +57,7 @@ async function once<T>(path: string, maybeRead: () => Promise<T | null>, build: 
   }
   const heartbeat = setInterval(() => void utimes(lockPath, new Date(), new Date()).catch(() => {}), heartbeatMs);
   try {
-    // The last holder may have finished between our look and our lock.
+    // The previous holder may have finished between the read above and taking the lock.
     return (await maybeRead()) ?? (await build());
   } finally {
     clearInterval(heartbeat);
@@ -82,11 +85,11 @@ async function isAbandoned(lockPath: string): Promise<boolean> {
     const holder = JSON.parse(await readFile(lockPath, 'utf8')) as { host: string; pid: number };
     return holder.host === hostname() && !isAlive(holder.pid);
   } catch {
-    return false; // gone already, or not yet written: the next look will tell
+    return false; // The lock was just removed or is still being written, so the next poll decides.
   }
 }
 
-async function writeWhole(path: string, contents: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
+async function writeAtomically(path: string, contents: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
   try {
     await replaceFile(path, (partial) => writeFile(partial, contents, { flush: true }));
   } catch (error) {

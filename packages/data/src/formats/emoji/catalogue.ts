@@ -4,7 +4,7 @@ import type { Item } from '../../contract.ts';
 import { EmojiSetsError } from '../../errors.ts';
 import { type EmojiSet, emojiSets, minSetsPerClass, pinnedCounts } from './sets.ts';
 
-/** One drawing, ready to rasterise. */
+/** This is an emoji's SVG body and view box. */
 export interface EmojiDrawing {
   readonly body: string;
   readonly left: number;
@@ -14,9 +14,9 @@ export interface EmojiDrawing {
 }
 
 export interface EmojiCatalogue {
-  /** Sorted. */
+  /** The class names are sorted. */
   readonly classes: readonly string[];
-  /** Class by class, within a class in the order of the sets. */
+  /** The items are grouped by class, and ordered by vendor within a class. */
   readonly items: readonly Item[];
   readonly drawings: readonly EmojiDrawing[];
 }
@@ -30,8 +30,8 @@ interface IconSet {
 }
 
 /**
- * Joins the pinned sets by name: a class is a name without "skin-tone" that at least five sets draw themselves
- * (aliases do not count). Pinned to 1,219 classes and 8,161 images.
+ * Joins the pinned icon sets by emoji name. A class is a name without "skin-tone" that at least five sets draw, not
+ * counting aliases. This gives 1,219 classes and 8,161 images.
  *
  * @throws EmojiSetsError when a package is missing or is another version
  */
@@ -63,7 +63,7 @@ export async function readCatalogue(): Promise<EmojiCatalogue> {
   return { classes, items, drawings };
 }
 
-/** Sizes are the icon's own, else its set's, else 16 (the format's default). */
+/** An icon inherits missing sizes from its set, and Iconify's default is 16. */
 function drawingOf(set: IconSet, name: string): EmojiDrawing | null {
   const icon = set.icons[name];
   if (icon === undefined) return null;

@@ -10,10 +10,12 @@ export interface EmojiOptions extends ProgressOptions {
 }
 
 /**
- * The quick-start set: emoji by name, one drawing per vendor; 1,219 classes, 8,161 images of 32×32 RGB on white.
- * `sourceIndex` is the vendor. The pinned split is `splitClasses(dataset, { kind: 'every-nth', every: 2, by: 'class' })`.
+ * Opens the quick-start data set: 8,161 emoji of 32×32 RGB on white, in 1,219 classes with one drawing per vendor.
+ * `sourceIndex` is the vendor. The standard split is `splitClasses(dataset, { kind: 'every-nth', every: 2, by: 'class'
+ * })`.
  *
- * The first call draws for some 20 s on two cores and caches the result; several processes may call at once.
+ * The first call renders the images, in about 20 s on two cores, and caches them. Several processes may call it at
+ * once.
  *
  * @throws EmojiSetsError, DataCacheError
  */

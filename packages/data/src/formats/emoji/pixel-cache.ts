@@ -8,12 +8,12 @@ import type { EmojiDrawing } from './catalogue.ts';
 import { rasterise } from './rasterise.ts';
 import { emojiImageBytes, emojiSets } from './sets.ts';
 
-/** SHA-256 of the pixels, behind them: a file damaged on disk is built again. */
+/** The pixels are followed by their SHA-256, so that a damaged file is detected and rebuilt. */
 const digestBytes = 32;
 
 /**
- * Where data is cached unless an option says otherwise: `$XDG_CACHE_HOME/circlet/data`, or `~/.cache/circlet/data`. The
- * XDG specification says to ignore the variable when it is not an absolute path.
+ * Returns the default cache folder: `$XDG_CACHE_HOME/circlet/data`, or `~/.cache/circlet/data`. The XDG specification
+ * says to ignore the variable when it is not an absolute path.
  */
 export function defaultCacheDir(): string {
   const fromEnvironment = process.env['XDG_CACHE_HOME'] ?? '';
@@ -21,7 +21,7 @@ export function defaultCacheDir(): string {
 }
 
 /**
- * The file that holds all drawings as pixels, [N, 32, 32, 3] and a digest; made when it is not there yet.
+ * Returns the path of the cache file with all rendered emoji, [N, 32, 32, 3], and builds it if necessary.
  *
  * @throws DataCacheError
  */
@@ -36,17 +36,17 @@ export async function cachedPixels(
     path,
     maybeRead: async () => {
       const contents = await readFile(path).catch(() => null);
-      return contents !== null && isWhole(contents, numBytes) ? contents : null;
+      return contents !== null && isIntact(contents, numBytes) ? contents : null;
     },
     build: async () => {
       const pixels = await rasterise(drawings, onProgress);
-      return Buffer.concat([pixels, digestOf(pixels)]);
+      return Buffer.concat([pixels, sha256(pixels)]);
     },
   });
   return path;
 }
 
-/** What decides the pixels: the drawings and what draws them. Another version draws into another file. */
+/** Hashes the versions of the icon sets and the renderer, because they determine the pixels. */
 function cacheKey(): string {
   const parts = [
     ...emojiSets.map((set) => `${set.name}@${set.version}`),
@@ -56,11 +56,11 @@ function cacheKey(): string {
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, 16);
 }
 
-function isWhole(contents: Uint8Array, numBytes: number): boolean {
+function isIntact(contents: Uint8Array, numBytes: number): boolean {
   if (contents.length !== numBytes + digestBytes) return false;
-  return digestOf(contents.subarray(0, numBytes)).equals(contents.subarray(numBytes));
+  return sha256(contents.subarray(0, numBytes)).equals(contents.subarray(numBytes));
 }
 
-function digestOf(pixels: Uint8Array): Buffer {
+function sha256(pixels: Uint8Array): Buffer {
   return createHash('sha256').update(pixels).digest();
 }

@@ -2,13 +2,13 @@ import { loadSharp } from '../../image/sharp.ts';
 import type { EmojiDrawing } from './catalogue.ts';
 import { emojiImageBytes, emojiSide } from './sets.ts';
 
-/** As many drawings as are in work at once; libuv's pool decides how many really run. */
-const inFlight = 8;
+/** libuv's pool may run fewer at a time. */
+const MAX_CONCURRENT_RENDERS = 8;
 
 /**
- * Draws all on white, 32×32 RGB: [N, 32, 32, 3], one after the other. About 20 s on two cores, once.
+ * Renders the drawings on white to [N, 32, 32, 3], which takes about 20 s on two cores.
  *
- * @param onProgress called with the number done, after each drawing
+ * @param onProgress Receives the number of finished drawings after each one.
  */
 export async function rasterise(
   drawings: readonly EmojiDrawing[],
@@ -24,7 +24,7 @@ export async function rasterise(
       onProgress(++numDone);
     }
   };
-  await Promise.all(Array.from({ length: inFlight }, work));
+  await Promise.all(Array.from({ length: MAX_CONCURRENT_RENDERS }, work));
   return pixels;
 }
 

@@ -1,6 +1,6 @@
-/** One vendor's drawings. The place in this list is the vendor's `sourceIndex`. */
+/** This describes one vendor's icon set. Its index in `emojiSets` is the vendor's `sourceIndex`. */
 export interface EmojiSet {
-  /** The set's name, also that of its npm package: `@iconify-json/<name>`. */
+  /** The set's npm package is `@iconify-json/<name>`. */
   readonly name: string;
   readonly version: string;
   readonly author: string;
@@ -8,8 +8,8 @@ export interface EmojiSet {
 }
 
 /**
- * The sets of the quick start, pinned: versions, order and licences. All three licences allow use in training and
- * redistribution with the author's name; the output of every run names them.
+ * The versions and order of the quick start's sets are pinned. All three licences allow training and redistribution
+ * with attribution, which every run prints.
  */
 export const emojiSets: readonly EmojiSet[] = [
   { name: 'noto', version: '1.2.9', author: 'Google', license: 'Apache-2.0' },
@@ -21,12 +21,15 @@ export const emojiSets: readonly EmojiSet[] = [
   { name: 'emojione-monotone', version: '1.2.1', author: 'Emoji One', license: 'CC-BY-4.0' },
 ];
 
-/** What the pinned versions give; anything else is another data set and would make scores incomparable. */
+/**
+ * The pinned versions give these counts. Other counts would mean a different data set, whose metrics are not
+ * comparable.
+ */
 export const pinnedCounts = { classes: 1219, images: 8161 } as const;
 
 /** A name is a class when at least this many sets draw it. */
 export const minSetsPerClass = 5;
 
-/** Height and width in pixels; 3 channels, on white. */
+/** This is an emoji's height and width in pixels. */
 export const emojiSide = 32;
 export const emojiImageBytes: number = emojiSide * emojiSide * 3; // 3,072 bytes an image, 25 MB in all

@@ -5,41 +5,43 @@ import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 import { shortListNotes } from '../published-lists.ts';
 
-/** What IJB-B or IJB-C says of its images, in the order of its lists. */
+/**
+ * This is the metadata of the images of the IJB-B or IJB-C face benchmark, in list order. A template is a set of images
+ * of one person.
+ */
 export interface IjbImages {
-  /** File names below `loose_crop`. */
+  /** The file names are relative to `loose_crop`. */
   readonly names: readonly string[];
-  /** [N × 10] x and y of the five landmarks of each. */
+  /** These are x and y of each image's five landmarks, [N × 10]. */
   readonly landmarks: Float64Array;
-  /** [N] of the face detector: weights of the images in their templates. */
+  /** The face detector's confidence weights each image within its template. The shape is [N]. */
   readonly scores: Float64Array;
-  /** [N] */
+  /** These are the template IDs, [N]. */
   readonly templates: Int32Array;
-  /** [N] Frames of one video share one. */
+  /** These are the media IDs, [N]. The frames of one video share an ID. */
   readonly media: Int32Array;
 }
 
-/** Pairs of templates for verification. */
+/** These are the P pairs of templates for 1:1 verification. */
 export interface TemplatePairs {
-  /** [P] */
   readonly first: Int32Array;
   readonly second: Int32Array;
-  /** [P] 1: same person, 0: different. */
+  /** 1 means the same person, and 0 a different one. */
   readonly same: Uint8Array;
-  /** What is odd about the list. */
+  /** These are warnings about the list, such as that it is truncated. */
   readonly notes: readonly string[];
 }
 
-/** Templates and whom they show, for identification. */
+/** This gives the subject (person) of each template, for 1:N identification. */
 export interface TemplateSubjects {
   readonly templates: Int32Array;
   readonly subjects: Int32Array;
 }
 
-/** Any of the lists, below the folder. */
+/** This matches the path of any metadata file, relative to the benchmark's folder. */
 export const IJB_LIST: RegExp = /^meta\/ijb[bc]_[\w.-]+$/;
 
-/** `ijbb` or `ijbc`, as the lists in its folder `meta` are called. @throws FormatError */
+/** Detects IJB-B or IJB-C from the file names in the `meta` folder. @throws FormatError */
 export function ijbPrefix(root: string): 'ijbb' | 'ijbc' {
   const prefix = (['ijbb', 'ijbc'] as const).find((name) => existsSync(join(root, 'meta', `${name}_face_tid_mid.txt`)));
   if (prefix !== undefined) return prefix;
@@ -124,7 +126,8 @@ export async function readTemplatePairs(root: string): Promise<TemplatePairs> {
 }
 
 /**
- * The lists of 1:N identification: the gallery, which comes in two halves with a template of each subject, and the mixed probes.
+ * Reads the lists for 1:N identification: both halves of the gallery, which has one template for each subject, and the
+ * mixed probes.
  * @throws FormatError, DataMissingError
  */
 export async function readIdentification(
@@ -144,7 +147,10 @@ export async function readIdentification(
   };
 }
 
-/** A header, then template and subject first on each line. A template that has a line for each of its images is there once. */
+/**
+ * Reads a CSV whose first columns are template and subject. It has a row for each image, so repeated templates are
+ * merged.
+ */
 async function readTemplateSubjects(path: string): Promise<TemplateSubjects> {
   const subjectOf = new Map<number, number>();
   for await (const { text, number } of textLines(path, 'a list of templates')) {
@@ -162,11 +168,11 @@ async function readTemplateSubjects(path: string): Promise<TemplateSubjects> {
   return { templates: Int32Array.from(subjectOf.keys()), subjects: Int32Array.from(subjectOf.values()) };
 }
 
-/** Rows of integers divided by blanks. @param from the first column that is one */
-async function* integerRows(path: string, columns: number, from: number): AsyncGenerator<(number | null)[]> {
+/** Reads rows of `columns` whitespace-separated fields, and parses those from `firstColumn` on as integers. */
+async function* integerRows(path: string, columns: number, firstColumn: number): AsyncGenerator<(number | null)[]> {
   for await (const { text, number } of textLines(path, 'a list of numbers')) {
     const fields = text.trim().split(/\s+/);
-    const row = fields.slice(from).map(integer);
+    const row = fields.slice(firstColumn).map(integer);
     if (fields.length !== columns || row.includes(null)) {
       throw new FormatError(path, 'a list of numbers', `line ${number}: expected ${columns} columns, got '${text}'`);
     }

@@ -1,30 +1,31 @@
 import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 
-/** An image of MegaFace's distractors or of FaceScrub's probes, as a list names it. */
+/** This is a MegaFace distractor or a FaceScrub probe. */
 export interface MegafaceImage {
-  /** As the list has it. */
+  /** This is the path as the list spells it. */
   readonly path: string;
-  /** Folder of the image: the person in FaceScrub, `album/person` in MegaFace. */
+  /** This is the image's folder: the person in FaceScrub, and `album/person` in MegaFace. */
   readonly person: string;
   readonly isNoisy: boolean;
 }
 
 /**
- * A list of images, a path on each line, with the published noise list. FaceScrub's noise list names files; MegaFace's names
- * `folder/folder/file`, in the second column where there are two. Lines with # are remarks.
+ * Reads a list with one image path on each line, and marks the images that the published noise list names. FaceScrub's
+ * noise list has file names. MegaFace's has `folder/folder/file`, in the second column if there are two. Lines that
+ * start with # are comments.
  * Source: deepinsight/insightface recognition/_evaluation_/megaface/remove_noises.py.
  *
- * @param noises null: none is noisy
+ * @param noises The path of the noise list, or null if there is none.
  * @throws FormatError, DataMissingError
  */
 export async function readMegafaceList(
-  of: 'facescrub' | 'megaface',
+  collection: 'facescrub' | 'megaface',
   list: string,
   noises: string | null,
 ): Promise<MegafaceImage[]> {
   const noisy = noises === null ? new Set<string>() : await readNoises(noises);
-  const numFolders = of === 'facescrub' ? 1 : 2;
+  const numFolders = collection === 'facescrub' ? 1 : 2;
   const images: MegafaceImage[] = [];
   for await (const { text, number } of textLines(list, 'a list of faces')) {
     const path = text.trim();
@@ -38,7 +39,7 @@ export async function readMegafaceList(
     }
     const file = parts.at(-1) as string;
     const person = parts.slice(-1 - numFolders, -1).join('/');
-    images.push({ path, person, isNoisy: noisy.has(of === 'facescrub' ? file : `${person}/${file}`) });
+    images.push({ path, person, isNoisy: noisy.has(collection === 'facescrub' ? file : `${person}/${file}`) });
   }
   return images;
 }

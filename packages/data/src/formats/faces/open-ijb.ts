@@ -6,8 +6,9 @@ import { listedDataset } from '../listed.ts';
 import { IJB_LIST, ijbPrefix, readIjbImages } from './ijb-lists.ts';
 
 /**
- * The images of IJB-B or IJB-C, `loose_crop` and `meta`, each aligned by its landmarks. A class is a template, which is one person's,
- * though several may be. Templates, media, scores and pairs are in `readIjbImages` and `readTemplatePairs`, in the same order.
+ * Opens the IJB-B or IJB-C face benchmark, with its folders `loose_crop` and `meta`. Each image is aligned by its
+ * landmarks. A class is a template, and one person may have several. `readIjbImages` and `readTemplatePairs` give the
+ * metadata in the same order.
  *
  * @throws FormatError, DataMissingError, NoImagesError, OutsideLinkError
  */
@@ -22,7 +23,7 @@ export async function openIjb(path: string, options: LinkOptions): Promise<Image
     folder,
     lists,
     images: names.map((name, index) => ({
-      // A photograph with several faces stands in the lists once for each.
+      // A photograph with several faces is listed once for each, so the id includes the row.
       id: `${name}#${index}`,
       file: `loose_crop/${name}`,
       className: String(templates[index]),
@@ -31,7 +32,9 @@ export async function openIjb(path: string, options: LinkOptions): Promise<Image
   });
 }
 
-/** Those too that only a score asks for. @throws OutsideLinkError, DataUnreadableError */
+/**
+ * Returns all metadata files, including those that only evaluation reads. @throws OutsideLinkError, DataUnreadableError
+ */
 function listsOf(folder: DataFolder): DatasetList[] {
   try {
     const names = readdirSync(folder.at('meta')).map((file) => `meta/${file}`);

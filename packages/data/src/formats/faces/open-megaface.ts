@@ -5,26 +5,31 @@ import { listedDataset, type ListedImage } from '../listed.ts';
 import { type MegafaceImage, readMegafaceList } from './megaface.ts';
 
 /**
- * MegaFace's challenge 1 as InsightFace's testpack has it: `facescrub_lst` names images below `facescrub_images`, `megaface_lst` those
- * below `megaface_images`; without these folders, and where a line begins with theirs, below the root. `facescrub_noises.txt` and
- * `megaface_noises.txt` may be there. Probes are `query`, distractors `gallery`; noisy ones are passed over.
+ * Opens MegaFace challenge 1 in the layout of InsightFace's testpack. `facescrub_lst` lists the probes, which become
+ * the `query` split, and `megaface_lst` the distractors, which become `gallery`. Their paths are relative to
+ * `facescrub_images` and `megaface_images`, or to the root if that folder is missing or already in the path. Images in
+ * the optional `facescrub_noises.txt` and `megaface_noises.txt` are skipped.
  *
  * @throws FormatError, DataMissingError, NoImagesError, OutsideLinkError
  */
 export async function openMegaface(path: string, options: LinkOptions): Promise<ImageDataset> {
   const data = dataFolder(path, options);
   const name = basename(data.path);
-  const listed = async (of: 'facescrub' | 'megaface'): Promise<MegafaceImage[]> => {
-    const noises = `${of}_noises.txt`;
-    const images = await readMegafaceList(of, data.at(`${of}_lst`), data.has(noises) ? data.at(noises) : null);
-    const folder = `${of}_images/`;
+  const readList = async (collection: 'facescrub' | 'megaface'): Promise<MegafaceImage[]> => {
+    const noises = `${collection}_noises.txt`;
+    const images = await readMegafaceList(
+      collection,
+      data.at(`${collection}_lst`),
+      data.has(noises) ? data.at(noises) : null,
+    );
+    const folder = `${collection}_images/`;
     if (!data.has(folder)) return images;
     return images.map((image) => ({
       ...image,
       path: image.path.startsWith(folder) ? image.path : folder + image.path,
     }));
   };
-  const [probes, distractors] = [await listed('facescrub'), await listed('megaface')];
+  const [probes, distractors] = [await readList('facescrub'), await readList('megaface')];
   const all = [...probes, ...distractors];
   const images = all.flatMap(({ path: id, person, isNoisy }, index): ListedImage[] => {
     if (isNoisy) return [];

@@ -1,7 +1,8 @@
 import { inflateSync } from 'node:zlib';
 import { MAX_MAT_BYTES } from '../../limits.ts';
 
-// The elements of a MATLAB 5 file: a tag of type and length, then data, padded to 8 bytes. Source: MathWorks, "MAT-File Format".
+// A MATLAB 5 file consists of elements: a tag with type and length, then data padded to 8 bytes. Source: MathWorks,
+// "MAT-File Format".
 
 export const MI_MATRIX = 14;
 const MI_COMPRESSED = 15;
@@ -11,25 +12,25 @@ export interface Element {
   readonly data: Buffer;
 }
 
-/** Cuts bytes into elements; a compressed one is unpacked. */
+/** Splits bytes into elements, and inflates compressed ones. */
 export function* elementsOf(bytes: Buffer): Generator<Element> {
-  for (let at = 0; at + 8 <= bytes.length;) {
-    const word = bytes.readUInt32LE(at);
-    // Up to four bytes stand within the tag, their number in the upper half of its first word.
-    const small = word >>> 16;
-    if (small > 0) {
-      if (small > 4) throw new Error(`an element of ${small} bytes within its tag`);
-      yield { type: word & 0xffff, data: bytes.subarray(at + 4, at + 4 + small) };
-      at += 8;
+  for (let offset = 0; offset + 8 <= bytes.length;) {
+    const word = bytes.readUInt32LE(offset);
+    // A small element stores up to four bytes inside its tag, and their number in the upper half of the first word.
+    const smallLength = word >>> 16;
+    if (smallLength > 0) {
+      if (smallLength > 4) throw new Error(`an element of ${smallLength} bytes within its tag`);
+      yield { type: word & 0xffff, data: bytes.subarray(offset + 4, offset + 4 + smallLength) };
+      offset += 8;
       continue;
     }
-    const length = bytes.readUInt32LE(at + 4);
-    if (at + 8 + length > bytes.length)
-      throw new Error(`an element of ${length} bytes where ${bytes.length - at - 8} are left`);
-    const data = bytes.subarray(at + 8, at + 8 + length);
+    const length = bytes.readUInt32LE(offset + 4);
+    if (offset + 8 + length > bytes.length)
+      throw new Error(`an element of ${length} bytes where ${bytes.length - offset - 8} are left`);
+    const data = bytes.subarray(offset + 8, offset + 8 + length);
     if (word === MI_COMPRESSED) yield* elementsOf(inflateSync(data, { maxOutputLength: MAX_MAT_BYTES }));
     else yield { type: word, data };
-    at += 8 + (word === MI_COMPRESSED ? length : Math.ceil(length / 8) * 8);
+    offset += 8 + (word === MI_COMPRESSED ? length : Math.ceil(length / 8) * 8);
   }
 }
 
@@ -46,7 +47,7 @@ const NUMBERS: Readonly<Record<number, readonly [bytes: number, read: Read]>> = 
   9: [8, (data, i) => data.readDoubleLE(8 * i)],
   12: [8, (data, i) => Number(data.readBigInt64LE(8 * i))],
   13: [8, (data, i) => Number(data.readBigUInt64LE(8 * i))],
-  // Text, by its units.
+  // These are the code units of UTF-8, UTF-16 and UTF-32 text.
   16: [1, (data, i) => data.readUInt8(i)],
   17: [2, (data, i) => data.readUInt16LE(2 * i)],
   18: [4, (data, i) => data.readUInt32LE(4 * i)],

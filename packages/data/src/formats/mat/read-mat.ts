@@ -3,7 +3,9 @@ import { FormatError, FormatUnsupportedError } from '../../errors.ts';
 import { MAX_MAT_BYTES, MAX_MAT_DEPTH } from '../../limits.ts';
 import { type Element, elementsOf, MI_MATRIX, numbersOf, textOf } from './elements.ts';
 
-/** A MATLAB array, elements in columns first. Parts that are not read here (complex, sparse, objects) are `other`. */
+/**
+ * This is a MATLAB array in column-major order. Unsupported classes, such as sparse arrays and objects, are `other`.
+ */
 export type MatValue =
   | { readonly kind: 'numbers'; readonly values: Float64Array }
   | { readonly kind: 'text'; readonly text: string }
@@ -14,7 +16,7 @@ export type MatValue =
 const FORMAT = 'a MATLAB 5 file';
 const HEADER_BYTES = 128;
 
-/** Classes of arrays, by number. */
+/** These are the codes of MATLAB's array classes. */
 const CELL = 1;
 const STRUCT = 2;
 const CHAR = 4;
@@ -22,7 +24,7 @@ const FIRST_NUMERIC = 6;
 const LAST_NUMERIC = 15;
 
 /**
- * The variables of a MATLAB 5 file (`save -v7` and before), by name.
+ * Reads the variables of a MATLAB 5 file (`save -v7` or older), like `scipy.io.loadmat`.
  * @throws FormatError, FormatUnsupportedError (version 7.3, which is HDF5), DataMissingError, DataUnreadableError
  */
 export function readMat(path: string): Map<string, MatValue> {
@@ -39,7 +41,7 @@ export function readMat(path: string): Map<string, MatValue> {
   const variables = new Map<string, MatValue>();
   try {
     for (const element of elementsOf(bytes.subarray(HEADER_BYTES))) {
-      const { name, value } = matrixOf(element, 0);
+      const { name, value } = parseMatrix(element, 0);
       variables.set(name, value);
     }
   } catch (cause) {
@@ -48,10 +50,10 @@ export function readMat(path: string): Map<string, MatValue> {
   return variables;
 }
 
-function matrixOf(element: Element, depth: number): { readonly name: string; readonly value: MatValue } {
+function parseMatrix(element: Element, depth: number): { readonly name: string; readonly value: MatValue } {
   if (element.type !== MI_MATRIX) throw new Error(`expected an array, got an element of type ${element.type}`);
   if (depth > MAX_MAT_DEPTH) throw new Error(`arrays lie more than ${MAX_MAT_DEPTH} deep within each other`);
-  // An empty place of a cell array.
+  // An empty cell of a cell array has no data.
   if (element.data.length === 0) return { name: '', value: { kind: 'numbers', values: new Float64Array() } };
   const parts = elementsOf(element.data);
   const next = (): Element => {
@@ -62,22 +64,22 @@ function matrixOf(element: Element, depth: number): { readonly name: string; rea
   const arrayClass = (numbersOf(next())[0] ?? 0) & 0xff;
   const size = numbersOf(next()).reduce((product, side) => product * side, 1);
   const name = textOf(next());
-  // An element takes 8 bytes at least: more are promised than there are.
-  const mustHaveRoom = (elements: number): void => {
+  // An element takes at least 8 bytes, so a larger count means a corrupt file.
+  const assertFits = (elements: number): void => {
     if (!(elements <= element.data.length / 8))
       throw new Error(`an array of ${elements} arrays in ${element.data.length} bytes`);
   };
   const arrays = (count: number): MatValue[] => {
-    mustHaveRoom(count);
-    return Array.from({ length: count }, () => matrixOf(next(), depth + 1).value);
+    assertFits(count);
+    return Array.from({ length: count }, () => parseMatrix(next(), depth + 1).value);
   };
   if (arrayClass === CELL) return { name, value: { kind: 'cells', values: arrays(size) } };
   if (arrayClass === STRUCT) {
     const fields = fieldNames(numbersOf(next())[0] ?? 0, next().data);
-    mustHaveRoom(size * fields.length);
+    assertFits(size * fields.length);
     const values = Array.from({ length: fields.length === 0 ? 0 : size }, () => {
-      const own = arrays(fields.length);
-      return new Map(fields.map((field, index) => [field, own[index] as MatValue]));
+      const fieldValues = arrays(fields.length);
+      return new Map(fields.map((field, index) => [field, fieldValues[index] as MatValue]));
     });
     return { name, value: { kind: 'structs', values } };
   }
@@ -88,12 +90,12 @@ function matrixOf(element: Element, depth: number): { readonly name: string; rea
   return { name, value: { kind: 'other' } };
 }
 
-/** Names of one length each, zeros behind. */
+/** Splits a buffer of zero-padded names of equal length. */
 function fieldNames(length: number, names: Buffer): string[] {
   if (!(length > 0)) throw new Error('a struct without names of fields');
   const fields: string[] = [];
-  for (let at = 0; at + length <= names.length; at += length) {
-    fields.push(names.toString('latin1', at, at + length).split('\0', 1)[0] ?? '');
+  for (let offset = 0; offset + length <= names.length; offset += length) {
+    fields.push(names.toString('latin1', offset, offset + length).split('\0', 1)[0] ?? '');
   }
   return fields;
 }

@@ -1,4 +1,4 @@
-// For packages that read pickles of other kinds: no part of the public list, index.ts.
+// This subpath serves other packages that read pickles. The public API is the package's index.ts.
 export { fileSource, memorySource } from './byte-source.ts';
 export { NUMPY_NAMES } from './numpy-names.ts';
 export { readPickle, type ReadPickle, type ReadPickleOptions } from './read-pickle.ts';

@@ -9,7 +9,7 @@ import {
   type PickleValue,
 } from './values.ts';
 
-/** A numpy array whose bytes are still in the pickle. */
+/** This is a numpy array whose data has not been read from the pickle. */
 export class PickledArray implements PickleObject {
   readonly kind = 'object';
   type: PickledType | null = null;
@@ -32,13 +32,12 @@ export class PickledArray implements PickleObject {
     this.data = data;
   }
 
-  /** Number of elements. */
   get size(): number {
     return numElements(this.shape);
   }
 }
 
-/** A numpy dtype, for example `u1`, `b1`. */
+/** This is a numpy dtype, such as `u1` or `b1`. */
 class PickledType implements PickleObject {
   readonly kind = 'object';
   readonly code: string;
@@ -83,7 +82,7 @@ const dtype: PickleFunction = {
   },
 };
 
-/** A scalar comes as an array of one element: its byte is read with the others. */
+/** A numpy scalar becomes an array of one element, so that it is read like other arrays. */
 const scalar: PickleFunction = {
   kind: 'function',
   call([type, data], bytesOf) {
@@ -104,7 +103,7 @@ const encode: PickleFunction = {
   },
 };
 
-/** Arrays as numpy 1 and 2 write them, and bytes as Python 3 writes them for Python 2. */
+/** These functions rebuild the arrays of numpy 1 and 2, and the bytes that Python 3 writes with protocol 2. */
 export const NUMPY_NAMES: PickleNames = new Map<string, PickleFunction>([
   ['numpy.ndarray', ndarray],
   ['numpy.dtype', dtype],

@@ -13,29 +13,33 @@ import {
 } from './values.ts';
 
 export interface ReadPickleOptions {
-  /** What the pickle may name. */
+  /** The pickle may refer to these globals. */
   readonly names: PickleNames;
   /** With `opaque`, a name outside `names` becomes an inert `OpaqueObject`. Default: `refuse`. */
   readonly unknownNames?: 'refuse' | 'opaque';
-  /** Makes what an id of the pickle's own stands for (PyTorch's storages). Default: such ids are refused. */
+  /**
+   * Resolves a persistent ID, like Python's `persistent_load`. PyTorch uses these for storages. By default they are an
+   * error.
+   */
   readonly load?: (id: PickleValue) => PickleValue;
-  /** Where it begins. Default: 0. */
+  /** The byte offset at which the pickle starts. Default: 0. */
   readonly offset?: number;
 }
 
 export interface ReadPickle {
   readonly value: PickleValue;
   readonly bytesOf: BytesOf;
-  /** The byte behind it: PyTorch's older files are several pickles in a row. */
+  /** This is the offset after the pickle's last byte. PyTorch's legacy files are several pickles in a row. */
   readonly end: number;
 }
 
 /**
- * Interprets a pickle of protocol 1 to 5 as plain data. Of the language only what such files need is known, and of names only those
- * that the caller passes; any other is an error, or an inert placeholder (`unknownNames`). Nothing is executed or looked up.
+ * Parses a pickle of protocol 1 to 5 as plain data, without executing anything. It supports the opcodes that data files
+ * need, and only the globals that the caller passes. Any other global is an error or an inert placeholder
+ * (`unknownNames`).
  * Source: CPython Lib/pickletools.py.
  *
- * @throws Error with a sentence: what was found, at which byte
+ * @throws Error that names the fault and its byte offset
  */
 export function readPickle(source: ByteSource, options: ReadPickleOptions): ReadPickle {
   const texts = new Map<string, PickleBytes>();
@@ -58,9 +62,9 @@ export function readPickle(source: ByteSource, options: ReadPickleOptions): Read
       if (steps >= MAX_PICKLE_STEPS) throw new Error(`it does not end within ${MAX_PICKLE_STEPS} steps`);
       const code = u8(machine);
       if (code === 0x2e /* STOP */) return { value: pop(machine), bytesOf: machine.bytesOf, end: machine.at };
-      const perform = OPCODES[code];
-      if (perform === undefined) throw new Error(`opcode ${code.toString(16).padStart(2, '0')} is not supported`);
-      perform(machine);
+      const handler = OPCODES[code];
+      if (handler === undefined) throw new Error(`opcode ${code.toString(16).padStart(2, '0')} is not supported`);
+      handler(machine);
     } catch (cause) {
       throw new Error(`at byte ${begin}: ${(cause as Error).message}`, { cause });
     }
@@ -72,28 +76,30 @@ interface Machine {
   readonly options: ReadPickleOptions;
   at: number;
   stack: PickleValue[];
-  /** The stacks below open marks. */
+  /** Each open MARK has saved the previous stack here. */
   readonly marks: PickleValue[][];
   readonly memo: PickleValue[];
-  /** Where each text stands: by value, since equal texts are equal bytes. */
+  /**
+   * This maps each string to the location of its bytes. Equal strings have equal bytes, so the value can be the key.
+   */
   readonly texts: Map<string, PickleBytes>;
   readonly bytesOf: BytesOf;
 }
 
-type Perform = (machine: Machine) => void;
+type Handler = (machine: Machine) => void;
 
-const OPCODES: Readonly<Record<number, Perform>> = {
+const OPCODES: Readonly<Record<number, Handler>> = {
   0x80: (m) => {
     const protocol = u8(m);
     if (protocol > 5) throw new Error(`protocol ${protocol}, expected 2 to 5`);
   },
-  0x95: (m) => void u64(m), // FRAME: how much to read at once
+  0x95: (m) => void u64(m), // FRAME is only a buffering hint.
   0x28: (m) => {
     m.marks.push(m.stack);
     m.stack = [];
   },
   0x30: (m) => void pop(m),
-  0x31: (m) => void toMark(m),
+  0x31: (m) => void popMark(m),
   0x32: (m) => push(m, top(m)),
 
   0x4e: (m) => push(m, null),
@@ -120,37 +126,37 @@ const OPCODES: Readonly<Record<number, Perform>> = {
   0x5d: (m) => push(m, []),
   0x29: (m) => push(m, []),
   0x7d: (m) => push(m, new Map()),
-  0x74: (m) => push(m, toMark(m)),
-  0x85: (m) => push(m, popped(m, 1)),
-  0x86: (m) => push(m, popped(m, 2)),
-  0x87: (m) => push(m, popped(m, 3)),
+  0x74: (m) => push(m, popMark(m)),
+  0x85: (m) => push(m, popMany(m, 1)),
+  0x86: (m) => push(m, popMany(m, 2)),
+  0x87: (m) => push(m, popMany(m, 3)),
   0x61: (m) => append(m, [pop(m)]),
-  0x65: (m) => append(m, toMark(m)),
+  0x65: (m) => append(m, popMark(m)),
   // Sets are read as lists.
   0x8f: (m) => push(m, []),
-  0x90: (m) => append(m, toMark(m)),
-  0x91: (m) => push(m, toMark(m)),
+  0x90: (m) => append(m, popMark(m)),
+  0x91: (m) => push(m, popMark(m)),
   0x73: (m) => {
-    const [key, value] = popped(m, 2);
+    const [key, value] = popMany(m, 2);
     mapOnTop(m).set(key as PickleValue, value as PickleValue);
   },
   0x75: (m) => {
-    const values = toMark(m);
+    const values = popMark(m);
     if (values.length % 2 === 1) throw new Error('a dictionary key has no value');
     const map = mapOnTop(m);
     for (let i = 0; i < values.length; i += 2) map.set(values[i] as PickleValue, values[i + 1] as PickleValue);
   },
 
-  0x71: (m) => remember(m, u8(m)),
-  0x72: (m) => remember(m, u32(m)),
-  0x94: (m) => remember(m, m.memo.length),
-  0x68: (m) => push(m, recalled(m, u8(m))),
-  0x6a: (m) => push(m, recalled(m, u32(m))),
+  0x71: (m) => memoPut(m, u8(m)),
+  0x72: (m) => memoPut(m, u32(m)),
+  0x94: (m) => memoPut(m, m.memo.length),
+  0x68: (m) => push(m, memoGet(m, u8(m))),
+  0x6a: (m) => push(m, memoGet(m, u32(m))),
 
-  0x63: (m) => push(m, named(m, line(m), line(m))),
+  0x63: (m) => push(m, findGlobal(m, line(m), line(m))),
   0x93: (m) => {
-    const [module, name] = popped(m, 2);
-    push(m, named(m, module as PickleValue, name as PickleValue));
+    const [module, name] = popMany(m, 2);
+    push(m, findGlobal(m, module as PickleValue, name as PickleValue));
   },
   0x52: call,
   0x81: call,
@@ -159,7 +165,7 @@ const OPCODES: Readonly<Record<number, Perform>> = {
     call(m);
   },
   0x6f: (m) => {
-    const [callee = null, ...args] = toMark(m); // OBJ: an instance of an old-style class of Python 2
+    const [callee = null, ...args] = popMark(m); // OBJ: an instance of an old-style class of Python 2
     m.stack.push(callee, args);
     call(m);
   },
@@ -176,19 +182,19 @@ const OPCODES: Readonly<Record<number, Perform>> = {
 };
 
 function call(m: Machine): void {
-  const [callee, args] = popped(m, 2);
+  const [callee, args] = popMany(m, 2);
   if (callee instanceof OpaqueObject) return push(m, new OpaqueObject(callee.className));
   if (!isFunction(callee) || !isArray(args)) throw new Error('it calls a value that is not a function');
   push(m, callee.call(args, m.bytesOf));
 }
 
-function named(m: Machine, module: PickleValue, name: PickleValue): PickleValue {
+function findGlobal(m: Machine, module: PickleValue, name: PickleValue): PickleValue {
   const full = `${typeof module === 'string' ? module : '?'}.${typeof name === 'string' ? name : '?'}`;
   const known = m.options.names.get(full);
   if (known !== undefined) return known;
-  const shown = readable(full, 100);
-  if (m.options.unknownNames !== 'opaque') throw new Error(`it names ${shown}, which is not supported`);
-  return new OpaqueObject(shown);
+  const safeName = readable(full, 100);
+  if (m.options.unknownNames !== 'opaque') throw new Error(`it names ${safeName}, which is not supported`);
+  return new OpaqueObject(safeName);
 }
 
 function take(m: Machine, length: number): Buffer {
@@ -229,30 +235,33 @@ function bytes(m: Machine, length: number): PickleBytes {
 }
 
 function text(m: Machine, length: number): PickleValue {
-  const place = new PickleBytes(m.at, length, true);
-  // It can only be bytes written as text, and stays where it is.
+  const location = new PickleBytes(m.at, length, true);
+  // Such a long string can only be bytes that were written as text, so it stays in the file.
   if (length > MAX_PICKLE_TEXT_BYTES) {
     skip(m, length);
-    return place;
+    return location;
   }
   const found = take(m, length).toString('utf8');
-  m.texts.set(found, place);
+  m.texts.set(found, location);
   return found;
 }
 
-/** Python 2 writes names and bytes alike. As latin1 each character is a byte, so that nothing is lost whichever it is. */
+/**
+ * Python 2 writes text and bytes alike. Decoding as Latin-1 maps each byte to one character, which loses nothing in
+ * either case.
+ */
 function shortStr(m: Machine, length: number): string {
-  const place = new PickleBytes(m.at, length);
+  const location = new PickleBytes(m.at, length);
   const found = take(m, length).toString('latin1');
-  m.texts.set(found, place);
+  m.texts.set(found, location);
   return found;
 }
 
 function line(m: Machine): string {
   for (let length = 1; length <= 256; length++) {
-    const looked = m.source.at(m.at, length);
-    if (looked[length - 1] === 0x0a) {
-      const found = looked.toString('utf8', 0, length - 1);
+    const candidate = m.source.at(m.at, length);
+    if (candidate[length - 1] === 0x0a) {
+      const found = candidate.toString('utf8', 0, length - 1);
       m.at += length;
       return found;
     }
@@ -260,7 +269,7 @@ function line(m: Machine): string {
   throw new Error('a name of more than 255 bytes');
 }
 
-/** Version 2's protocols 0 and 1 write true as 01 and false as 00. */
+/** Protocols 0 and 1 write True as 01 and False as 00. */
 function textInteger(digits: string): boolean | number {
   if (digits === '00' || digits === '01') return digits === '01';
   const value = Number(digits);
@@ -276,7 +285,7 @@ function littleEndian(digits: Buffer): number | bigint {
   return value >= Number.MIN_SAFE_INTEGER && value <= Number.MAX_SAFE_INTEGER ? Number(value) : value;
 }
 
-/** Values are made first: what makes them may put another stack in place of this one. */
+/** The argument is evaluated before `m.stack` is read, which matters because `popMark` replaces the stack. */
 function push(m: Machine, value: PickleValue): void {
   m.stack.push(value);
 }
@@ -286,7 +295,7 @@ function pop(m: Machine): PickleValue {
   return m.stack.pop() as PickleValue;
 }
 
-function popped(m: Machine, count: number): PickleValue[] {
+function popMany(m: Machine, count: number): PickleValue[] {
   if (m.stack.length < count) throw new Error('it pops from an empty stack');
   return m.stack.splice(m.stack.length - count, count);
 }
@@ -296,7 +305,7 @@ function top(m: Machine): PickleValue {
   return m.stack.at(-1) as PickleValue;
 }
 
-function toMark(m: Machine): PickleValue[] {
+function popMark(m: Machine): PickleValue[] {
   const below = m.marks.pop();
   if (below === undefined) throw new Error('a mark is missing');
   const values = m.stack;
@@ -317,15 +326,15 @@ function mapOnTop(m: Machine): Map<PickleValue, PickleValue> {
   return map;
 }
 
-/** Places are numbered as they come, with few gaps: a number far beyond would be an array of nothing. */
-function remember(m: Machine, place: number): void {
-  if (place > m.memo.length + 1024)
-    throw new Error(`it writes memo index ${place}, but the memo has ${m.memo.length} entries`);
-  m.memo[place] = top(m);
+/** Memo indices are nearly consecutive. A much larger one is rejected, because it would create a huge sparse array. */
+function memoPut(m: Machine, slot: number): void {
+  if (slot > m.memo.length + 1024)
+    throw new Error(`it writes memo index ${slot}, but the memo has ${m.memo.length} entries`);
+  m.memo[slot] = top(m);
 }
 
-function recalled(m: Machine, place: number): PickleValue {
-  const value = m.memo[place];
-  if (value === undefined) throw new Error(`it reads the unset memo index ${place}`);
+function memoGet(m: Machine, slot: number): PickleValue {
+  const value = m.memo[slot];
+  if (value === undefined) throw new Error(`it reads the unset memo index ${slot}`);
   return value;
 }

@@ -1,6 +1,6 @@
 /**
- * What a pickle holds, as plain data. Lists and tuples are both arrays. A short `str` of Python 2, which is text and bytes in one, is a
- * text here: `BytesOf` tells its bytes.
+ * This is a pickled value as plain data. Lists and tuples both become arrays. A short Python 2 `str` becomes a string,
+ * and `BytesOf` locates its bytes.
  */
 export type PickleValue =
   | null
@@ -14,12 +14,12 @@ export type PickleValue =
   | PickleValue[]
   | Map<PickleValue, PickleValue>;
 
-/** Bytes that stay where they are: their place in the source. */
+/** This locates a bytes value in the source, without reading it. */
 export class PickleBytes {
   readonly offset: number;
-  /** In the source. */
+  /** This is the stored length in the source. */
   readonly length: number;
-  /** Each byte is a character U+0000 to U+00FF, written as UTF-8: how protocol 2 of Python 3 writes bytes. */
+  /** Whether each byte is stored as a character from U+0000 to U+00FF in UTF-8, as Python 3 does with protocol 2. */
   readonly isLatin1Text: boolean;
 
   constructor(offset: number, length: number, isLatin1Text = false) {
@@ -29,23 +29,23 @@ export class PickleBytes {
   }
 }
 
-/** Where the bytes of a value stand, for who wants bytes; null where it has none. */
+/** Locates the bytes of a bytes or string value. Returns null for other values. */
 export type BytesOf = (value: PickleValue | undefined) => PickleBytes | null;
 
 /**
- * A name that a pickle may call, and what stands for it here. Nothing of Python is ever run, and no other name is taken: who reads a
- * pickle passes a table of them.
+ * This is the JavaScript stand-in for a Python global that a pickle may call. The caller of `readPickle` passes a table
+ * of them, and no Python code is ever run.
  */
 export interface PickleFunction {
   readonly kind: 'function';
-  /** @throws Error with a sentence where the arguments are not those that it takes */
+  /** @throws Error if the arguments are invalid */
   call(args: readonly PickleValue[], bytesOf: BytesOf): PickleValue;
 }
 
-/** Something made by a function, which may be given a state. */
+/** This is an object that a `PickleFunction` created. The BUILD opcode sets its state. */
 export interface PickleObject {
   readonly kind: 'object';
-  /** @throws Error with a sentence where it is none of its states */
+  /** Sets the state, like `__setstate__`. @throws Error if the state is invalid */
   build(state: PickleValue, bytesOf: BytesOf): void;
 }
 
@@ -70,7 +70,7 @@ export class OpaqueObject extends Map<PickleValue, PickleValue> implements Pickl
   }
 }
 
-/** By module and name, a dot between: `numpy.dtype`. */
+/** The keys are qualified names such as `numpy.dtype`. */
 export type PickleNames = ReadonlyMap<string, PickleFunction>;
 
 export function isArray(value: PickleValue | undefined): value is PickleValue[] {

@@ -2,12 +2,12 @@ import type { Part } from '../../contract.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
 import { NO_SOURCE, numberOfPart, partOf } from './record.ts';
 
-// An entry of a prepared set's index, little-endian, one for each image in order:
+// A prepared set's index has one little-endian entry for each image:
 //
-//    0  8 B  front of the image's SHA-256        20  u32  bytes of the record
-//    8  u64  where the record begins             24  u32  place in the source
-//   16  u32  class                               28  u16  source, 65,535: none
-//                                                30  u16  shard in bits 0 … 12, part in bits 13 … 15
+//    0  8 B  first bytes of the image's SHA-256   20  u32  size of the record
+//    8  u64  offset of the record in its shard    24  u32  item index in the original data set (`place`)
+//   16  u32  class                                28  u16  source (camera), or 65,535 for none
+//                                                 30  u16  shard in bits 0 … 12, split (`part`) in bits 13 … 15
 
 export const ENTRY_BYTES = 32;
 
@@ -34,7 +34,7 @@ export function encodeEntry(entry: IndexEntry): Buffer {
   return bytes;
 }
 
-/** The fields of entries, read where they stand: nothing is made for an image but what is asked for. */
+/** This reads entries' fields directly from the index buffer, so that no object is allocated for each image. */
 export interface EntryTable {
   readonly length: number;
   classOf(index: number): number;
@@ -56,8 +56,8 @@ export function entryTable(entries: Buffer): EntryTable {
     partOf: (index) => partOf(entries.readUInt16LE(index * ENTRY_BYTES + 30) >> 13),
     shardOf: (index) => entries.readUInt16LE(index * ENTRY_BYTES + 30) & (MAX_PREPARED_SHARDS - 1),
     offsetOf(index) {
-      const at = index * ENTRY_BYTES + 8;
-      return entries.readUInt32LE(at) + entries.readUInt32LE(at + 4) * 2 ** 32;
+      const position = index * ENTRY_BYTES + 8;
+      return entries.readUInt32LE(position) + entries.readUInt32LE(position + 4) * 2 ** 32;
     },
     bytesOf: (index) => entries.readUInt32LE(index * ENTRY_BYTES + 20),
   };

@@ -11,7 +11,7 @@ export const INDEX = 'index.bin';
 export const CLASSES = 'classes.jsonl';
 export const PAIRS = 'pairs.bin';
 
-/** Raised where a set of an older version could be read wrongly. */
+/** Increase this when older readers would misread the format. */
 export const PREPARED_VERSION = 1;
 
 export interface PreparedShard {
@@ -20,67 +20,67 @@ export interface PreparedShard {
   readonly images: number;
 }
 
-/** A list of the source that a score needs, as it was there. */
+/** This is an unchanged copy of a metadata file that an evaluation protocol needs. */
 export interface PreparedList {
   readonly file: string;
   readonly sha256: string;
 }
 
-/** `prepared.json`: written last, so that a set that has it is whole. */
+/** This is the content of `prepared.json`. It is written last, so a set that has it is complete. */
 export interface Manifest {
   readonly version: number;
   readonly name: string;
-  /** The fingerprint of what was prepared, and how images are stored: `as encoded`, or their size as pixels. */
+  /** This is the original data set's fingerprint, and the storage form: `as encoded`, or the size of the raw pixels. */
   readonly from: { readonly fingerprint: string; readonly stored: string };
-  /** How the source's images are decoded. A set that does not say was made by reader version 1. */
+  /** This is how the original images are decoded. It is missing in sets that reader version 1 made. */
   readonly decoding?: Decoding;
   readonly images: number;
   readonly classes: number;
   readonly sources: readonly string[];
-  /** Pairs of a verification set; 0: none. */
+  /** This is the number of verification pairs, which may be 0. */
   readonly pairs: number;
   readonly broken: number;
   readonly duplicates: number;
   readonly duplicatesAcrossClasses: number;
-  /** What was passed over in the source. Older sets do not say it. */
+  /** This counts the files that were skipped in the original data set. It is missing in older sets. */
   readonly ignored?: Readonly<Record<IgnoredReason, number>>;
-  /** Older sets have none. */
+  /** This is missing in older sets. */
   readonly lists?: readonly PreparedList[];
   readonly shards: readonly PreparedShard[];
-  /** SHA-256 of index.bin, classes.jsonl and, where there is one, pairs.bin. */
+  /** These are the checksums of index.bin, classes.jsonl and, if it exists, pairs.bin. */
   readonly sha256: { readonly index: string; readonly classes: string; readonly pairs: string | null };
 }
 
 /** @throws FormatError, FormatUnsupportedError */
 export function readManifest(folder: string): Manifest {
   const path = join(folder, MANIFEST);
-  let found: unknown;
+  let parsed: unknown;
   try {
     const { size } = statSync(path);
     if (size > MAX_MANIFEST_BYTES) throw new Error(`${size} bytes, expected at most ${MAX_MANIFEST_BYTES}`);
-    found = JSON.parse(readFileSync(path, 'utf8'));
+    parsed = JSON.parse(readFileSync(path, 'utf8'));
   } catch (cause) {
     throw new FormatError(path, 'the description of a prepared set', (cause as Error).message, { cause });
   }
-  const version = isRecord(found) ? found['version'] : undefined;
+  const version = isRecord(parsed) ? parsed['version'] : undefined;
   if (typeof version === 'number' && version > PREPARED_VERSION) {
     throw new FormatUnsupportedError(path, `a prepared set of version ${version}`, 'use the release that wrote it');
   }
-  const problem = problemOf(found);
+  const problem = validateManifest(parsed);
   if (problem !== null) throw new FormatError(path, 'the description of a prepared set', problem);
-  return found as Manifest;
+  return parsed as Manifest;
 }
 
-function problemOf(found: unknown): string | null {
-  if (!isRecord(found)) return 'expected an object';
+function validateManifest(parsed: unknown): string | null {
+  if (!isRecord(parsed)) return 'expected an object';
   for (const key of ['version', 'images', 'classes', 'pairs', 'broken', 'duplicates', 'duplicatesAcrossClasses']) {
-    if (!isCount(found[key])) return `${key}: expected a non-negative integer`;
+    if (!isCount(parsed[key])) return `${key}: expected a non-negative integer`;
   }
-  if (typeof found['name'] !== 'string') return 'name: expected a string';
-  if (![undefined, 'viewer', 'reference', 'version-1'].includes(found['decoding'] as string)) {
+  if (typeof parsed['name'] !== 'string') return 'name: expected a string';
+  if (![undefined, 'viewer', 'reference', 'version-1'].includes(parsed['decoding'] as string)) {
     return 'decoding: expected viewer, reference or version-1';
   }
-  const { sources, shards, sha256, from, lists = [], ignored = {} } = found;
+  const { sources, shards, sha256, from, lists = [], ignored = {} } = parsed;
   if (!isListOf(sources, (source) => typeof source === 'string')) return 'sources: expected a list of strings';
   if (!isListOf(shards, isShard)) return 'shards: expected a list of file, bytes and images';
   if (!isListOf(lists, isList)) return 'lists: expected a list of file and sha256';
@@ -95,8 +95,8 @@ function problemOf(found: unknown): string | null {
   return null;
 }
 
-function isListOf(value: unknown, isOne: (entry: unknown) => boolean): value is unknown[] {
-  return Array.isArray(value) && value.every(isOne);
+function isListOf(value: unknown, isValidEntry: (entry: unknown) => boolean): value is unknown[] {
+  return Array.isArray(value) && value.every(isValidEntry);
 }
 
 function isShard(value: unknown): boolean {

@@ -13,7 +13,7 @@ import { maybeRecordHeader, RECORD_HEADER_BYTES } from './record.ts';
 
 const FORMAT = 'a prepared set';
 
-/** How the shard files of a prepared set are reached. */
+/** This reads the shard files of a prepared set, from a local folder or from S3. */
 export interface ShardAccess {
   /** The set's path or URL, for messages. */
   readonly source: string;
@@ -25,8 +25,9 @@ export interface ShardAccess {
 }
 
 /**
- * A prepared set: what `circlet prepare` has made of any other kind. In memory are 32 bytes an image and the names of the classes;
- * names of images stay in the shards. The fingerprint is over what the images hold, not over names and sizes alone.
+ * Opens a prepared set, which is the sharded format that `circlet prepare` writes. It keeps the class names and 32
+ * bytes for each image in memory, and image names stay in the shards. Its fingerprint covers the images' contents, not
+ * just their names and sizes.
  *
  * @param remote - Reads the shards if they are not in the folder.
  * @throws DataMissingError, DataUnreadableError, FormatError, FormatUnsupportedError, NoImagesError, OutsideLinkError
@@ -37,15 +38,15 @@ export function openPrepared(path: string, options: LinkOptions, remote?: ShardA
   [MANIFEST, INDEX, CLASSES, PAIRS].forEach(folder.at);
   const manifest = readManifest(root);
   const shards = remote ?? localShards(path, new Map(manifest.shards.map(({ file }) => [file, folder.at(file)])));
-  const entries = wholeFile(root, INDEX, manifest.sha256.index);
+  const entries = readVerified(root, INDEX, manifest.sha256.index);
   const table = entryTable(entries);
   if (manifest.images === 0) throw new NoImagesError(shards.source, 'an empty prepared set');
   const classes = classNames(root, manifest);
-  mustFit(shards, manifest, entries, table);
+  validateIndex(shards, manifest, entries, table);
   const shardFile = (index: number): string => manifest.shards[table.shardOf(index)]?.file as string;
   const items = itemTable(table.length, (index) => {
     const [source, part] = [table.sourceOf(index), table.partOf(index)];
-    return lazyItem(() => nameIn(shards, shardFile(index), table.offsetOf(index)), {
+    return lazyItem(() => readImageName(shards, shardFile(index), table.offsetOf(index)), {
       classIndex: table.classOf(index),
       ...(source === undefined ? {} : { sourceIndex: source }),
       ...(part === undefined ? {} : { part }),
@@ -54,7 +55,7 @@ export function openPrepared(path: string, options: LinkOptions, remote?: ShardA
   const pairs = manifest.pairs === 0 ? null : pairsOf(root, manifest);
   const lists = (manifest.lists ?? []).map(({ file, sha256 }) => {
     const list = { name: file, path: folder.at(file) };
-    wholeFile(root, file, sha256);
+    readVerified(root, file, sha256);
     return list;
   });
   return imageDataset({
@@ -97,7 +98,7 @@ export function fingerprintOfPrepared({ sha256 }: Pick<Manifest, 'sha256'>): str
   return createHash('sha256').update(all).digest('hex').slice(0, 32);
 }
 
-function wholeFile(root: string, name: string, sha256: string | null): Buffer {
+function readVerified(root: string, name: string, sha256: string | null): Buffer {
   const path = join(root, name);
   let bytes: Buffer;
   try {
@@ -110,7 +111,7 @@ function wholeFile(root: string, name: string, sha256: string | null): Buffer {
 }
 
 function classNames(root: string, manifest: Manifest): string[] {
-  const lines = wholeFile(root, CLASSES, manifest.sha256.classes).toString('utf8').split('\n');
+  const lines = readVerified(root, CLASSES, manifest.sha256.classes).toString('utf8').split('\n');
   if (lines.at(-1) === '') lines.pop();
   const names = lines.map((line) => {
     try {
@@ -119,39 +120,42 @@ function classNames(root: string, manifest: Manifest): string[] {
       return null;
     }
   });
-  const isRight = names.length === manifest.classes && names.every((name) => typeof name === 'string');
-  if (!isRight) throw new FormatError(join(root, CLASSES), FORMAT, `expected the names of ${manifest.classes} classes`);
+  const isValid = names.length === manifest.classes && names.every((name) => typeof name === 'string');
+  if (!isValid) throw new FormatError(join(root, CLASSES), FORMAT, `expected the names of ${manifest.classes} classes`);
   return names as string[];
 }
 
-/** Whatever an entry says must be there: it is what everybody relies on afterwards. */
-function mustFit(
+/**
+ * Checks that every index entry lies within its shard and names an existing class and source, so that later reads need
+ * no checks.
+ */
+function validateIndex(
   access: ShardAccess,
   { images, classes, sources, shards }: Manifest,
   entries: Buffer,
   table: EntryTable,
 ): void {
-  const wrong = (reason: string): FormatError => new FormatError(access.source, FORMAT, reason);
+  const formatError = (reason: string): FormatError => new FormatError(access.source, FORMAT, reason);
   if (entries.length !== images * ENTRY_BYTES) {
-    throw wrong(`its index has ${entries.length} bytes, expected ${ENTRY_BYTES} for each of ${images} images`);
+    throw formatError(`its index has ${entries.length} bytes, expected ${ENTRY_BYTES} for each of ${images} images`);
   }
   for (const { file, bytes } of shards) {
     const found = access.sizeOf(file);
-    if (found !== bytes) throw wrong(`${file} has ${found ?? 'no'} bytes, expected ${bytes}`);
+    if (found !== bytes) throw formatError(`${file} has ${found ?? 'no'} bytes, expected ${bytes}`);
   }
   for (let index = 0; index < table.length; index++) {
     const end = table.offsetOf(index) + table.bytesOf(index);
     const isInside = end <= (shards[table.shardOf(index)]?.bytes ?? -1) && table.bytesOf(index) >= RECORD_HEADER_BYTES;
     if (!isInside || table.classOf(index) >= classes || (table.sourceOf(index) ?? -1) >= sources.length) {
-      throw wrong(`entry ${index} of its index is out of range`);
+      throw formatError(`entry ${index} of its index is out of range`);
     }
   }
 }
 
 function pairsOf(root: string, { pairs, images, sha256 }: Manifest): DatasetPairs {
-  const bytes = wholeFile(root, PAIRS, sha256.pairs);
-  const isOf = (index: number): boolean => bytes.readUInt32LE(4 * index) < (index % 3 === 2 ? 2 : images);
-  if (bytes.length !== 12 * pairs || !Array.from({ length: 3 * pairs }, (_, i) => i).every(isOf)) {
+  const bytes = readVerified(root, PAIRS, sha256.pairs);
+  const isInRange = (index: number): boolean => bytes.readUInt32LE(4 * index) < (index % 3 === 2 ? 2 : images);
+  if (bytes.length !== 12 * pairs || !Array.from({ length: 3 * pairs }, (_, i) => i).every(isInRange)) {
     throw new FormatError(join(root, PAIRS), FORMAT, `expected ${pairs} pairs of images`);
   }
   const items = new Int32Array(2 * pairs);
@@ -164,11 +168,11 @@ function pairsOf(root: string, { pairs, images, sha256 }: Manifest): DatasetPair
   return { items, same };
 }
 
-/** Read when somebody asks: for a message, or a list of pairs. */
-function nameIn(shards: ShardAccess, file: string, offset: number): string {
-  const front = shards.readSync(file, offset, RECORD_HEADER_BYTES + MAX_PREPARED_NAME_BYTES);
-  const header = maybeRecordHeader(front);
+/** Reads an image's name from its record. This happens only for messages and lists of pairs. */
+function readImageName(shards: ShardAccess, file: string, offset: number): string {
+  const head = shards.readSync(file, offset, RECORD_HEADER_BYTES + MAX_PREPARED_NAME_BYTES);
+  const header = maybeRecordHeader(head);
   const end = RECORD_HEADER_BYTES + (header?.nameBytes ?? 0);
-  const isThere = header !== null && header.nameBytes > 0 && end <= front.length;
-  return isThere ? front.toString('utf8', RECORD_HEADER_BYTES, end) : `record at byte ${offset}`;
+  const hasName = header !== null && header.nameBytes > 0 && end <= head.length;
+  return hasName ? head.toString('utf8', RECORD_HEADER_BYTES, end) : `record at byte ${offset}`;
 }

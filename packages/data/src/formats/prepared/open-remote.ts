@@ -11,7 +11,7 @@ import { isWhole } from './record.ts';
 /**
  * Opens a prepared set at an `s3://` URL. Its index is downloaded, and records are read by ranges through the local cache.
  *
- * @throws DataStorageError, and what `openPrepared` throws
+ * @throws DataStorageError, and the errors of `openPrepared`
  */
 export async function openRemotePrepared(url: string): Promise<ImageDataset> {
   const fail = (cause: unknown): never => {

@@ -27,43 +27,45 @@ import { brokenSoFar, recordsSoFar } from './progress-so-far.ts';
 import { maybeRecordHeader, type RecordHeader } from './record.ts';
 import { shardWriter } from './shard-writer.ts';
 
-const UNFINISHED = 'preparing.json';
-const BROKEN = 'broken.jsonl';
-const DUPLICATES = 'duplicates.jsonl';
+const IN_PROGRESS_FILE = 'preparing.json';
+const CORRUPT_LOG = 'broken.jsonl';
+const DUPLICATES_LOG = 'duplicates.jsonl';
 
-/** A prepared set in the making. */
+/** This writes the files of a prepared set, and can resume an interrupted run of `circlet prepare`. */
 export interface Preparation extends AsyncDisposable {
-  /** Where the set was made already. */
+  /** This is the manifest if the set was already complete, and null otherwise. */
   readonly finished: Manifest | null;
-  /** The first item of the source that is not dealt with. */
+  /** This is the index of the first item that has not been processed. */
   readonly nextPlace: number;
   readonly numBroken: number;
   readonly numDuplicates: number;
-  addBroken(place: number, id: string, reason: string): Promise<void>;
+  addBroken(itemIndex: number, id: string, reason: string): Promise<void>;
   addRecord(record: Buffer): Promise<void>;
   finish(): Promise<Manifest>;
 }
 
 /**
- * Begins to make a set in a folder, or goes on with what was begun there with the same source and options.
+ * Starts a prepared set in a folder, or resumes one that was started there with the same data and options.
  * @throws PrepareError, PrepareWriteError
  */
 export async function openPreparation(dataset: ImageDataset, options: PrepareOptions): Promise<Preparation> {
   const folder = resolve(options.folder);
   try {
     await mkdir(folder, { recursive: true });
-    const wanted = settingsOf(dataset, options);
-    if (existsSync(join(folder, MANIFEST))) return finishedPreparation(folder, wanted);
-    await mustBeOurs(folder, wanted);
+    const settings = settingsOf(dataset, options);
+    if (existsSync(join(folder, MANIFEST))) return finishedPreparation(folder, settings);
+    await assertResumable(folder, settings);
     const owner = { host: hostname(), process: process.pid };
-    await writeFile(join(folder, UNFINISHED), `${JSON.stringify({ ...wanted, owner }, null, 2)}\n`, { flush: true });
-    return await unfinishedPreparation(folder, dataset, wanted);
+    await writeFile(join(folder, IN_PROGRESS_FILE), `${JSON.stringify({ ...settings, owner }, null, 2)}\n`, {
+      flush: true,
+    });
+    return await unfinishedPreparation(folder, dataset, settings);
   } catch (error) {
     throw asWriteError(folder, error);
   }
 }
 
-/** What decides every byte that is written, but for the size of shards. */
+/** These settings determine the output, so they must match for a resume. */
 interface Settings {
   readonly fingerprint: string;
   readonly pixels: string;
@@ -84,7 +86,7 @@ function settingsOf(dataset: ImageDataset, { pixels, resize = {}, shardBytes = 2
 
 /** Returns the reader version that the set in a folder was prepared or begun with, or the newest one if there is no set yet. */
 export function readerVersionOfPrepared(folder: string): ReaderVersion {
-  const path = [MANIFEST, UNFINISHED].map((name) => join(folder, name)).find((file) => existsSync(file));
+  const path = [MANIFEST, IN_PROGRESS_FILE].map((name) => join(folder, name)).find((file) => existsSync(file));
   if (path === undefined) return READER_VERSION;
   try {
     const { decoding = 'version-1' } = JSON.parse(readFileSync(path, 'utf8')) as Partial<Settings>;
@@ -95,42 +97,42 @@ export function readerVersionOfPrepared(folder: string): ReaderVersion {
   }
 }
 
-function finishedPreparation(folder: string, wanted: Settings): Preparation {
+function finishedPreparation(folder: string, settings: Settings): Preparation {
   const manifest = readManifest(folder);
-  if (manifest.from.fingerprint !== wanted.fingerprint || manifest.from.stored !== wanted.pixels) {
+  if (manifest.from.fingerprint !== settings.fingerprint || manifest.from.stored !== settings.pixels) {
     throw new PrepareError(folder, 'another set was prepared there');
   }
-  const none = (): Promise<never> => Promise.reject(new PrepareError(folder, 'it is prepared already'));
+  const reject = (): Promise<never> => Promise.reject(new PrepareError(folder, 'it is prepared already'));
   return {
     finished: manifest,
     nextPlace: 0,
     numBroken: manifest.broken,
     numDuplicates: manifest.duplicates,
-    addBroken: none,
-    addRecord: none,
+    addBroken: reject,
+    addRecord: reject,
     finish: () => Promise.resolve(manifest),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
 }
 
-/** @throws PrepareError where the folder has anything else than a preparation like this one that was left */
-async function mustBeOurs(folder: string, wanted: Settings): Promise<void> {
+/** Throws PrepareError unless the folder is empty, or holds an interrupted preparation with the same settings. */
+async function assertResumable(folder: string, settings: Settings): Promise<void> {
   const names = await readdir(folder);
   if (names.length === 0) return;
-  if (!names.includes(UNFINISHED)) throw new PrepareError(folder, `it has files already, ${names[0]} among them`);
-  const text = await readFile(join(folder, UNFINISHED), 'utf8');
+  if (!names.includes(IN_PROGRESS_FILE)) throw new PrepareError(folder, `it has files already, ${names[0]} among them`);
+  const text = await readFile(join(folder, IN_PROGRESS_FILE), 'utf8');
   let begun: Partial<Settings> & { owner?: { host?: string; process?: number } };
   try {
     begun = (JSON.parse(text) ?? {}) as typeof begun;
   } catch {
-    return; // killed while it began: nothing else is there
+    return; // The process was killed while writing its first file, so nothing else is there.
   }
   for (const key of ['fingerprint', 'pixels', 'shardBytes'] as const) {
     const found: unknown = begun[key];
-    if (found === wanted[key]) continue;
-    const said = typeof found === 'string' || typeof found === 'number' ? found : 'none';
-    const what = `a preparation with another ${key} was begun there (${said} instead of ${wanted[key]})`;
-    throw new PrepareError(folder, what);
+    if (found === settings[key]) continue;
+    const previous = typeof found === 'string' || typeof found === 'number' ? found : 'none';
+    const problem = `a preparation with another ${key} was begun there (${previous} instead of ${settings[key]})`;
+    throw new PrepareError(folder, problem);
   }
   const owner = begun.owner?.process ?? process.pid;
   if (begun.owner?.host === hostname() && owner !== process.pid && isAlive(owner)) {
@@ -144,41 +146,41 @@ async function unfinishedPreparation(
   { pixels, shardBytes, decoding }: Settings,
 ): Promise<Preparation> {
   const index = await open(join(folder, INDEX), 'w');
-  const duplicatesFile = await open(join(folder, DUPLICATES), 'w');
+  const duplicatesFile = await open(join(folder, DUPLICATES_LOG), 'w');
   const duplicates = findDuplicates();
-  const places = column((length) => new Uint32Array(length));
+  const itemIndices = column((length) => new Uint32Array(length));
   let [numImages, numBroken, numDuplicates, numAcross] = [0, 0, 0, 0];
-  const itemAt = (place: number): Item => dataset.items.at(place) as Item;
+  const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
   const register = async (header: RecordHeader, bytes: number, shard: number, offset: number): Promise<void> => {
     if (shard >= MAX_PREPARED_SHARDS)
       throw new PrepareError(folder, `it takes more than ${MAX_PREPARED_SHARDS} shards; make them larger`);
     await index.writeFile(encodeEntry({ ...header, bytes, shard, offset }));
     const first = duplicates.add(header.contentHash, numImages);
-    places.push(header.place);
+    itemIndices.push(header.place);
     numImages++;
     if (first === null) return;
     numDuplicates++;
-    const [image, same] = [itemAt(header.place), itemAt(places.values()[first] as number)];
+    const [image, same] = [itemAt(header.place), itemAt(itemIndices.values()[first] as number)];
     const isAcross = image.classIndex !== same.classIndex;
     if (isAcross) numAcross++;
     await duplicatesFile.writeFile(`${JSON.stringify({ image: image.id, sameAs: same.id, isOtherClass: isAcross })}\n`);
   };
 
-  let lastPlace = -1;
-  const soFar = await recordsSoFar(folder, async (record, shard) => {
-    const { place, classIndex, bytes, offset } = record;
-    if (place <= lastPlace || dataset.items.at(place)?.classIndex !== classIndex) {
+  let lastItemIndex = -1;
+  const recovered = await recordsSoFar(folder, async (record, shard) => {
+    const { place: itemIndex, classIndex, bytes, offset } = record;
+    if (itemIndex <= lastItemIndex || dataset.items.at(itemIndex)?.classIndex !== classIndex) {
       throw new PrepareError(folder, `record ${numImages + 1} there is not of the next image of this source`);
     }
-    lastPlace = place;
+    lastItemIndex = itemIndex;
     await register(record, bytes, shard, offset);
   });
-  const brokenLines = await brokenSoFar(join(folder, BROKEN), soFar.nextPlace);
+  const brokenLines = await brokenSoFar(join(folder, CORRUPT_LOG), recovered.nextPlace);
   numBroken = brokenLines.length;
-  await writeFile(join(folder, BROKEN), brokenLines.map((line) => `${line}\n`).join(''));
-  const broken = await open(join(folder, BROKEN), 'a');
-  const writer = await shardWriter(folder, shardBytes, soFar.shards);
+  await writeFile(join(folder, CORRUPT_LOG), brokenLines.map((line) => `${line}\n`).join(''));
+  const broken = await open(join(folder, CORRUPT_LOG), 'a');
+  const writer = await shardWriter(folder, shardBytes, recovered.shards);
   const guarded = async <T>(work: () => Promise<T>): Promise<T> => {
     try {
       return await work();
@@ -188,17 +190,17 @@ async function unfinishedPreparation(
   };
   return {
     finished: null,
-    nextPlace: soFar.nextPlace,
+    nextPlace: recovered.nextPlace,
     get numBroken() {
       return numBroken;
     },
     get numDuplicates() {
       return numDuplicates;
     },
-    addBroken: (place, id, reason) =>
+    addBroken: (itemIndex, id, reason) =>
       guarded(async () => {
         numBroken++;
-        await broken.writeFile(`${JSON.stringify({ place, image: id, reason })}\n`);
+        await broken.writeFile(`${JSON.stringify({ place: itemIndex, image: id, reason })}\n`);
       }),
     addRecord: (record) =>
       guarded(async () => {
@@ -211,7 +213,7 @@ async function unfinishedPreparation(
         const shards = await writer.finish();
         await index.sync();
         await writeFile(join(folder, CLASSES), classLines(dataset), { flush: true });
-        const pairs = pairsOf(dataset, places.values());
+        const pairs = pairsOf(dataset, itemIndices.values());
         if (pairs !== null) await writeFile(join(folder, PAIRS), pairs, { flush: true });
         const manifest: Manifest = {
           version: PREPARED_VERSION,
@@ -226,16 +228,16 @@ async function unfinishedPreparation(
           duplicates: numDuplicates,
           duplicatesAcrossClasses: numAcross,
           ignored: dataset.ignored,
-          lists: await keepLists(dataset, folder),
+          lists: await copyLists(dataset, folder),
           shards,
           sha256: {
-            index: await digestOf(join(folder, INDEX)),
-            classes: await digestOf(join(folder, CLASSES)),
-            pairs: pairs === null ? null : await digestOf(join(folder, PAIRS)),
+            index: await sha256OfFile(join(folder, INDEX)),
+            classes: await sha256OfFile(join(folder, CLASSES)),
+            pairs: pairs === null ? null : await sha256OfFile(join(folder, PAIRS)),
           },
         };
         await writeWhole(join(folder, MANIFEST), `${JSON.stringify(manifest, null, 2)}\n`);
-        await rm(join(folder, UNFINISHED), { force: true });
+        await rm(join(folder, IN_PROGRESS_FILE), { force: true });
         return manifest;
       }),
     async [Symbol.asyncDispose]() {
@@ -249,33 +251,39 @@ function classLines({ classes }: ImageDataset): string {
   return classes.map((name) => `${JSON.stringify(name)}\n`).join('');
 }
 
-async function keepLists({ lists }: ImageDataset, folder: string): Promise<PreparedList[]> {
+async function copyLists({ lists }: ImageDataset, folder: string): Promise<PreparedList[]> {
   const kept: PreparedList[] = [];
   for (const { name, path } of lists) {
     const copy = join(folder, name);
     await mkdir(dirname(copy), { recursive: true });
     await writeFile(copy, createReadStream(path), { flush: true });
-    kept.push({ file: name, sha256: await digestOf(copy) });
+    kept.push({ file: name, sha256: await sha256OfFile(copy) });
   }
   return kept;
 }
 
-/** Pairs of which both images are there, by their numbers here. @param places [N] of the images, ascending */
-function pairsOf({ pairs, items }: ImageDataset, places: Uint32Array): Buffer | null {
+/**
+ * Encodes the verification pairs whose images were both stored, with their indices in the prepared set.
+ * @param itemIndices The original index of each stored image, in ascending order.
+ */
+function pairsOf({ pairs, items }: ImageDataset, itemIndices: Uint32Array): Buffer | null {
   if (pairs === undefined) return null;
-  const numberOf = new Int32Array(items.length).fill(-1);
-  places.forEach((place, number) => (numberOf[place] = number));
+  const preparedIndexOf = new Int32Array(items.length).fill(-1);
+  itemIndices.forEach((itemIndex, preparedIndex) => (preparedIndexOf[itemIndex] = preparedIndex));
   const kept: number[] = [];
   pairs.same.forEach((same, pair) => {
-    const [a, b] = [0, 1].map((side) => numberOf[pairs.items[2 * pair + side] as number] as number) as [number, number];
+    const [a, b] = [0, 1].map((side) => preparedIndexOf[pairs.items[2 * pair + side] as number] as number) as [
+      number,
+      number,
+    ];
     if (a >= 0 && b >= 0) kept.push(a, b, same);
   });
   const bytes = Buffer.alloc(4 * kept.length);
-  kept.forEach((value, at) => bytes.writeUInt32LE(value, 4 * at));
+  kept.forEach((value, position) => bytes.writeUInt32LE(value, 4 * position));
   return bytes;
 }
 
-async function digestOf(path: string): Promise<string> {
+async function sha256OfFile(path: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
   return hash.digest('hex');
@@ -287,24 +295,24 @@ function asWriteError(folder: string, error: unknown): Error {
 }
 
 export interface PrepareOptions {
-  /** Where the set is to be: a folder of its own, which is made. */
+  /** The output folder, which is created and must hold nothing else. */
   readonly folder: string;
-  /** Stores pixels of this size instead of images as they are encoded. Default: as encoded. */
+  /** Stores raw pixels of this size. By default the encoded image files are stored. */
   readonly pixels?: ImageShape;
-  /** How images become that size. */
+  /** Says how images are resized to `pixels`. */
   // A crop fraction is applied when the set is read. Applied here too, it would crop twice.
   readonly resize?: Omit<ResizeOptions, 'cropFraction'> & { readonly cropFraction?: never };
-  /** About the size of a shard. Default: 1 GiB. */
+  /** The approximate size of a shard file. Default: 1 GiB. */
   readonly shardBytes?: number;
-  /** Images read and decoded at once. Default: 8. */
+  /** The number of images that are read and decoded concurrently. Default: 8. */
   readonly atOnce?: number;
-  /** Ends it after the images in work; the same call goes on from there. */
+  /** Stops after the current images. Repeating the call resumes from there. */
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: PrepareProgress) => void;
 }
 
 export interface PrepareProgress {
-  /** Images dealt with, of all in the source. */
+  /** This many of the `numItems` images have been processed. */
   readonly numDone: number;
   readonly numItems: number;
   readonly numBroken: number;

@@ -10,84 +10,83 @@ import type { Manifest } from './manifest.ts';
 import { openPreparation, type Preparation, type PrepareOptions } from './preparation.ts';
 import { encodeRecord, NO_SOURCE, type StoredImage } from './record.ts';
 
-/** Images dealt with between two looks at the signal. */
-const BATCH = 64;
+/** The abort signal is checked after each batch of this many images. */
+const BATCH_SIZE = 64;
 
 /**
- * Makes a prepared set of any other: every image is decoded once, so that what is broken is known and left out; what is the same to
- * the byte as another is counted and kept. Can be interrupted at any time, killed too, and goes on where it was; so it does after the
- * system has refused to read an image, which says nothing of that image.
+ * Converts any data set to a prepared set. Every image is decoded once, so corrupt ones are found and left out.
+ * Byte-identical duplicates are counted and kept. The same call resumes after an abort, a kill or an I/O error.
  *
- * In memory, beside the source's own index: 16 bytes an image, and as much again while tables grow.
+ * Besides the original index, it needs 16 bytes of memory for each image, and twice that while its tables grow.
  *
- * @returns what was made; null where it was interrupted by the signal
+ * @returns The manifest, or null if the signal aborted the work.
  * @throws PrepareError, PrepareWriteError, DataOptionsError, DataMissingError, DataUnreadableError
  */
 export async function prepareDataset(dataset: ImageDataset, options: PrepareOptions): Promise<Manifest | null> {
-  mustBeUsable(dataset, options);
+  validateOptions(dataset, options);
   const { pixels = null, resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
   await using preparation = await openPreparation(dataset, options);
   if (preparation.finished !== null) return preparation.finished;
   using reader = imageReader(resize);
   const numItems = dataset.items.length;
   const numBefore = preparation.nextPlace;
-  const tell = (numDone: number): void => {
+  const reportProgress = (numDone: number): void => {
     const { numBroken, numDuplicates } = preparation;
     onProgress({ numDone, numItems, numBroken, numDuplicates, numBefore });
   };
-  tell(numBefore);
-  for (let begin = numBefore; begin < numItems; begin += BATCH) {
+  reportProgress(numBefore);
+  for (let begin = numBefore; begin < numItems; begin += BATCH_SIZE) {
     if (signal?.aborted === true) return null;
-    const places = Array.from({ length: Math.min(BATCH, numItems - begin) }, (_, i) => begin + i);
-    const images = await readAll(dataset, places, { reader, pixels, resize, atOnce });
-    mustBeRead(dataset, places, images);
-    await keep(dataset, places, images, preparation);
-    tell(begin + places.length);
+    const itemIndices = Array.from({ length: Math.min(BATCH_SIZE, numItems - begin) }, (_, i) => begin + i);
+    const images = await readAll(dataset, itemIndices, { reader, pixels, resize, atOnce });
+    throwOnIoError(dataset, itemIndices, images);
+    await writeBatch(dataset, itemIndices, images, preparation);
+    reportProgress(begin + itemIndices.length);
   }
   return await preparation.finish();
 }
 
-interface Reading {
+interface ReadContext {
   readonly reader: ImageReader;
   readonly pixels: ImageShape | null;
   readonly resize: ResizeOptions;
   readonly atOnce: number;
 }
 
-/** @returns for each place the image to store, or why there is none */
+/** Returns, for each item, the image to store or the error that reading it caused. */
 async function readAll(
   dataset: ImageDataset,
-  places: readonly number[],
-  reading: Reading,
+  itemIndices: readonly number[],
+  context: ReadContext,
 ): Promise<(StoredImage | Error)[]> {
-  const results = new Array<StoredImage | Error>(places.length);
+  const results = new Array<StoredImage | Error>(itemIndices.length);
   let next = 0;
-  const lane = async (): Promise<void> => {
-    while (next < places.length) {
-      const at = next++;
+  const readNext = async (): Promise<void> => {
+    while (next < itemIndices.length) {
+      const position = next++;
       try {
-        results[at] = await imageToStore(dataset, places[at] as number, reading);
+        results[position] = await imageToStore(dataset, itemIndices[position] as number, context);
       } catch (error) {
-        results[at] = error as Error;
+        results[position] = error as Error;
       }
     }
   };
-  await Promise.all(Array.from({ length: reading.atOnce }, lane));
+  await Promise.all(Array.from({ length: context.atOnce }, readNext));
   return results;
 }
 
 async function imageToStore(
   dataset: ImageDataset,
-  place: number,
-  { reader, pixels: shape, resize }: Reading,
+  itemIndex: number,
+  { reader, pixels: shape, resize }: ReadContext,
 ): Promise<StoredImage> {
-  const location = dataset.locate(place);
+  const location = dataset.locate(itemIndex);
   const stored = await reader.stored(location);
   let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, location.decoding);
   const hasRegion = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
   if (hasRegion) pixels = cropRegion(pixels, location);
   if (shape !== null) {
-    // Where it is to become smaller by libvips, decoding and shrinking are one: the same pixels as in training.
+    // Decoding and resizing in one call lets libvips shrink on load, which gives the same pixels as in training.
     const values =
       stored.kind === 'encoded' && !hasRegion
         ? await decodeImage(stored.bytes, shape, { ...resize, decoding: location.decoding })
@@ -98,38 +97,43 @@ async function imageToStore(
 }
 
 /**
- * Each image was there when the data set was opened. If one is not now, or the disk fails, others may be next: none is broken for that.
+ * Throws if a read failed because a file has vanished or the storage failed. That does not make the image corrupt, and
+ * may affect others.
  * @throws DataMissingError, DataUnreadableError
  */
-function mustBeRead(dataset: ImageDataset, places: readonly number[], images: readonly (StoredImage | Error)[]): void {
-  for (const [at, image] of images.entries()) {
+function throwOnIoError(
+  dataset: ImageDataset,
+  itemIndices: readonly number[],
+  images: readonly (StoredImage | Error)[],
+): void {
+  for (const [position, image] of images.entries()) {
     if (image instanceof DataStorageError) throw image;
-    const isOfSystem = image instanceof Error && 'syscall' in image;
-    if (isOfSystem) throw asDataError(dataset.locate(places[at] as number).path, image);
+    const isIoError = image instanceof Error && 'syscall' in image;
+    if (isIoError) throw asDataError(dataset.locate(itemIndices[position] as number).path, image);
   }
 }
 
-async function keep(
+async function writeBatch(
   dataset: ImageDataset,
-  places: readonly number[],
+  itemIndices: readonly number[],
   images: readonly (StoredImage | Error)[],
   preparation: Preparation,
 ): Promise<void> {
-  const itemAt = (place: number): Item => dataset.items.at(place) as Item;
-  // First what is broken: a record says that all before it is dealt with.
-  for (const [at, image] of images.entries()) {
-    const place = places[at] as number;
-    if (image instanceof Error) await preparation.addBroken(place, itemAt(place).id, image.message);
+  const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
+  // Corrupt images are logged first, because a resume takes a written record to mean that all earlier items are done.
+  for (const [position, image] of images.entries()) {
+    const itemIndex = itemIndices[position] as number;
+    if (image instanceof Error) await preparation.addBroken(itemIndex, itemAt(itemIndex).id, image.message);
   }
-  for (const [at, image] of images.entries()) {
+  for (const [position, image] of images.entries()) {
     if (image instanceof Error) continue;
-    const place = places[at] as number;
-    const { id, classIndex, sourceIndex, part } = itemAt(place);
-    await preparation.addRecord(encodeRecord({ name: id, image, place, classIndex, sourceIndex, part }));
+    const itemIndex = itemIndices[position] as number;
+    const { id, classIndex, sourceIndex, part } = itemAt(itemIndex);
+    await preparation.addRecord(encodeRecord({ name: id, image, place: itemIndex, classIndex, sourceIndex, part }));
   }
 }
 
-function mustBeUsable(dataset: ImageDataset, { folder, pixels, shardBytes, atOnce }: PrepareOptions): void {
+function validateOptions(dataset: ImageDataset, { folder, pixels, shardBytes, atOnce }: PrepareOptions): void {
   const check = checkOptions();
   check.whole('shardBytes', shardBytes ?? 2 ** 30, 1, 2 ** 40);
   check.whole('atOnce', atOnce ?? 8, 1, 256);

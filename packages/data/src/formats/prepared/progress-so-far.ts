@@ -7,13 +7,13 @@ import { type WalkedRecord, walkShard } from './walk-shard.ts';
 
 export interface SoFar {
   readonly shards: readonly PreparedShard[];
-  /** The first item of the source that is not dealt with. */
+  /** This is the index of the first item that has not been processed. */
   readonly nextPlace: number;
 }
 
 /**
- * What an interrupted preparation has left: all records that are whole. The rest of the last one is cut off.
- * @param onRecord of each, in order
+ * Scans the shards of an interrupted preparation, and truncates an incomplete last record.
+ * @param onRecord Receives each complete record, in order.
  */
 export async function recordsSoFar(
   folder: string,
@@ -24,7 +24,7 @@ export async function recordsSoFar(
   for (let shard = 0; existsSync(join(folder, shardFile(shard))); shard++) {
     const file = shardFile(shard);
     const path = join(folder, file);
-    // Those before the last one were on the disk before it began.
+    // Only the last shard needs its checksums verified, because each shard is flushed before the next one starts.
     const isLast = !existsSync(join(folder, shardFile(shard + 1)));
     let [bytes, images] = [0, 0];
     for await (const record of walkShard(path, { isChecked: isLast })) {
@@ -39,7 +39,7 @@ export async function recordsSoFar(
   return { shards, nextPlace };
 }
 
-/** Lines of an earlier report of broken images that are still so: of items before the one that is next. */
+/** Returns the lines of the log of corrupt images that concern items before the resume point. */
 export async function brokenSoFar(path: string, nextPlace: number): Promise<string[]> {
   if (!existsSync(path)) return [];
   const lines = (await readFile(path, 'utf8')).split('\n');
@@ -47,7 +47,7 @@ export async function brokenSoFar(path: string, nextPlace: number): Promise<stri
     try {
       return (JSON.parse(line) as { place: number }).place < nextPlace;
     } catch {
-      return false; // the end of a file that was cut off
+      return false; // The last line may be truncated.
     }
   });
 }

@@ -4,21 +4,21 @@ import type { Pixels } from '@circlet/pixels';
 import type { Part } from '../../contract.ts';
 import { MAX_PREPARED_NAME_BYTES } from '../../limits.ts';
 
-// A record of a prepared set, little-endian, beginning at a multiple of 8 (docs/file-formats.md, "Prepared sets"):
+// A prepared set's record is little-endian and starts at a multiple of 8 (docs/file-formats.md, "Prepared sets"):
 //
-//    0  u32  magic, the letters CREC             20  u32  class
-//    4  u32  CRC-32 of all from byte 8 on        24  u16  source, 65,535: none
-//    8  u32  bytes of the image                  26  u16  height ┐
-//   12  u16  bytes of the name                   28  u16  width  ├ of pixels; 0 of an encoded image
-//   14  u8   0: encoded, 1: pixels               30  u16  channels ┘
-//   15  u8   part, 0: none                       32  8 B  front of the image's SHA-256
-//   16  u32  place in the source                 40       name, image, zeros up to a multiple of 8
+//    0  u32  magic, the letters CREC               20  u32  class
+//    4  u32  CRC-32 of everything from byte 8      24  u16  source (camera), or 65,535 for none
+//    8  u32  size of the image                     26  u16  height   ┐
+//   12  u16  size of the name                      28  u16  width    ├ of raw pixels, or 0 for an encoded image
+//   14  u8   0 for encoded, 1 for raw pixels       30  u16  channels ┘
+//   15  u8   split (`part`), or 0 for none         32  8 B  first bytes of the image's SHA-256
+//   16  u32  original item index (`place`)         40       name, image, zero padding to a multiple of 8
 
 const MAGIC = 0x43455243;
 export const RECORD_HEADER_BYTES = 40;
 export const NO_SOURCE = 0xffff;
 
-/** By number; 0 is none. */
+/** A split is stored as its index in this list. */
 const PARTS: readonly (Part | undefined)[] = [undefined, 'train', 'validation', 'test', 'query', 'gallery'];
 
 export interface RecordHeader {
@@ -26,14 +26,14 @@ export interface RecordHeader {
   readonly nameBytes: number;
   readonly isPixels: boolean;
   readonly part: Part | undefined;
-  /** Index of the item in the data set that was prepared. */
+  /** This is the item's index in the original data set. */
   readonly place: number;
   readonly classIndex: number;
   readonly sourceIndex: number | undefined;
   readonly height: number;
   readonly width: number;
   readonly channels: number;
-  /** 8 bytes. */
+  /** These are the first 8 bytes of the image's SHA-256. */
   readonly contentHash: Buffer;
 }
 
@@ -73,7 +73,7 @@ export function encodeRecord({ name, image, place, classIndex, sourceIndex, part
   return record;
 }
 
-/** @returns null where the bytes do not begin like a record */
+/** Parses a record's header, or returns null if the bytes do not start with one. */
 export function maybeRecordHeader(bytes: Buffer): RecordHeader | null {
   if (bytes.length < RECORD_HEADER_BYTES || bytes.readUInt32LE(0) !== MAGIC) return null;
   const sourceIndex = bytes.readUInt16LE(24);
@@ -100,7 +100,7 @@ export function numberOfPart(part: Part | undefined): number {
   return PARTS.indexOf(part);
 }
 
-/** Whether the bytes are a whole record, as it was written. */
+/** Returns whether the bytes are one complete record with a matching checksum. */
 export function isWhole(record: Buffer): boolean {
   const header = maybeRecordHeader(record);
   return (
@@ -108,7 +108,7 @@ export function isWhole(record: Buffer): boolean {
   );
 }
 
-/** The image of a whole record. @throws Error with a sentence where it is not as it was written */
+/** Extracts a record's image. @throws Error if the record is damaged */
 export function preparedImage(record: Buffer): StoredImage {
   const header = maybeRecordHeader(record);
   if (header === null || !isWhole(record)) throw new Error('damaged in the prepared set (checksum)');
@@ -122,6 +122,6 @@ export function preparedImage(record: Buffer): StoredImage {
   return { kind: 'pixels', pixels: { height, width, channels, values: bytes } };
 }
 
-/** What stands at a place: a file of an image format, or pixels without one. */
+/** A stored image is an encoded file, such as a JPEG, or raw pixels. */
 export type StoredImage =
   { readonly kind: 'encoded'; readonly bytes: Buffer } | { readonly kind: 'pixels'; readonly pixels: Pixels };

@@ -7,10 +7,12 @@ export interface ShardPlace {
   readonly offset: number;
 }
 
-/** Appends records to shards, each of about the same size; one that is full is on the disk before the next begins. */
+/**
+ * This appends records to shard files of about equal size. A full shard is flushed to disk before the next one starts.
+ */
 export interface ShardWriter extends AsyncDisposable {
   append(record: Buffer): Promise<ShardPlace>;
-  /** Everything is on the disk. @returns what there is */
+  /** Flushes the last shard, and returns the list of all shards. */
   finish(): Promise<readonly PreparedShard[]>;
 }
 
@@ -18,7 +20,7 @@ export function shardFile(shard: number): string {
   return `images-${String(shard).padStart(5, '0')}.crec`;
 }
 
-/** @param written shards that are there already: the last of them is gone on with */
+/** Opens a writer that continues the last of the `written` shards, if there are any. */
 export async function shardWriter(
   folder: string,
   shardBytes: number,
@@ -43,10 +45,10 @@ export async function shardWriter(
       handle ??= await openLast();
       const shard = shards.at(-1) as { bytes: number; images: number };
       await handle.writeFile(record);
-      const place = { shard: shards.length - 1, offset: shard.bytes };
+      const location = { shard: shards.length - 1, offset: shard.bytes };
       shard.bytes += record.length;
       shard.images++;
-      return place;
+      return location;
     },
     async finish() {
       await close();

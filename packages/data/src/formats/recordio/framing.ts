@@ -1,21 +1,21 @@
 /**
- * The container of MXNet and dmlc-core: records in chunks, each behind a magic number and a word of flag and length, padded to four
- * bytes. Source: dmlc/dmlc-core include/dmlc/recordio.h.
+ * In MXNet's RecordIO, a record consists of chunks. Each has a magic number, a word with its flag and length, and data
+ * padded to four bytes. Source: dmlc/dmlc-core include/dmlc/recordio.h.
  */
 
 const MAGIC = 0xced7230a;
 export const CHUNK_HEADER_BYTES = 8;
 
-/** What part of its record a chunk is. */
+/** A chunk's flag says which part of its record it is. */
 export const CHUNK = { WHOLE: 0, FIRST: 1, MIDDLE: 2, LAST: 3 } as const;
 
 export interface ChunkHeader {
   readonly flag: number;
-  /** Of its data, without padding. */
+  /** This is the data's length, without padding. */
   readonly bytes: number;
 }
 
-/** @throws Error with what is wrong with the eight bytes of a chunk's header */
+/** Parses a chunk's eight-byte header. @throws Error if it is invalid */
 export function chunkHeader(header: Buffer): ChunkHeader {
   if (header.length < CHUNK_HEADER_BYTES) throw new Error('it ends within the header of a chunk');
   if (header.readUInt32LE(0) !== MAGIC) {
@@ -32,8 +32,8 @@ export function paddedBytes(bytes: number): number {
 }
 
 /**
- * Whether a chunk may follow: a record is one whole chunk, or a first, any middle ones and a last.
- * @throws Error
+ * Throws unless a chunk's flag is valid here. A record is either one WHOLE chunk, or FIRST, any number of MIDDLE, and
+ * LAST.
  */
 export function mustFollow(flag: number, isWithinRecord: boolean): void {
   const isStart = flag === CHUNK.WHOLE || flag === CHUNK.FIRST;
@@ -41,7 +41,10 @@ export function mustFollow(flag: number, isWithinRecord: boolean): void {
   if (!isStart && !isWithinRecord) throw new Error('a record is missing its first part');
 }
 
-/** Puts the parts of a record together: the writer took out the magic number wherever it stood in the record, and cut there. */
+/**
+ * Joins a record's chunks. The writer split the record wherever it contained the magic number, so that is put back
+ * between them.
+ */
 export function joinParts(parts: readonly Buffer[]): Buffer {
   const magic = Buffer.alloc(4);
   magic.writeUInt32LE(MAGIC);

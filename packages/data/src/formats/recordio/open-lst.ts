@@ -7,8 +7,8 @@ import { FormatError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 
 /**
- * Images in files, listed as MXNet's im2rec does it: `key TAB label [TAB label …] TAB path`, the first label the class, paths below
- * the list's folder. Blanks around tabs occur and count for nothing.
+ * Opens a list in the format of MXNet's im2rec: `key TAB label [TAB label …] TAB path`. The first label is the class,
+ * paths are relative to the list's folder, and spaces around tabs are ignored.
  *
  * @throws FormatError, DataMissingError, NoImagesError, OutsideLinkError
  */
@@ -17,11 +17,11 @@ export async function openLst(path: string, options: LinkOptions): Promise<Image
   for await (const { text, number } of textLines(path, 'an im2rec list')) {
     const fields = text.split('\t').map((field) => field.trim());
     const [key = '', label = ''] = fields;
-    const number32 = classOfFloat(label === '' ? Number.NaN : Number(label));
-    if (fields.length < 3 || !/^\d+$/.test(key) || number32 === null) {
+    const classNumber = classOfFloat(label === '' ? Number.NaN : Number(label));
+    if (fields.length < 3 || !/^\d+$/.test(key) || classNumber === null) {
       throw new FormatError(path, 'an im2rec list', `line ${number}: expected 'key TAB label TAB path', got '${text}'`);
     }
-    images.push({ id: fields.at(-1) as string, className: String(number32) });
+    images.push({ id: fields.at(-1) as string, className: String(classNumber) });
   }
   return listedDataset({
     path,

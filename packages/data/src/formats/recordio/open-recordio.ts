@@ -15,11 +15,11 @@ import { readProperty } from './property.ts';
 import { type WalkedRecord, walkRecords } from './walk.ts';
 
 /**
- * Images in MXNet's RecordIO: one .rec file, or a folder with some (InsightFace's `train.rec`, `train.idx`, `property`). What counts
- * are the labels of the image records. Records without an image (InsightFace's classes, and the record 0 that tells where they are)
- * are skipped; the ranges of keys in them are floats, wrong beyond 2^24, and are only compared.
+ * Opens images in MXNet's RecordIO: one .rec file, or a folder of them, such as InsightFace's `train.rec`, `train.idx`
+ * and `property`. Classes come from the labels of the image records. InsightFace's records without an image give each
+ * class's range of keys. Those ranges are floats and wrong beyond 2^24, so they only serve as a check.
  *
- * Kept in memory: 26 bytes an image.
+ * The index takes 26 bytes of memory for each image.
  *
  * @throws DataMissingError, DataUnreadableError, FormatError, NoImagesError, OutsideLinkError
  */
@@ -32,20 +32,20 @@ export async function openRecordIO(path: string, options: LinkOptions & Progress
   const keys = column((length) => new Float64Array(length));
   const caveats: string[] = [];
   const ranges: ClassRange[] = [];
-  const walked = walkProgress(files, options);
-  let numWithout = 0;
-  let numUnnamed = 0;
+  const reportProgress = walkProgress(files, options);
+  let numWithoutImage = 0;
+  let numUnindexed = 0;
   for (const [file, rec] of files.entries()) {
-    const idx = indexOf(rec);
+    const idx = idxPathOf(rec);
     const keyAt = existsSync(idx) ? await keysInFileOrder(idx) : null;
-    const take = (record: WalkedRecord): void => {
+    const addRecord = (record: WalkedRecord): void => {
       const key = keyAt === null ? record.offset : keyAt.of(record.offset);
       if (key === null) {
-        numUnnamed++;
+        numUnindexed++;
         return;
       }
       if (record.imageBytes === 0) {
-        numWithout++;
+        numWithoutImage++;
         const [first, end] = record.labels;
         if (key > 0 && files.length === 1 && first !== undefined && end !== undefined) ranges.push({ first, end });
         return;
@@ -62,26 +62,26 @@ export async function openRecordIO(path: string, options: LinkOptions & Progress
       keys.push(key);
     };
     for await (const records of walkRecords(rec)) {
-      records.forEach(take);
+      records.forEach(addRecord);
       const last = records.at(-1);
-      if (last !== undefined) walked(file, last.offset + last.imageBytes);
+      if (last !== undefined) reportProgress(file, last.offset + last.imageBytes);
     }
     keyAt?.mustBeDone();
   }
   const name = basename(path);
-  if (offsets.values().length === 0) throw new NoImagesError(path, `${numWithout} records without an image`);
+  if (offsets.values().length === 0) throw new NoImagesError(path, `${numWithoutImage} records without an image`);
   const { classes, classIndex } = numberClasses(labels.values());
   const table = { offsets: offsets.values(), sizes: sizes.values(), fileOf: fileOf.values(), keys: keys.values() };
   const numItems = classIndex.length;
-  const hasKeys = files.map((rec) => existsSync(indexOf(rec)));
+  const hasKeys = files.map((rec) => existsSync(idxPathOf(rec)));
   const items = itemTable(numItems, (index) => {
     const file = table.fileOf[index] as number;
     const idOf = (): string =>
       `${basename(files[file] as string)}${hasKeys[file] === true ? '#' : '@'}${table.keys[index]}`;
     return lazyItem(idOf, { classIndex: classIndex[index] as number });
   });
-  if (numWithout > 0) caveats.push(`${name}: ${numWithout} records without an image are skipped`);
-  if (numUnnamed > 0) caveats.push(`${name}: ${numUnnamed} records are not in the index and are skipped`);
+  if (numWithoutImage > 0) caveats.push(`${name}: ${numWithoutImage} records without an image are skipped`);
+  if (numUnindexed > 0) caveats.push(`${name}: ${numUnindexed} records are not in the index and are skipped`);
   const numWrong = countWrongRanges(ranges, table.keys, labels.values());
   if (numWrong > 0)
     caveats.push(`${name}: ${numWrong} class ranges do not agree with the images' labels, so the labels are used`);
@@ -93,7 +93,7 @@ export async function openRecordIO(path: string, options: LinkOptions & Progress
     notes: [`${name}: ${classes.length} classes, ${numItems} images in RecordIO`],
     caveats,
     fingerprint: fingerprintOf(classes, items, (index) => table.sizes[index] as number),
-    ignored: { hidden: 0, notAnImage: numWithout + numUnnamed, outsideClasses: 0, duplicate: 0 },
+    ignored: { hidden: 0, notAnImage: numWithoutImage + numUnindexed, outsideClasses: 0, duplicate: 0 },
     locate: (index) => ({
       kind: 'recordio',
       path: files[table.fileOf[index] as number] as string,
@@ -102,7 +102,7 @@ export async function openRecordIO(path: string, options: LinkOptions & Progress
   });
 }
 
-function indexOf(rec: string): string {
+function idxPathOf(rec: string): string {
   return rec.replace(/\.rec$/i, '.idx');
 }
 
@@ -112,8 +112,8 @@ async function recordFiles(path: string, options: LinkOptions): Promise<string[]
     const folder = dataFolder(isFile ? dirname(path) : path, options);
     const names = isFile ? [basename(path)] : (await readdir(path)).filter((file) => /\.rec$/i.test(file)).sort();
     if (names.length === 0) throw new FormatError(path, 'a folder with RecordIO files', 'no file in it ends with .rec');
-    // Read with them, where they are there.
-    [...names.map(indexOf), 'property'].forEach(folder.at);
+    // These files are read too if they exist, so their links are checked here.
+    [...names.map(idxPathOf), 'property'].forEach(folder.at);
     return isFile ? [resolve(path)] : names.map(folder.at);
   } catch (error) {
     throw asDataError(path, error);

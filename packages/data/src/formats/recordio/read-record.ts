@@ -2,23 +2,23 @@ import { MAX_IMAGE_BYTES } from '../../limits.ts';
 import { CHUNK, CHUNK_HEADER_BYTES, chunkHeader, joinParts, mustFollow, paddedBytes } from './framing.ts';
 
 /**
- * One record by its offset, its parts put together.
+ * Reads the RecordIO record at an offset, and joins its chunks.
  *
- * @param read so many bytes at an offset; fails where the file has not so many
- * @throws Error with a sentence where there is no whole record
+ * @param read Reads exactly `bytes` bytes at an offset, or throws.
+ * @throws Error if no complete record starts there
  */
 export function readRecord(read: (offset: number, bytes: number) => Buffer, offset: number): Buffer {
   const parts: Buffer[] = [];
-  let at = offset;
+  let position = offset;
   let total = 0;
   for (;;) {
-    const { flag, bytes } = chunkHeader(read(at, CHUNK_HEADER_BYTES));
+    const { flag, bytes } = chunkHeader(read(position, CHUNK_HEADER_BYTES));
     mustFollow(flag, parts.length > 0);
-    // Four more for the magic number that joins it to the next.
+    // Joining the chunks adds a magic number of four bytes.
     total += bytes + 4;
     if (total > MAX_IMAGE_BYTES) throw new Error(`a record of more than ${MAX_IMAGE_BYTES} bytes`);
-    parts.push(read(at + CHUNK_HEADER_BYTES, bytes));
+    parts.push(read(position + CHUNK_HEADER_BYTES, bytes));
     if (flag === CHUNK.WHOLE || flag === CHUNK.LAST) return joinParts(parts);
-    at += CHUNK_HEADER_BYTES + paddedBytes(bytes);
+    position += CHUNK_HEADER_BYTES + paddedBytes(bytes);
   }
 }

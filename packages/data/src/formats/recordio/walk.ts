@@ -13,37 +13,37 @@ import { IMAGE_HEADER_BYTES, type ImageRecord, imageRecord } from './image-recor
 
 export interface WalkedRecord extends ImageRecord {
   readonly offset: number;
-  /** Bytes of the image's file; 0: a record without an image. */
+  /** This is the size of the encoded image, or 0 for a record without one. */
   readonly imageBytes: number;
 }
 
-/** Handed out at once: a promise for each record would take longer than the record. */
-const BATCH = 1024;
+/** Records are yielded in batches, because a promise for each would cost more than parsing it. */
+const RECORDS_PER_YIELD = 1024;
 
-/** Header and a few labels. */
-const FRONT_BYTES = IMAGE_HEADER_BYTES + 16;
+/** This covers an image record's header and four labels. */
+const HEAD_BYTES = IMAGE_HEADER_BYTES + 16;
 
 /**
- * All records of a file in the order in which they stand, by their headers alone.
+ * Yields all records of a RecordIO file in order, reading only their headers.
  * @throws FormatError, DataMissingError, DataUnreadableError
  */
 export async function* walkRecords(path: string): AsyncGenerator<readonly WalkedRecord[]> {
   await using file = await openWindow(path);
-  let walked: WalkedRecord[] = [];
+  let records: WalkedRecord[] = [];
   for (let offset = 0; offset < file.bytes;) {
     const begin = offset;
-    let front: Buffer = Buffer.alloc(0);
+    let head: Buffer = Buffer.alloc(0);
     let recordBytes = 0;
     for (let isWithin = false; ;) {
       try {
-        const looked = file.look(offset, CHUNK_HEADER_BYTES + FRONT_BYTES);
-        const bytes = looked instanceof Buffer ? looked : await looked;
+        const buffered = file.look(offset, CHUNK_HEADER_BYTES + HEAD_BYTES);
+        const bytes = buffered instanceof Buffer ? buffered : await buffered;
         const chunk = chunkHeader(bytes);
         mustFollow(chunk.flag, isWithin);
         const end = offset + CHUNK_HEADER_BYTES + paddedBytes(chunk.bytes);
         if (end > file.bytes) throw new Error(`it ends within a chunk of ${chunk.bytes} bytes`);
-        // A record that is cut within its first bytes is one whose header holds the magic number: its front is put together.
-        if (front.length < FRONT_BYTES) front = extended(front, bytes, chunk, isWithin);
+        // A header that contains the magic number is split over several chunks, so they are joined.
+        if (head.length < HEAD_BYTES) head = extendHead(head, bytes, chunk, isWithin);
         recordBytes += chunk.bytes + (isWithin ? 4 : 0);
         offset = end;
         isWithin = chunk.flag === CHUNK.FIRST || chunk.flag === CHUNK.MIDDLE;
@@ -55,24 +55,24 @@ export async function* walkRecords(path: string): AsyncGenerator<readonly Walked
     }
     let record: ImageRecord;
     try {
-      record = imageRecord(front, recordBytes);
+      record = imageRecord(head, recordBytes);
     } catch (error) {
       throw damaged(path, begin, error);
     }
-    walked.push({ ...record, offset: begin, imageBytes: recordBytes - record.headerBytes });
-    if (walked.length === BATCH) {
-      yield walked;
-      walked = [];
+    records.push({ ...record, offset: begin, imageBytes: recordBytes - record.headerBytes });
+    if (records.length === RECORDS_PER_YIELD) {
+      yield records;
+      records = [];
     }
   }
-  yield walked;
+  yield records;
 }
 
-function extended(front: Buffer, looked: Buffer, { flag, bytes }: ChunkHeader, isWithin: boolean): Buffer {
-  const own = looked.subarray(CHUNK_HEADER_BYTES, CHUNK_HEADER_BYTES + Math.min(bytes, FRONT_BYTES));
-  if (isWithin) return joinParts([front, own]).subarray(0, FRONT_BYTES);
-  // Of a whole record it is read before the next look.
-  return flag === CHUNK.WHOLE ? own : Buffer.from(own);
+function extendHead(head: Buffer, buffered: Buffer, { flag, bytes }: ChunkHeader, isWithin: boolean): Buffer {
+  const chunkData = buffered.subarray(CHUNK_HEADER_BYTES, CHUNK_HEADER_BYTES + Math.min(bytes, HEAD_BYTES));
+  if (isWithin) return joinParts([head, chunkData]).subarray(0, HEAD_BYTES);
+  // The file's buffer is valid only until the next read, so the start of a split record is copied.
+  return flag === CHUNK.WHOLE ? chunkData : Buffer.from(chunkData);
 }
 
 function damaged(path: string, offset: number, cause: unknown): Error {

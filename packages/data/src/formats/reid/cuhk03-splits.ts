@@ -9,13 +9,13 @@ import { listedDataset, type ListedImage } from '../listed.ts';
 
 const FORMAT = 'a file of splits of CUHK03';
 
-/** A row of the list: path, person, camera. */
 type Row = readonly [path: string, person: number, camera: number];
 
 /**
- * CUHK03 by a file of splits as torchreid and fast-reid write it when they extract the set: `splits_classic_labeled.json` with the 20
- * classic ones (1,260 persons and 100; Li et al., CVPR 2014), `splits_new_labeled.json` with the later one, or those of the detected
- * boxes. The first is taken, as those programs do. In the classic ones all test images are queries and the gallery.
+ * Opens CUHK03 from a splits file that torchreid or fast-reid wrote: `splits_classic_labeled.json` with the 20 classic
+ * splits (1,260 training and 100 test persons; Li et al., CVPR 2014), `splits_new_labeled.json` with the newer one, or
+ * their `detected` variants. It uses the first split, as those programs do. In a classic split, every test image is
+ * both query and gallery.
  * Source: JDAI-CV/fast-reid fastreid/data/datasets/cuhk03.py.
  *
  * @throws FormatError, DataMissingError, DataUnreadableError, OutsideLinkError
@@ -32,17 +32,19 @@ export function openCuhk03Splits(path: string, options: LinkOptions): ImageDatas
   const isClassic = query.length === gallery.length && query.every(([image], index) => image === gallery[index]?.[0]);
   const imagesOf = (rows: readonly Row[], part: Part): ListedImage[] =>
     rows.map(([image, person, camera]) => ({
-      id: placeOf(path, image),
+      id: localPathOf(path, image),
       className: `${part === 'train' ? 'train' : 'test'}/${String(person).padStart(4, '0')}`,
       source: String(camera + 1),
       part,
     }));
-  const measured = isClassic ? imagesOf(query, 'test') : [...imagesOf(query, 'query'), ...imagesOf(gallery, 'gallery')];
+  const evaluated = isClassic
+    ? imagesOf(query, 'test')
+    : [...imagesOf(query, 'query'), ...imagesOf(gallery, 'gallery')];
   return listedDataset({
     path,
     name: `CUHK03 ${basename(path, '.json').replace('splits_', '').replace('_', ' ')}`,
     folder: dataFolder(dirname(path), options),
-    images: [...imagesOf(train, 'train'), ...measured],
+    images: [...imagesOf(train, 'train'), ...evaluated],
   });
 }
 
@@ -61,8 +63,8 @@ function isRow(row: unknown): row is Row {
   return typeof path === 'string' && numbers.every((number) => Number.isInteger(number) && (number as number) >= 0);
 }
 
-/** Paths are of the machine that wrote them: the last folder and the name are what they have here too. */
-function placeOf(path: string, image: string): string {
+/** The file has paths from the machine that wrote it, so only the last folder and the file name are used. */
+function localPathOf(path: string, image: string): string {
   const found = /(?:^|[/\\])(images_(?:labeled|detected))[/\\]([^/\\]+)$/.exec(image);
   if (found !== null) return `${found[1]}/${found[2]}`;
   throw new FormatError(path, FORMAT, `expected images in images_labeled or images_detected, got '${image}'`);

@@ -11,13 +11,13 @@ import { cuhk03Name } from './person-names.ts';
 
 const FORMAT = 'CUHK03';
 
-/** Which variable of the split lists which part. */
+/** This maps the variables of the MATLAB file to the splits that they list. */
 const PARTS: Readonly<Record<string, Part>> = { train_idx: 'train', query_idx: 'query', gallery_idx: 'gallery' };
 
 /**
- * CUHK03 in the 767/700 split (Zhong et al., CVPR 2017): the folder `images_labeled` or `images_detected` of extracted images, and
- * beside it `cuhk03_new_protocol_config_labeled.mat` or `…_detected.mat`. Or by a file of splits, which has the classic ones too. The release
- * itself, cuhk-03.mat, is HDF5 and not read.
+ * Opens the CUHK03 re-ID benchmark in the 767/700 split (Zhong et al., CVPR 2017). `path` is the folder
+ * `images_labeled` or `images_detected`, beside `cuhk03_new_protocol_config_labeled.mat` or `…_detected.mat`. It may
+ * also be a JSON splits file, which can have the classic splits. The original cuhk-03.mat is HDF5 and is not supported.
  * Source: JDAI-CV/fast-reid fastreid/data/datasets/cuhk03.py.
  *
  * @throws FormatError, FormatUnsupportedError, DataMissingError, OutsideLinkError
@@ -56,7 +56,7 @@ export function openCuhk03(path: string, options: LinkOptions): ImageDataset {
   });
 }
 
-/** From 0. */
+/** Validates MATLAB's 1-based indices, and converts them to 0-based ones. */
 function indicesOf(file: string, value: MatValue | undefined, variable: string, end: number): number[] {
   const indices = value?.kind === 'numbers' ? Array.from(value.values, (index) => index - 1) : [];
   if (indices.length > 0 && indices.every((index) => Number.isInteger(index) && index >= 0 && index < end))

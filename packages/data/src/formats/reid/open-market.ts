@@ -18,12 +18,13 @@ const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
 };
 
 /**
- * Market-1501, DukeMTMC-reID and whatever is laid out like them: folders `bounding_box_train`, `query` and `bounding_box_test` of
- * images whose names say person and camera. Persons of training and test are classes of their own (`train/0002`, `test/0001`), but a
- * number that is in both is one person.
- * Junk (person −1) is passed over; the background (person 0) stays in the gallery, in the class `test/0000`.
+ * Opens Market-1501, DukeMTMC-reID or another re-ID data set in their layout: the folders `bounding_box_train`, `query`
+ * and `bounding_box_test`, with person and camera in each file name. Class names are like `train/0002` and `test/0001`,
+ * but a number that occurs in both is one person. Junk (person −1) is skipped. Distractors (person 0) stay in the
+ * gallery as the class `test/0000`.
  *
- * @throws FormatError where a folder or a name is not like that, DataUnreadableError, OutsideLinkError
+ * @throws FormatError if a folder is missing or a name does not follow the scheme; DataUnreadableError,
+ * OutsideLinkError
  */
 export function openMarket(path: string, options: LinkOptions & ReaderOptions): ImageDataset {
   const { readerVersion = READER_VERSION } = options;
@@ -40,18 +41,18 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
         skipLog.add(reason, `${folder}/${fileName}`);
         continue;
       }
-      const shown = marketName(fileName);
-      if (shown === null) {
+      const parsed = marketName(fileName);
+      if (parsed === null) {
         const expected = `expected names such as 0002_c1s1_000451_03.jpg in ${folder}, got ${fileName}; --name-pattern reads other names`;
         throw new FormatError(path, 'a folder like Market-1501', expected);
       }
-      if (shown.person === -1) {
+      if (parsed.person === -1) {
         numJunk++;
         continue;
       }
-      if (part === 'train' && readerVersion > 1) trained.add(shown.person);
-      const className = `${part === 'train' || trained.has(shown.person) ? 'train' : 'test'}/${String(shown.person).padStart(4, '0')}`;
-      images.push({ id: `${folder}/${fileName}`, className, source: String(shown.camera), part });
+      if (part === 'train' && readerVersion > 1) trained.add(parsed.person);
+      const className = `${part === 'train' || trained.has(parsed.person) ? 'train' : 'test'}/${String(parsed.person).padStart(4, '0')}`;
+      images.push({ id: `${folder}/${fileName}`, className, source: String(parsed.camera), part });
     }
   }
   return listedDataset({

@@ -9,7 +9,7 @@ import { shortListNotes } from '../published-lists.ts';
 
 const FORMAT = 'MSMT17';
 
-/** Lists, and the part that each is. */
+/** This maps each list file to its split. */
 const MSMT17_LISTS: Readonly<Record<string, Part>> = {
   'list_train.txt': 'train',
   'list_val.txt': 'validation',
@@ -18,9 +18,9 @@ const MSMT17_LISTS: Readonly<Record<string, Part>> = {
 };
 
 /**
- * MSMT17, of either version: `list_train.txt`, `list_val.txt`, `list_query.txt`, `list_gallery.txt` with lines `path person`, images
- * below `train` and `test` (`mask_train_v2` and `mask_test_v2` in version 2). The camera is the third part of a file's name. Numbers
- * of persons begin at 0 twice: those of the test are classes of their own. Images of `list_val.txt` are not trained.
+ * Opens version 1 or 2 of the MSMT17 re-ID benchmark. Its four lists have lines of `path person`, and the images are in
+ * `train` and `test`, or `mask_train_v2` and `mask_test_v2`. The camera is the third field of a file name. Training and
+ * test persons are both numbered from 0, and are distinct classes. The images of `list_val.txt` are not trained.
  * Source: JDAI-CV/fast-reid fastreid/data/datasets/msmt17.py.
  *
  * @throws FormatError, DataMissingError, OutsideLinkError
@@ -50,7 +50,7 @@ export async function openMsmt17(path: string, options: LinkOptions): Promise<Im
       const className = `${side}/${(found[2] as string).padStart(4, '0')}`;
       images.push({ id: `${folder}/${found[1]}`, className, source: String(Number(camera)), part });
     }
-    // Who trains on the images of list_val.txt too leaves it empty.
+    // list_val.txt may be empty, because users move its lines to list_train.txt to train on them.
     if (part !== 'validation' && images.at(-1)?.part !== part) {
       throw new FormatError(path, FORMAT, `no image is listed for ${part}`);
     }

@@ -1,15 +1,14 @@
-/** Person and camera, as file names of re-identification sets have them. */
+/** The file names of re-identification data sets encode a person and a camera. */
 export interface PersonName {
-  /** −1: junk, which is neither right nor wrong. 0: somebody of the background, whom no query shows. */
+  /** −1 marks junk, which evaluation ignores. 0 marks a distractor, which matches no query. */
   readonly person: number;
   readonly camera: number;
 }
 
 /**
- * Market-1501 and DukeMTMC-reID: `0002_c1s1_000451_03.jpg`, `0005_c2_f0046985.jpg`, `-1_c1s1_000401_03.jpg`.
+ * Parses a name of Market-1501 or DukeMTMC-reID, such as `0002_c1s1_000451_03.jpg` or `0005_c2_f0046985.jpg`, or
+ * returns null.
  * Source: JDAI-CV/fast-reid fastreid/data/datasets/market1501.py, dukemtmcreid.py.
- *
- * @returns null where the name is not like that
  */
 export function marketName(fileName: string): PersonName | null {
   const found = /^(-?\d{1,9})_c(\d{1,3})/.exec(fileName);
@@ -17,7 +16,8 @@ export function marketName(fileName: string): PersonName | null {
 }
 
 /**
- * CUHK03 as everybody extracts it: `2_037_1_04.png` = pair of cameras, person within that pair, view, image.
+ * Parses a CUHK03 name such as `2_037_1_04.png`, whose fields are the camera pair, the person within that pair, the
+ * view and the image.
  * Source: JDAI-CV/fast-reid fastreid/data/datasets/cuhk03.py.
  */
 export function cuhk03Name(fileName: string): PersonName | null {

@@ -7,13 +7,13 @@ import { type MatValue, readMat } from '../mat/read-mat.ts';
 
 const FORMAT = 'Cars196';
 
-/** Over both halves of the original, as all published retrieval results: the halves are for classification. */
+/** Published retrieval results split all images by class. The original train and test split is for classification. */
 const NUM_TRAIN_CLASSES = 98;
 
-/** Where annotations are, and the folder of the images that they name. */
+/** Each layout lists its annotation files, with the folder of the images that they name. */
 const LAYOUTS: readonly (readonly (readonly [annotations: string, images: string])[])[] = [
   [['cars_annos.mat', '']],
-  // The annotations of the test came later, as a file of its own, which copies have in either place.
+  // The labeled test annotations were published later, and copies of the data set keep them in either folder.
   ...['devkit/', ''].map((folder): [string, string][] => [
     ['devkit/cars_train_annos.mat', 'cars_train'],
     [`${folder}cars_test_annos_withlabels.mat`, 'cars_test'],
@@ -21,8 +21,9 @@ const LAYOUTS: readonly (readonly (readonly [annotations: string, images: string
 ];
 
 /**
- * Cars196: `cars_annos.mat` and `car_ims`, or `devkit/cars_train_annos.mat`, `cars_test_annos_withlabels.mat` there or beside `devkit`,
- * `cars_train` and `cars_test`. Classes 1 to 98 are `train`, 99 to 196 `test`.
+ * Opens the Cars196 retrieval benchmark, with classes 1 to 98 as `train` and 99 to 196 as `test`. It needs
+ * `cars_annos.mat` and `car_ims`, or else `devkit/cars_train_annos.mat`, `cars_test_annos_withlabels.mat`, `cars_train`
+ * and `cars_test`.
  * Source: KevinMusgrave/pytorch-metric-learning src/pytorch_metric_learning/datasets/cars196.py.
  *
  * @throws FormatError, FormatUnsupportedError, DataMissingError, OutsideLinkError
@@ -37,7 +38,7 @@ export function openCars(path: string, options: LinkOptions): ImageDataset {
       'it has neither cars_annos.mat nor devkit/cars_train_annos.mat and cars_test_annos_withlabels.mat',
     );
   }
-  const images = layout.flatMap(([annotations, images]) => annotated(folder.at(annotations), images));
+  const images = layout.flatMap(([annotations, images]) => readAnnotations(folder.at(annotations), images));
   return listedDataset({
     path,
     name: basename(folder.path),
@@ -46,7 +47,7 @@ export function openCars(path: string, options: LinkOptions): ImageDataset {
   });
 }
 
-function annotated(file: string, folder: string): ListedImage[] {
+function readAnnotations(file: string, folder: string): ListedImage[] {
   const annotations = readMat(file).get('annotations');
   if (annotations?.kind !== 'structs') throw new FormatError(file, FORMAT, 'it has no annotations');
   return annotations.values.map((annotation, index) => {

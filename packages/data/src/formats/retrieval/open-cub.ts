@@ -7,12 +7,13 @@ import { listedDataset, type ListedImage } from '../listed.ts';
 
 const FORMAT = 'CUB-200-2011';
 
-/** The first half of the classes is trained, the other half unseen: the split of all published retrieval results. */
+/** Published retrieval results train on the first half of the classes and hold out the rest. */
 const NUM_TRAIN_CLASSES = 100;
 
 /**
- * CUB-200-2011: `images.txt` (`id path`), `image_class_labels.txt` (`id class`), images below `images`. Classes 1 to 100 are `train`,
- * 101 to 200 `test`; the set's own `train_test_split.txt` is for classification and is not used.
+ * Opens the CUB-200-2011 retrieval benchmark from `images.txt` (`id path`), `image_class_labels.txt` (`id class`) and
+ * the folder `images`. Classes 1 to 100 are `train`, and 101 to 200 are `test`. `train_test_split.txt` is for
+ * classification and is not used.
  * Source: KevinMusgrave/pytorch-metric-learning src/pytorch_metric_learning/datasets/cub.py.
  *
  * @throws FormatError, DataMissingError, OutsideLinkError
@@ -20,17 +21,17 @@ const NUM_TRAIN_CLASSES = 100;
 export async function openCub(path: string, options: LinkOptions): Promise<ImageDataset> {
   const folder = dataFolder(path, options);
   const classOf = new Map<string, number>();
-  for await (const [id, label] of pairsIn(folder.at('image_class_labels.txt'), /^(\d+)\s+(\d{1,9})\s*$/)) {
+  for await (const [id, label] of readTwoColumns(folder.at('image_class_labels.txt'), /^(\d+)\s+(\d{1,9})\s*$/)) {
     classOf.set(id, Number(label));
   }
   const images: ListedImage[] = [];
-  for await (const [id, file] of pairsIn(folder.at('images.txt'), /^(\d+)\s+(\S.*?)\s*$/)) {
+  for await (const [id, file] of readTwoColumns(folder.at('images.txt'), /^(\d+)\s+(\S.*?)\s*$/)) {
     const label = classOf.get(id);
     if (label === undefined) throw new FormatError(path, FORMAT, `image ${id} has no line in image_class_labels.txt`);
     const className = file.slice(0, Math.max(0, file.indexOf('/'))) || String(label).padStart(3, '0');
     images.push({ id: `images/${file}`, className, part: label <= NUM_TRAIN_CLASSES ? 'train' : 'test' });
   }
-  // A list that was cut off at the end of a line shows only here.
+  // Only this comparison reveals a list that was truncated at a line end.
   if (images.length !== classOf.size) {
     throw new FormatError(
       path,
@@ -46,11 +47,11 @@ export async function openCub(path: string, options: LinkOptions): Promise<Image
   });
 }
 
-async function* pairsIn(list: string, pattern: RegExp): AsyncGenerator<[string, string]> {
+async function* readTwoColumns(list: string, pattern: RegExp): AsyncGenerator<[string, string]> {
   for await (const { text, number } of textLines(list, FORMAT)) {
     const found = pattern.exec(text);
     if (found === null) {
-      throw new FormatError(list, FORMAT, `line ${number}: expected a number and what it has, got '${text}'`);
+      throw new FormatError(list, FORMAT, `line ${number}: expected an image id and a value, got '${text}'`);
     }
     yield [found[1] as string, found[2] as string];
   }

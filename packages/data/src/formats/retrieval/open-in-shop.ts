@@ -10,38 +10,39 @@ const FORMAT = 'In-Shop Clothes Retrieval';
 
 const IN_SHOP_LIST = 'list_eval_partition.txt';
 
-/** The list stands beside the images, or in a folder of its own, as the archive has it. */
-const PLACES = [IN_SHOP_LIST, `Eval/${IN_SHOP_LIST}`];
+/** The list is beside the images, or in `Eval` as in the original archive. */
+const LIST_PATHS = [IN_SHOP_LIST, `Eval/${IN_SHOP_LIST}`];
 
 const PARTS: Readonly<Record<string, Part>> = { train: 'train', query: 'query', gallery: 'gallery' };
 
 /**
- * In-Shop Clothes Retrieval: `list_eval_partition.txt`, the number of images, a header, then `image_name item_id evaluation_status`.
- * Images are below `img`, or `Img/img`. Source: OML-Team/open-metric-learning, its converter of DeepFashion In-shop.
+ * Opens DeepFashion's In-Shop Clothes Retrieval benchmark. `list_eval_partition.txt` has the number of images, a
+ * header, and then lines of `image_name item_id evaluation_status`. The images are in `img` or `Img/img`. Source: the
+ * converter in OML-Team/open-metric-learning.
  *
  * @throws FormatError, DataMissingError, OutsideLinkError
  */
 export async function openInShop(path: string, options: LinkOptions): Promise<ImageDataset> {
   const folder = dataFolder(path, options);
-  const list = folder.at(PLACES.find(folder.has) ?? IN_SHOP_LIST);
-  const front = folder.has('Img') ? 'Img/' : '';
+  const list = folder.at(LIST_PATHS.find(folder.has) ?? IN_SHOP_LIST);
+  const prefix = folder.has('Img') ? 'Img/' : '';
   const images: ListedImage[] = [];
-  let numSaid = 0;
+  let numDeclared = 0;
   for await (const { text, number } of textLines(list, FORMAT)) {
-    const wrong = (expected: string): FormatError =>
+    const formatError = (expected: string): FormatError =>
       new FormatError(list, FORMAT, `line ${number}: expected ${expected}, got '${text}'`);
     if (number === 1) {
-      numSaid = Number(text);
-      if (!Number.isSafeInteger(numSaid)) throw wrong('the number of images');
+      numDeclared = Number(text);
+      if (!Number.isSafeInteger(numDeclared)) throw formatError('the number of images');
     } else if (number > 2) {
-      const [id = '', className = '', status = '', more] = text.trim().split(/\s+/);
+      const [id = '', className = '', status = '', extra] = text.trim().split(/\s+/);
       const part = Object.hasOwn(PARTS, status) ? PARTS[status] : undefined;
-      if (part === undefined || more !== undefined) throw wrong("'image_name item_id train|query|gallery'");
-      images.push({ id, file: front + id, className, part });
+      if (part === undefined || extra !== undefined) throw formatError("'image_name item_id train|query|gallery'");
+      images.push({ id, file: prefix + id, className, part });
     }
   }
-  if (images.length !== numSaid) {
-    throw new FormatError(list, FORMAT, `its first line says ${numSaid} images, it has ${images.length}`);
+  if (images.length !== numDeclared) {
+    throw new FormatError(list, FORMAT, `its first line says ${numDeclared} images, it has ${images.length}`);
   }
   return listedDataset({
     path,

@@ -12,7 +12,8 @@ const FORMAT = 'Stanford Online Products';
 const LISTS: Readonly<Record<string, Part>> = { 'Ebay_train.txt': 'train', 'Ebay_test.txt': 'test' };
 
 /**
- * Stanford Online Products: `Ebay_train.txt` and `Ebay_test.txt`, a header, then `image_id class_id super_class_id path`.
+ * Opens the Stanford Online Products benchmark. `Ebay_train.txt` and `Ebay_test.txt` have a header, and then lines of
+ * `image_id class_id super_class_id path`.
  * Source: KevinMusgrave/pytorch-metric-learning src/pytorch_metric_learning/datasets/sop.py.
  *
  * @throws FormatError, DataMissingError, OutsideLinkError

@@ -1,10 +1,10 @@
 import { structsMat } from './write-mat.ts';
 import { insightFace } from './write-record-io.ts';
 
-/** Data sets that the paper trains on, by the kind that reads them. */
+/** These are the formats of the data sets that the Circle loss paper trains on. */
 export type SyntheticKind = 'recordio' | 'market1501' | 'msmt17' | 'cub' | 'cars196' | 'sop';
 
-/** Classes to train and unseen ones, with so many images each. */
+/** This gives the numbers of training classes, of held-out (`unseen`) classes, and of images in each class. */
 export interface SyntheticSize {
   readonly train: number;
   readonly unseen: number;
@@ -14,7 +14,7 @@ export interface SyntheticSize {
 export interface SyntheticImage {
   readonly height: number;
   readonly width: number;
-  /** Of the class, over those of training and the unseen ones behind them. */
+  /** The training classes are numbered first, and the held-out ones after them. */
   readonly classNumber: number;
   readonly imageNumber: number;
 }
@@ -23,14 +23,14 @@ type Files = Readonly<Record<string, string | Uint8Array>>;
 type Draw = (image: SyntheticImage) => Promise<Uint8Array>;
 type Layout = (size: SyntheticSize, draw: Draw) => Promise<Files>;
 
-/** Images of about the size of theirs, with the names, folders and lists of each set as it is distributed. */
+/** Each layout imitates a published data set's file names, folders, lists and approximate image size. */
 export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
-  /** InsightFace's RecordIO, with class records: all classes are trained. */
+  /** This is InsightFace's RecordIO with class records. It has no held-out classes. */
   async recordio({ train, imagesPerClass }, draw) {
     const classes = await Promise.all(
-      numbers(train).map((classNumber) =>
+      range(train).map((classNumber) =>
         Promise.all(
-          numbers(imagesPerClass).map((imageNumber) => draw({ height: 112, width: 112, classNumber, imageNumber })),
+          range(imagesPerClass).map((imageNumber) => draw({ height: 112, width: 112, classNumber, imageNumber })),
         ),
       ),
     );
@@ -38,18 +38,18 @@ export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
     return { 'train.rec': rec, 'train.idx': idx, property: `${train},112,112\n` };
   },
 
-  /** The first image of an unseen person is a query, by another camera than those of the gallery. */
+  /** A held-out person's first image is the query, and its camera differs from those of the gallery images. */
   async market1501(size, draw) {
-    return await images(size, draw, [128, 64], (c, i, isTrained) => {
+    return await drawImages(size, draw, [128, 64], (c, i, isTrained) => {
       const folder = isTrained ? 'bounding_box_train' : i === 0 ? 'query' : 'bounding_box_test';
       return `${folder}/${padded(c + 1, 4)}_c${i + 1}s1_${padded(i, 6)}_00.jpg`;
     });
   },
 
-  /** As above; persons of training and test are numbered apart. */
+  /** The queries are as in `market1501`, but training and test persons are both numbered from 0. */
   async msmt17(size, draw) {
     const lists = { 'list_train.txt': '', 'list_val.txt': '', 'list_query.txt': '', 'list_gallery.txt': '' };
-    const files = await images(size, draw, [128, 64], (c, i, isTrained) => {
+    const files = await drawImages(size, draw, [128, 64], (c, i, isTrained) => {
       const person = isTrained ? c : c - size.train;
       const name = `${padded(person, 4)}/${padded(person, 4)}_${padded(i, 3)}_${padded(i + 1, 2)}_0303morning_0008_0.jpg`;
       lists[isTrained ? 'list_train.txt' : i === 0 ? 'list_query.txt' : 'list_gallery.txt'] += `${name} ${person}\n`;
@@ -58,10 +58,10 @@ export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
     return { ...files, ...lists };
   },
 
-  /** Of the 200 classes the first hundred are trained. */
+  /** Held-out classes start at 101, as in CUB. */
   async cub(size, draw) {
     const lists = { 'images.txt': '', 'image_class_labels.txt': '' };
-    const files = await images(size, draw, [240, 320], (c, i, isTrained) => {
+    const files = await drawImages(size, draw, [240, 320], (c, i, isTrained) => {
       const label = isTrained ? c + 1 : 101 + c - size.train;
       const name = `${padded(label, 3)}.Bird/Bird_${padded(i + 1, 4)}.jpg`;
       const id = c * size.imagesPerClass + i + 1;
@@ -72,10 +72,10 @@ export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
     return { ...files, ...lists };
   },
 
-  /** Of the 196 classes the first 98 are trained. */
+  /** Held-out classes start at 99, as in Cars196. */
   async cars196(size, draw) {
     const rows: { readonly relative_im_path: string; readonly class: number }[] = [];
-    const files = await images(size, draw, [240, 320], (c, _, isTrained) => {
+    const files = await drawImages(size, draw, [240, 320], (c, _, isTrained) => {
       const path = `car_ims/${padded(rows.length + 1, 6)}.jpg`;
       rows.push({ relative_im_path: path, class: isTrained ? c + 1 : 99 + c - size.train });
       return path;
@@ -86,7 +86,7 @@ export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
   async sop(size, draw) {
     const header = 'image_id class_id super_class_id path\n';
     const lists = { 'Ebay_train.txt': header, 'Ebay_test.txt': header };
-    const files = await images(size, draw, [240, 320], (c, i, isTrained) => {
+    const files = await drawImages(size, draw, [240, 320], (c, i, isTrained) => {
       const path = `bicycle_final/${c + 1}_${i}.JPG`;
       const id = c * size.imagesPerClass + i + 1;
       lists[isTrained ? 'Ebay_train.txt' : 'Ebay_test.txt'] += `${id} ${c + 1} 1 ${path}\n`;
@@ -96,15 +96,15 @@ export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
   },
 };
 
-/** Names them in order, class by class, and draws them. */
-async function images(
+/** Names and draws all images, class by class. */
+async function drawImages(
   { train, unseen, imagesPerClass }: SyntheticSize,
   draw: Draw,
   [height, width]: readonly [number, number],
   nameOf: (classNumber: number, imageNumber: number, isTrained: boolean) => string,
 ): Promise<Files> {
-  const named = numbers(train + unseen).flatMap((classNumber) =>
-    numbers(imagesPerClass).map((imageNumber) => ({
+  const named = range(train + unseen).flatMap((classNumber) =>
+    range(imagesPerClass).map((imageNumber) => ({
       name: nameOf(classNumber, imageNumber, classNumber < train),
       image: { height, width, classNumber, imageNumber },
     })),
@@ -114,7 +114,7 @@ async function images(
   );
 }
 
-function numbers(count: number): number[] {
+function range(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i);
 }
 

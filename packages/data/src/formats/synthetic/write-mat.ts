@@ -2,7 +2,7 @@ const [INT8, INT32, UINT32, DOUBLE, MATRIX, UTF8] = [1, 5, 6, 9, 14, 16];
 const [STRUCT, CHAR, NUMBERS] = [2, 4, 6];
 const FIELD_BYTES = 32;
 
-/** A MATLAB 5 file with one row of structs, each field a text or a number. */
+/** Encodes a MATLAB 5 file with one variable: a row of structs whose fields are strings or numbers. */
 export function structsMat(variable: string, rows: readonly Readonly<Record<string, string | number>>[]): Buffer {
   const header = Buffer.alloc(128, ' ');
   header.write('MATLAB 5.0 MAT-file');

@@ -3,7 +3,9 @@ import { dirname, join } from 'node:path';
 import { loadSharp } from '../../image/sharp.ts';
 import { LAYOUTS, type SyntheticImage, type SyntheticKind, type SyntheticSize } from './layouts.ts';
 
-/** Writes a made-up data set in the layout of a published one: for trying out what would be trained on that. */
+/**
+ * Writes a synthetic data set in the layout of a published one, so that its recipe can be tried without the real data.
+ */
 export async function writeSynthetic(folder: string, kind: SyntheticKind, size: SyntheticSize): Promise<void> {
   const files = await LAYOUTS[kind](size, drawPattern);
   for (const [path, contents] of Object.entries(files)) {
@@ -12,7 +14,7 @@ export async function writeSynthetic(folder: string, kind: SyntheticKind, size: 
   }
 }
 
-/** A grey JPEG: every class has waves of its own, every image a shift of them. */
+/** Draws a grey JPEG of waves. The class determines their frequency, and the image number their shift. */
 async function drawPattern({ height, width, classNumber, imageNumber }: SyntheticImage): Promise<Buffer> {
   const pixels = Uint8Array.from({ length: height * width }, (_, p) => {
     const [x, y] = [(p % width) + imageNumber, Math.floor(p / width)];

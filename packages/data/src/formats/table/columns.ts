@@ -98,8 +98,8 @@ export function columnNamesOf(names: ColumnNames | string = {}): ColumnNames {
 
 /** Counts how many of the two required columns a header has. */
 export function countRequired(header: readonly string[], names: ColumnNames): number {
-  const { of } = matchColumns(header, names);
-  return Number(of.has('path')) + Number(of.has('label'));
+  const { of: byRole } = matchColumns(header, names);
+  return Number(byRole.has('path')) + Number(byRole.has('label'));
 }
 
 /** Tells whether a header has a column that was named as the label, or whose name can mean nothing else. */
@@ -145,21 +145,21 @@ function roleOf(text: string): string {
 
 function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   const keys = header.map(keyOf);
-  const of = new Map<string, number>();
-  const given = new Map(Object.entries(names).map(([role, name]) => [roleOf(role), String(name)]));
-  for (const [role, name] of given) {
+  const byRole = new Map<string, number>();
+  const explicit = new Map(Object.entries(names).map(([role, name]) => [roleOf(role), String(name)]));
+  for (const [role, name] of explicit) {
     if (name === '') continue;
     const candidates = [header.indexOf(name), keys.indexOf(keyOf(name)), Number(name) - 1];
     const column = candidates.find((index) => header[index] !== undefined);
-    if (column !== undefined) of.set(role, column);
+    if (column !== undefined) byRole.set(role, column);
   }
   const freeColumns = (usual: readonly string[]): number[] =>
     usual
       .flatMap((name) => keys.flatMap((key, index) => (key === name ? [index] : [])))
-      .filter((index) => ![...of.values()].includes(index));
+      .filter((index) => ![...byRole.values()].includes(index));
   const assign = (role: string, usual: readonly string[]): number[] => {
-    const [column, ...others] = of.has(role) || given.has(role) ? [] : freeColumns(usual);
-    if (column !== undefined) of.set(role, column);
+    const [column, ...others] = byRole.has(role) || explicit.has(role) ? [] : freeColumns(usual);
+    if (column !== undefined) byRole.set(role, column);
     return others;
   };
   // With a fifth point, x1 and y1 begin the landmarks and not a box.
@@ -169,16 +169,16 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   const otherLabels = assign('label', USUAL_NAMES['label'] ?? []);
   for (const [role, usual] of Object.entries(USUAL_NAMES)) assign(role, usual);
   assign('path', FALLBACK_NAMES.path);
-  const isLabelTentative = !of.has('label');
+  const isLabelTentative = !byRole.has('label');
   const fallbackLabels = assign('label', FALLBACK_NAMES.label);
-  const keyOfRole = (role: string): string | undefined => keys[of.get(role) ?? -1];
+  const keyOfRole = (role: string): string | undefined => keys[byRole.get(role) ?? -1];
   const isPlainLabel = /^labels?$/.test(keyOfRole('label') ?? '');
   return {
-    of,
+    of: byRole,
     rivalLabels: [...otherLabels, ...fallbackLabels].filter(
       (index) => !isPlainLabel || keys[index] === keyOfRole('label'),
     ),
     isLabelTentative,
-    isSplitTentative: !given.has('split') && keyOfRole('split') !== 'split',
+    isSplitTentative: !explicit.has('split') && keyOfRole('split') !== 'split',
   };
 }

@@ -6,7 +6,7 @@ export const DELIMITERS: readonly string[] = [',', '\t', ';', '|', ' '];
 /**
  * Parses delimited text whose lines end with LF, and visits every row that is not empty. Cells are trimmed.
  *
- * @param visit - Receives the cells, the row's number from 1, and what is wrong with its quotes, if anything.
+ * @param visit - Receives the cells, the row's number from 1, and a description of any quoting error.
  */
 export function forEachRow(
   text: string,

@@ -31,7 +31,7 @@ const SHARD = /-\d+-of-\d+/;
  * has to choose.
  *
  * @param isTableRequired - Whether the user asked for a table, by its kind or by naming its columns.
- * @throws DataLayoutError, and whatever the chosen reading throws
+ * @throws DataLayoutError, and the errors of the chosen reader
  */
 export async function openFolderOrTables<File extends FoundFile>(
   listing: Listing<File>,
@@ -43,7 +43,7 @@ export async function openFolderOrTables<File extends FoundFile>(
   // Reading by folders adds to the listing's log, and those entries do not hold for the tables.
   const untouched = { ...listing, skipLog: listing.skipLog.copy() };
   const readTables = (names: readonly string[]): Promise<ImageDataset> => {
-    mustBeOneSet(root, names);
+    assertSingleDataset(root, names);
     return openTables(
       root,
       names.map((name) => join(root, name)),
@@ -112,7 +112,7 @@ async function findTables(
 }
 
 /** Several tables make one data set if each has a split or a folder of its own, or if they are shards. */
-function mustBeOneSet(root: string, names: readonly string[]): void {
+function assertSingleDataset(root: string, names: readonly string[]): void {
   const tables = [...new Set(names.map((name) => name.replace(SHARD, '')))];
   const parts = new Set(tables.flatMap((name) => partOfTable(name) ?? []));
   const isOnePerFolder = new Set(tables.map(parentOf)).size === tables.length && parts.size === 0;

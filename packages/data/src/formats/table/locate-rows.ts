@@ -8,7 +8,7 @@ import { parseSplitName } from '../../core/split-names.ts';
 import { DataTableError } from '../../errors.ts';
 import type { TableRow } from './table-rows.ts';
 
-/** Where the images of a table are looked for. */
+/** This says where to search for a table's images. */
 export interface ImageSearch {
   readonly table: string;
   /** The absolute path of the folder that holds all images. */
@@ -19,7 +19,10 @@ export interface ImageSearch {
   readonly outsideLinks: boolean;
 }
 
-/** One reading of a table's paths: drop leading folders, then look in a base folder, and perhaps in the class folder there. */
+/**
+ * A rule resolves a table's paths: it drops leading folders, then looks in a base folder, or in the class's folder
+ * within that.
+ */
 interface PathRule {
   readonly numDropped: number;
   readonly base: string;
@@ -74,13 +77,13 @@ function cleanPath(written: string, root: string): string {
 }
 
 /** Like a link, a table leads out of its folder only if the user allows it. */
-function outsidePath(row: TableRow, { table, root, home, outsideLinks }: ImageSearch): string | null {
+function outsidePath(row: TableRow, { table, root, home: tableFolder, outsideLinks }: ImageSearch): string | null {
   const path = cleanPath(row.path, root);
   if (!isAbsolute(path) && !path.startsWith('../')) return null;
-  const target = isAbsolute(path) ? path : join(root, home, path);
+  const target = isAbsolute(path) ? path : join(root, tableFolder, path);
   if (!existsSync(target)) return null;
-  const way = relative(root, target);
-  if (outsideLinks || !way.startsWith('../')) return way;
+  const relativePath = relative(root, target);
+  if (outsideLinks || !relativePath.startsWith('../')) return relativePath;
   throw new DataTableError(
     table,
     `Row ${row.row} names ${row.path}, which is outside ${root}. Give a folder that holds all images with ` +
@@ -95,7 +98,7 @@ function applyRule(rule: PathRule, row: TableRow, root: string, finder: FileFind
   return finder.find(all.filter((part) => part !== '').join('/'));
 }
 
-function chooseRule(rows: readonly TableRow[], { table, root, home, finder }: ImageSearch): PathRule {
+function chooseRule(rows: readonly TableRow[], { table, root, home: tableFolder, finder }: ImageSearch): PathRule {
   const stride = Math.ceil(rows.length / SAMPLE_SIZE);
   const sample = rows.filter((_, index) => index % stride === 0);
   const countFound = (rule: PathRule): number =>
@@ -103,28 +106,28 @@ function chooseRule(rows: readonly TableRow[], { table, root, home, finder }: Im
       const file = applyRule(rule, row, root, finder);
       return file !== null && !isFolder(root, file);
     }).length;
-  let best: PathRule[] = [{ numDropped: 0, base: home, isInClassFolder: false }];
-  let mostFound = countFound(best[0] as PathRule);
-  if (mostFound > sample.length / 2) return best[0] as PathRule;
+  let best: PathRule[] = [{ numDropped: 0, base: tableFolder, isInClassFolder: false }];
+  let maxFound = countFound(best[0] as PathRule);
+  if (maxFound > sample.length / 2) return best[0] as PathRule;
 
-  const children = subfolders(root, home, finder);
+  const children = subfolders(root, tableFolder, finder);
   const grandchildren = children.flatMap((child) => subfolders(root, child, finder));
-  const levels = [[home], [''], children, grandchildren];
+  const levels = [[tableFolder], [''], children, grandchildren];
   const depth = Math.max(...sample.map((row) => cleanPath(row.path, root).split('/').length));
-  for (let numDropped = 0; numDropped < depth && mostFound < sample.length; numDropped++) {
+  for (let numDropped = 0; numDropped < depth && maxFound < sample.length; numDropped++) {
     for (const isInClassFolder of [false, true]) {
       for (const bases of levels) {
         const rules = bases.map((base) => ({ numDropped, base, isInClassFolder }));
         const counts = rules.map(countFound);
-        const most = Math.max(0, ...counts);
-        if (most > mostFound) [best, mostFound] = [rules.filter((_, index) => counts[index] === most), most];
+        const levelMax = Math.max(0, ...counts);
+        if (levelMax > maxFound) [best, maxFound] = [rules.filter((_, index) => counts[index] === levelMax), levelMax];
       }
     }
   }
   // The same names may be in train_images and test_images.
   const part = rows[0]?.part ?? 'train';
-  const ofSplit = best.filter(({ base }) => base.split('/').some((name) => parseSplitName(name)?.part === part));
-  const [rule, another] = ofSplit.length > 0 ? ofSplit : best;
+  const matchingSplit = best.filter(({ base }) => base.split('/').some((name) => parseSplitName(name)?.part === part));
+  const [rule, another] = matchingSplit.length > 0 ? matchingSplit : best;
   if (another === undefined) return rule as PathRule;
   const flags = best.slice(0, 4).map(({ base }) => `--image-root=${join(root, base)}`);
   throw new DataTableError(table, `Its file names are in several folders. Choose ${flags.join(' or ')}.`);

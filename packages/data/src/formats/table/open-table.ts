@@ -33,8 +33,8 @@ interface LocatedRow {
 /**
  * Opens the images that tables list, in the order of their rows. docs/data.md describes the columns.
  *
- * @param source - What the user named: the only table, or the folder in which the tables were found.
- * @param listing - What that folder holds.
+ * @param source - The path that the user gave: the only table, or the folder in which the tables were found.
+ * @param listing - The contents of that folder.
  * @throws DataTableError, DataOptionsError, DataMissingError, NoImagesError, FormatError, OutsideLinkError
  */
 export async function openTables(
@@ -45,8 +45,8 @@ export async function openTables(
 ): Promise<ImageDataset> {
   const { imageRoot, outsideLinks = false, sourcePattern, allowLooseImages = false } = options;
   const columns = columnNamesOf(options.columns);
-  const ownFolder = resolve(tables.includes(source) ? dirname(source) : source);
-  const root = imageRoot === undefined ? ownFolder : resolve(imageRoot);
+  const sourceFolder = resolve(tables.includes(source) ? dirname(source) : source);
+  const root = imageRoot === undefined ? sourceFolder : resolve(imageRoot);
   const finder = new FileFinder(root);
   const skipLog = listing?.skipLog.copy() ?? new SkipLog();
   const caveats = [...(listing?.caveats ?? [])];
@@ -63,31 +63,37 @@ export async function openTables(
     descriptions.add(description);
     caveats.push(...warnings);
     hasSplitColumn ||= rows.some(({ part }) => part !== undefined);
-    const tablePart = partOfTable(relative(ownFolder, resolve(table)));
+    const tablePart = partOfTable(relative(sourceFolder, resolve(table)));
     for (const row of rows) row.part ??= tablePart;
-    const way = relative(root, dirname(resolve(table)));
-    const files = locateRows(rows, { table, root, home: way.startsWith('..') ? '' : way, finder, outsideLinks });
+    const tableFolder = relative(root, dirname(resolve(table)));
+    const files = locateRows(rows, {
+      table,
+      root,
+      home: tableFolder.startsWith('..') ? '' : tableFolder,
+      finder,
+      outsideLinks,
+    });
     located = located.concat(rows.map((row, index) => ({ table, row, file: files[index] as string })));
   }
   if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
   if (columns['split'] !== '' && !hasSplitColumn && partsOf(located).size < 2)
     caveats.push(...takePartsFromFolders(located));
   caveats.push(...mergeFloatLabels(located));
-  const settle = settleParts(partsOf(located));
+  const resolveSplit = settleParts(partsOf(located));
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const images = withoutRepeats(located, skipLog).map(({ row, file, id }): ListedImage => {
     const { label, part, box, landmarks } = row;
     const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
-    return { id, file, className: label, source: camera, part: part && settle(part), box, landmarks };
+    return { id, file, className: label, source: camera, part: part && resolveSplit(part), box, landmarks };
   });
   const usedBelow = (base: string): string[] => tables.map((table) => relative(base, resolve(table)));
   const used = usedBelow(root).concat(located.map(({ file }) => file));
-  if (listing !== undefined && root === ownFolder) {
+  if (listing !== undefined && root === sourceFolder) {
     logUnusedFiles(listing.files, used, skipLog);
   } else {
     logUnusedImages(root, used, skipLog);
-    const outside = listing?.files.filter(({ path }) => !resolve(ownFolder, path).startsWith(`${root}/`)) ?? [];
-    logUnusedFiles(outside, usedBelow(ownFolder), skipLog);
+    const outside = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(`${root}/`)) ?? [];
+    logUnusedFiles(outside, usedBelow(sourceFolder), skipLog);
   }
   const folder = dataFolder(root, options);
   const dataset = listedDataset({
@@ -98,7 +104,7 @@ export async function openTables(
     skipLog,
     isLocated: true,
   });
-  const names = usedBelow(ownFolder).slice(0, 6);
+  const names = usedBelow(sourceFolder).slice(0, 6);
   const layout = `table ${names.join(', ')} (${[...descriptions].join('; ')})`;
   return {
     ...dataset,
@@ -113,7 +119,7 @@ export async function openTables(
   };
 }
 
-/** Returns the split that a table's name or folder tells, as in `train_labels.csv` or `val/metadata.csv`. */
+/** Returns the split that a table's name or folder implies, as in `train_labels.csv` or `val/metadata.csv`. */
 export function partOfTable(path: string): Part | undefined {
   return partOfName(basename(dirname(path))) ?? parseSplitName(basename(path))?.part;
 }

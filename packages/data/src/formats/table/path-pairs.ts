@@ -107,10 +107,12 @@ export function locatePathPairs(path: string, pairs: readonly PathPair[], datase
       .replace(/^(?:\.\/)+/, '')}`;
   const ids = dataset.items.map(({ id }) => clean(id));
   const exact = new Map(ids.map((id, index) => [id, index]));
-  // Every tail of every id, in lower case, with the images that have it.
+  // This maps every path suffix of every id, in lower case, to the images that have it.
   const byTail = new Map<string, number[]>();
   const tailsOf = (id: string): string[] => [...id.matchAll(/\//g)].map(({ index }) => id.slice(index).toLowerCase());
-  const wantedNames = new Set(pairs.flatMap(({ paths }) => paths.map((one) => fileNameOf(clean(one)).toLowerCase())));
+  const wantedNames = new Set(
+    pairs.flatMap(({ paths }) => paths.map((imagePath) => fileNameOf(clean(imagePath)).toLowerCase())),
+  );
   ids.forEach((id, index) => {
     if (!wantedNames.has(fileNameOf(id).toLowerCase())) return;
     for (const tail of tailsOf(id)) {
@@ -121,12 +123,12 @@ export function locatePathPairs(path: string, pairs: readonly PathPair[], datase
   });
   const find = (written: string, line: number): number => {
     const wanted = clean(written);
-    const [whole = '', ...shorter] = tailsOf(wanted);
+    const [fullPath = '', ...shorter] = tailsOf(wanted);
     const withTail = (tail: string): number[] => byTail.get(tail) ?? [];
     const equalTo = (tail: string): number[] => withTail(tail).filter((index) => ids[index]?.toLowerCase() === tail);
     const index = exact.get(wanted);
     if (index !== undefined) return index;
-    const [found, another] = [withTail(whole), ...shorter.map(equalTo)].find(({ length }) => length > 0) ?? [];
+    const [found, another] = [withTail(fullPath), ...shorter.map(equalTo)].find(({ length }) => length > 0) ?? [];
     if (found !== undefined && another === undefined) return found;
     const problem = found === undefined ? `is not in ${dataset.name}` : `fits several images of ${dataset.name}`;
     throw new DataTableError(path, `Line ${line} names ${written}, which ${problem}. Give its path below that folder.`);

@@ -39,7 +39,7 @@ const MISSING = /^(?:|nan|null|#?n\/a|<na>|\\N)$/i;
 const TRUE = /^(?:true|yes|1(?:[.,]0+)?)$/i;
 const FALSE = /^(?:|false|no|0(?:[.,]0+)?)$/i;
 
-/** Columns of true and false that tell the split, such as fastai's `is_valid`, and the split of a row that is true. */
+/** These boolean columns, such as fastai's `is_valid`, assign a split to the rows where they are true. */
 const SPLIT_FLAGS: readonly (readonly [string, Part])[] = [
   ['istest', 'test'],
   ['isvalid', 'validation'],
@@ -65,18 +65,18 @@ export async function readRows(
 ): Promise<TableRows> {
   const { path, header } = table;
   const columns = findColumns(path, header, names, isLabelOptional ? ['path'] : ['path', 'label']);
-  const { of, rivalLabels } = columns;
+  const { of: byRole, rivalLabels } = columns;
   const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
   const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
   const rows: TableRow[] = [];
   const numberOf = numberReader();
-  const flags = SPLIT_FLAGS.filter(([role]) => of.has(role));
-  const nameOf = (role: string): string => header[of.get(role) as number] as string;
+  const flags = SPLIT_FLAGS.filter(([role]) => byRole.has(role));
+  const nameOf = (role: string): string => header[byRole.get(role) as number] as string;
   let isSplitByFlags = false;
   let unknownSplit: string | undefined;
-  await table.read([...new Set([...of.values(), ...rivalLabels])], (cells, row) => {
+  await table.read([...new Set([...byRole.values(), ...rivalLabels])], (cells, row) => {
     const cell = (role: string): string => {
-      const text = cells[of.get(role) ?? -1] ?? '';
+      const text = cells[byRole.get(role) ?? -1] ?? '';
       return MISSING.test(text) ? '' : text;
     };
     const numbers = (roles: readonly string[], count: number): number[] | undefined => {
@@ -84,7 +84,7 @@ export async function readRows(
       if (texts.every((text) => text === '' || text === '[]' || text === 'NA')) return undefined;
       const values = texts.length === 1 ? numbersInList(texts[0] as string) : texts.map(numberOf);
       if (values.length === count && values.every(Number.isFinite)) return values;
-      const found = `"${texts.join(' ')}" in ${roles.map((role) => header[of.get(role) ?? -1]).join(', ')}`;
+      const found = `"${texts.join(' ')}" in ${roles.map((role) => header[byRole.get(role) ?? -1]).join(', ')}`;
       throw new DataTableError(
         path,
         `Row ${row} has ${found}. Give ${count} numbers there, without thousands separators, or none.`,
@@ -95,17 +95,17 @@ export async function readRows(
     if (cell('path') === '' || (label === '' && !isLabelOptional))
       return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
     const rival = rivals.find(({ column, agrees }) => !agrees(label, cells[column] ?? ''));
-    if (rival !== undefined) throw ambiguousLabel(table, [of.get('label') as number, rival.column]);
+    if (rival !== undefined) throw ambiguousLabel(table, [byRole.get('label') as number, rival.column]);
 
     let part = partOfName(cell('split'));
-    if (of.has('split') && part === undefined) unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
+    if (byRole.has('split') && part === undefined) unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
     if (part === undefined && flags.length > 0) {
       const [unclear] = flags.find(([role]) => !TRUE.test(cell(role)) && !FALSE.test(cell(role))) ?? [];
       if (unclear !== undefined) {
         const remedy = `Use true or false, or ignore the column with --columns=${unclear}=`;
         throw new DataTableError(path, `Row ${row} has "${cell(unclear)}" in ${nameOf(unclear)}. ${remedy}`);
       }
-      part = flags.find(([role]) => TRUE.test(cell(role)))?.[1] ?? (of.has('istrain') ? 'test' : 'train');
+      part = flags.find(([role]) => TRUE.test(cell(role)))?.[1] ?? (byRole.has('istrain') ? 'test' : 'train');
       isSplitByFlags = true;
     }
     // In open-metric-learning's tables, an image that is both is searched among all the others.
@@ -133,7 +133,7 @@ export async function readRows(
   }
   if (
     isSplitByFlags &&
-    of.has('isvalid') &&
+    byRole.has('isvalid') &&
     rows.filter(({ part }) => part === 'validation').length > rows.length / 2
   ) {
     warnings.push(
@@ -141,9 +141,9 @@ export async function readRows(
         'If it means something else, ignore it with --columns=isvalid=',
     );
   }
-  if (of.has('isquery') && hasSplits) mustNotMixQueries(path, rows);
+  if (byRole.has('isquery') && hasSplits) assertConsistentQueryRoles(path, rows);
   const splitRoles = isSplitByFlags ? flags.map(([role]) => role) : ['split'];
-  const used = ['path', 'label', ...(hasSplits ? splitRoles : []), 'camera'].filter((role) => of.has(role));
+  const used = ['path', 'label', ...(hasSplits ? splitRoles : []), 'camera'].filter((role) => byRole.has(role));
   const description = [
     ...used.map((role) => `${role}=${nameOf(role)}`),
     ...(boxRoles.length > 0 ? ['boxes'] : []),
@@ -165,11 +165,11 @@ function sameGrouping(): (first: string, second: string) => boolean {
 
 function ambiguousLabel({ path, header }: Table, columns: readonly number[]): DataTableError {
   const names = columns.map((column) => header[column] as string);
-  const flags = columns.map((column, at) => `--columns=label=${names[0] === names[1] ? column + 1 : names[at]}`);
+  const flags = columns.map((column, index) => `--columns=label=${names[0] === names[1] ? column + 1 : names[index]}`);
   return new DataTableError(path, `Both ${names.join(' and ')} could be the label. Choose ${flags.join(' or ')}.`);
 }
 
-function mustNotMixQueries(path: string, rows: readonly TableRow[]): void {
+function assertConsistentQueryRoles(path: string, rows: readonly TableRow[]): void {
   const both = rows.find(({ part }) => part === 'validation');
   if (both === undefined || !rows.some(({ part }) => part === 'query' || part === 'gallery')) return;
   throw new DataTableError(
@@ -179,10 +179,10 @@ function mustNotMixQueries(path: string, rows: readonly TableRow[]): void {
   );
 }
 
-function boxRolesOf(path: string, { of }: Columns): readonly string[] {
+function boxRolesOf(path: string, { of: byRole }: Columns): readonly string[] {
   const forms = [['xyxy'], ['xywh'], ['x1', 'y1', 'x2', 'y2'], ['x1', 'y1', 'width', 'height']];
-  const roles = forms.find((form) => form.every((role) => of.has(role)));
-  if (roles !== undefined || !of.has('box')) return roles ?? [];
+  const roles = forms.find((form) => form.every((role) => byRole.has(role)));
+  if (roles !== undefined || !byRole.has('box')) return roles ?? [];
   throw new DataTableError(
     path,
     'Its box column has two readings. Use --columns=xywh=NAME for left, top, width and height, ' +
@@ -190,9 +190,9 @@ function boxRolesOf(path: string, { of }: Columns): readonly string[] {
   );
 }
 
-function landmarkRolesOf(path: string, { of }: Columns): readonly string[] {
-  if (of.has('landmarks')) return ['landmarks'];
-  const missing = LANDMARK_ROLES.filter((role) => !of.has(role));
+function landmarkRolesOf(path: string, { of: byRole }: Columns): readonly string[] {
+  if (byRole.has('landmarks')) return ['landmarks'];
+  const missing = LANDMARK_ROLES.filter((role) => !byRole.has(role));
   if (missing.length === 0) return LANDMARK_ROLES;
   if (missing.length >= LANDMARK_ROLES.length / 2) return [];
   const flag = `--columns=${missing.map((role) => `${role}=NAME`).join(',')}`;

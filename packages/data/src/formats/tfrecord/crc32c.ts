@@ -1,25 +1,28 @@
-/** CRC-32C (Castagnoli, polynomial 0x82F63B78 reflected), four bytes at a time by tables: TFRecord's checksum. */
+/** Computes TFRecord's checksum, CRC-32C (Castagnoli, reflected polynomial 0x82F63B78), with slicing-by-4 tables. */
 export function crc32c(bytes: Uint8Array): number {
   let crc = 0xffffffff;
-  let at = 0;
+  let offset = 0;
   const [t0, t1, t2, t3] = TABLES;
-  for (; at + 4 <= bytes.length; at += 4) {
+  for (; offset + 4 <= bytes.length; offset += 4) {
     crc ^=
-      (bytes[at] as number) |
-      ((bytes[at + 1] as number) << 8) |
-      ((bytes[at + 2] as number) << 16) |
-      ((bytes[at + 3] as number) << 24);
+      (bytes[offset] as number) |
+      ((bytes[offset + 1] as number) << 8) |
+      ((bytes[offset + 2] as number) << 16) |
+      ((bytes[offset + 3] as number) << 24);
     crc =
       (t3[crc & 0xff] as number) ^
       (t2[(crc >>> 8) & 0xff] as number) ^
       (t1[(crc >>> 16) & 0xff] as number) ^
       (t0[crc >>> 24] as number);
   }
-  for (; at < bytes.length; at++) crc = (crc >>> 8) ^ (t0[(crc ^ (bytes[at] as number)) & 0xff] as number);
+  for (; offset < bytes.length; offset++) crc = (crc >>> 8) ^ (t0[(crc ^ (bytes[offset] as number)) & 0xff] as number);
   return (crc ^ 0xffffffff) >>> 0;
 }
 
-/** As TFRecord stores it: turned by 15 bits and a constant added, so that a checksum of checksums is not degenerate. */
+/**
+ * Returns the CRC as TFRecord stores it, rotated by 15 bits plus a constant, so that data which contains CRCs is still
+ * protected.
+ */
 export function maskedCrc32c(bytes: Uint8Array): number {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;

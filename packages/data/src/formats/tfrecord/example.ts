@@ -1,122 +1,79 @@
-import { MAX_LABELS } from '../../limits.ts';
+import protobuf from 'protobufjs/minimal.js';
 
-/** A value of a tf.train.Example's feature: bytes by their place, or numbers. */
-export type Feature =
-  | { readonly kind: 'bytes'; readonly values: readonly Slice[] }
-  | { readonly kind: 'floats' }
-  | { readonly kind: 'integers'; readonly values: readonly number[] };
+/** This is a view of the example's bytes, an integer, or null for an empty list or a list of floats. */
+export type FeatureValue = Buffer | number | null;
 
-/** Bytes within the example. */
-export interface Slice {
-  readonly offset: number;
-  readonly bytes: number;
-}
+// These field numbers are from tensorflow/tensorflow tensorflow/core/example/feature.proto.
+const [MAP_KEY, MAP_VALUE] = [1, 2];
+const [BYTES_LIST, FLOAT_LIST, INT64_LIST] = [1, 2, 3];
+const [VARINT, FIXED64, LENGTH_DELIMITED, FIXED32] = [0, 1, 2, 5];
 
 /**
- * The features of a serialised tf.train.Example, in the wire format of protobuf: fields in any order, numbers packed or not.
- * Source: tensorflow/tensorflow tensorflow/core/example/feature.proto.
+ * Returns the first value of each feature of a serialized tf.train.Example. It walks the wire format instead of decoding the message,
+ * so that long lists of numbers cost no memory.
  *
- * @throws Error with a sentence
+ * @throws Error if the message is malformed
  */
-export function featuresOf(example: Buffer): Map<string, Feature> {
-  const features = new Map<string, Feature>();
-  for (const outer of fieldsOf(example, whole(example))) {
-    if (outer.number !== 1) continue;
-    for (const entry of fieldsOf(example, outer.slice())) {
-      if (entry.number !== 1) continue;
-      let name = '';
-      let feature: Feature | null = null;
-      for (const field of fieldsOf(example, entry.slice())) {
-        if (field.number === 1) name = textOf(example, field.slice());
-        if (field.number === 2) feature = featureOf(example, field.slice());
+export function firstValuesOf(example: Buffer): Map<string, FeatureValue> {
+  const features = new Map<string, FeatureValue>();
+  for (const featureMap of submessages(example, 1)) {
+    for (const entry of submessages(featureMap, 1)) {
+      const name = [...submessages(entry, MAP_KEY)].at(-1)?.toString() ?? '';
+      for (const feature of submessages(entry, MAP_VALUE)) {
+        const value = firstValueOf(feature);
+        if (value !== undefined) features.set(name, value);
       }
-      if (feature !== null) features.set(name, feature);
     }
   }
   return features;
 }
 
-export function textOf(example: Buffer, { offset, bytes }: Slice): string {
-  return example.toString('utf8', offset, offset + bytes);
-}
-
-function featureOf(example: Buffer, within: Slice): Feature | null {
-  for (const list of fieldsOf(example, within)) {
-    if (list.number === 2) return { kind: 'floats' };
-    if (list.number === 1) {
-      const values = [...fieldsOf(example, list.slice())]
-        .filter(({ number }) => number === 1)
-        .map((value) => value.slice());
-      return { kind: 'bytes', values };
+/** Returns undefined for a feature that has no list. */
+function firstValueOf(feature: Buffer): FeatureValue | undefined {
+  for (const [kind, list] of fieldsOf(feature)) {
+    if (kind === FLOAT_LIST) return null;
+    if (kind === BYTES_LIST) return [...submessages(asMessage(list), 1)][0] ?? null;
+    if (kind !== INT64_LIST) continue;
+    for (const [number, value] of fieldsOf(asMessage(list))) {
+      if (number !== 1) continue;
+      if (typeof value === 'number') return value;
+      // The integers are packed.
+      if (asMessage(value).length > 0) return readInt64(protobuf.Reader.create(asMessage(value)));
     }
-    if (list.number === 3) {
-      const values: number[] = [];
-      for (const value of fieldsOf(example, list.slice())) {
-        if (value.number !== 1 || values.length >= MAX_LABELS) continue;
-        if (value.integer !== null) values.push(value.integer);
-        else values.push(...packed(example, value.slice()));
-      }
-      return { kind: 'integers', values };
-    }
+    return null;
   }
-  return null;
+  return undefined;
 }
 
-interface Field {
-  readonly number: number;
-  /** Of a varint. */
-  readonly integer: number | null;
-  /** Of a field with a length. @throws Error where it has none */
-  slice(): Slice;
+function* submessages(message: Buffer, fieldNumber: number): Generator<Buffer> {
+  for (const [number, value] of fieldsOf(message)) if (number === fieldNumber) yield asMessage(value);
 }
 
-function whole(bytes: Buffer): Slice {
-  return { offset: 0, bytes: bytes.length };
-}
-
-function* fieldsOf(bytes: Buffer, { offset, bytes: length }: Slice): Generator<Field> {
-  const reader = { bytes, at: offset, end: offset + length };
-  while (reader.at < reader.end) {
-    const tag = varint(reader);
-    const [number, wire] = [Math.floor(tag / 8), tag % 8];
-    if (wire === 0) {
-      yield { number, integer: varint(reader), slice: notASlice };
-    } else if (wire === 2) {
-      const size = varint(reader);
-      const slice = { offset: reader.at, bytes: size };
-      if (size < 0 || reader.at + size > reader.end)
-        throw new Error(`a field of ${size} bytes lies beyond its message`);
-      reader.at += size;
-      yield { number, integer: null, slice: () => slice };
-    } else if (wire === 1 || wire === 5) {
-      reader.at += wire === 1 ? 8 : 4;
-      if (reader.at > reader.end) throw new Error('a number lies beyond its message');
-      yield { number, integer: null, slice: notASlice };
-    } else {
-      throw new Error(`a field of wire type ${wire}`);
-    }
-  }
-}
-
-function notASlice(): never {
+function asMessage(value: FeatureValue): Buffer {
+  if (Buffer.isBuffer(value)) return value;
   throw new Error('a number appears in place of a message');
 }
 
-function packed(bytes: Buffer, { offset, bytes: length }: Slice): number[] {
-  const reader = { bytes, at: offset, end: offset + length };
-  const values: number[] = [];
-  while (reader.at < reader.end && values.length < MAX_LABELS) values.push(varint(reader));
-  return values;
+/** Yields each field's number and value. The value of a fixed-size field is null. */
+function* fieldsOf(message: Buffer): Generator<[number, FeatureValue]> {
+  const reader = protobuf.Reader.create(message);
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    const [number, wireType] = [tag >>> 3, tag & 7];
+    if (wireType === VARINT) {
+      yield [number, readInt64(reader)];
+    } else if (wireType === LENGTH_DELIMITED) {
+      const length = reader.uint32();
+      yield [number, message.subarray(reader.pos, reader.skip(length).pos)];
+    } else if (wireType === FIXED64 || wireType === FIXED32) {
+      reader.skipType(wireType);
+      yield [number, null];
+    } else {
+      throw new Error(`a field of wire type ${wireType}`);
+    }
+  }
 }
 
-/** Up to ten bytes; negative numbers are of two's complement in 64 bits. */
-function varint(reader: { readonly bytes: Buffer; at: number; readonly end: number }): number {
-  let value = 0n;
-  for (let shift = 0n; shift < 70n; shift += 7n) {
-    if (reader.at >= reader.end) throw new Error('a number lies beyond its message');
-    const byte = reader.bytes[reader.at++] as number;
-    value |= BigInt(byte & 0x7f) << shift;
-    if (byte < 0x80) return Number(BigInt.asIntN(64, value));
-  }
-  throw new Error('a number of more than ten bytes');
+function readInt64(reader: protobuf.Reader): number {
+  return protobuf.util.LongBits.from(reader.int64()).toNumber(false);
 }

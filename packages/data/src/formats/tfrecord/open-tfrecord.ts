@@ -11,20 +11,21 @@ import { FormatError, type FormatFault, FormatUnsupportedError, NoImagesError } 
 import { MAX_IMAGE_BYTES } from '../../limits.ts';
 import { asDataError } from '../folder.ts';
 import { maskedCrc32c } from './crc32c.ts';
-import { type Feature, featuresOf, type Slice, textOf } from './example.ts';
+import { type FeatureValue, firstValuesOf } from './example.ts';
 
 const FORMAT = 'a TFRecord file of images';
 
-/** Names that features have in the files that are about; the first that an example has counts. */
+/** These are the common feature names. The first one that an example has is used. */
 const IMAGE_NAMES = ['image/encoded', 'image', 'image_raw', 'img', 'jpeg', 'data'];
 const LABEL_NAMES = ['image/class/label', 'label', 'image/label', 'class', 'identity', 'id', 'image/source_id'];
 
-/** Length, its checksum, then the data and its own. */
-const FRONT_BYTES = 12;
+/** A record starts with its u64 length and that length's checksum. The data and its checksum follow. */
+const HEADER_BYTES = 12;
 
 /**
- * TFRecord: a file or a folder of them, each record a tf.train.Example with an encoded image and a label. Every record is read once,
- * since labels stand within and checksums tell what is damaged; images are found by their place then. In memory: 26 bytes an image.
+ * Opens a TFRecord file or a folder of them, in which each record is a tf.train.Example with an encoded image and a
+ * label. Every record is read once to get its label and verify its checksum, and images are later read by offset. The
+ * index takes 26 bytes of memory for each image.
  * Source: tensorflow/tensorflow tensorflow/core/lib/io/record_writer.h.
  *
  * @throws FormatError, FormatUnsupportedError, DataMissingError, DataUnreadableError, NoImagesError, OutsideLinkError
@@ -36,15 +37,15 @@ export async function openTfRecord(path: string, options: LinkOptions & Progress
   const fileOf = column((length) => new Uint16Array(length));
   const recordOf = column((length) => new Float64Array(length));
   const labels = labelledClasses();
-  const walked = walkProgress(files, options);
-  for (const [file, full] of files.entries()) {
-    for await (const { offset, image, label } of examplesOf(full)) {
+  const reportProgress = walkProgress(files, options);
+  for (const [file, filePath] of files.entries()) {
+    for await (const { offset, image, label } of examplesOf(filePath)) {
       offsets.push(image.offset);
       sizes.push(image.bytes);
       fileOf.push(file);
       recordOf.push(offset);
       labels.push(label);
-      walked(file, image.offset + image.bytes);
+      reportProgress(file, image.offset + image.bytes);
     }
   }
   const numItems = offsets.values().length;
@@ -84,71 +85,72 @@ function recordFiles(path: string, options: LinkOptions): string[] {
   }
 }
 
-interface FoundImage {
-  /** Of the record. */
+interface ByteRange {
   readonly offset: number;
-  /** In the file. */
-  readonly image: Slice;
+  readonly bytes: number;
+}
+
+interface FoundImage {
+  /** This is the record's offset in the file. */
+  readonly offset: number;
+  /** This is the encoded image's byte range in the file. */
+  readonly image: ByteRange;
   readonly label: string;
 }
 
 async function* examplesOf(path: string): AsyncGenerator<FoundImage> {
   await using file = await openWindow(path);
-  const wrong = (offset: number, reason: string, fault?: FormatFault): FormatError =>
+  const formatError = (offset: number, reason: string, fault?: FormatFault): FormatError =>
     new FormatError(path, FORMAT, `at byte ${offset}: ${reason}`, fault && { fault });
   for (let offset = 0; offset < file.bytes;) {
-    const front = Buffer.from(await file.look(offset, FRONT_BYTES));
-    if (front.length < FRONT_BYTES) throw wrong(offset, 'it ends within the header of a record', 'truncated');
-    if (front.readUInt32LE(8) !== maskedCrc32c(front.subarray(0, 8))) {
-      // GZIP, and ZLIB in its usual form.
-      if (offset === 0 && [0x1f8b, 0x7801, 0x789c, 0x78da].includes(front.readUInt16BE(0))) {
+    const header = Buffer.from(await file.look(offset, HEADER_BYTES));
+    if (header.length < HEADER_BYTES) throw formatError(offset, 'it ends within the header of a record', 'truncated');
+    if (header.readUInt32LE(8) !== maskedCrc32c(header.subarray(0, 8))) {
+      // These are the signatures of gzip and zlib.
+      if (offset === 0 && [0x1f8b, 0x7801, 0x789c, 0x78da].includes(header.readUInt16BE(0))) {
         throw new FormatUnsupportedError(
           path,
           'a compressed TFRecord file',
           'decompress it, because images are read by their offset',
         );
       }
-      throw wrong(offset, 'a record length has a wrong checksum', 'length-checksum');
+      throw formatError(offset, 'a record length has a wrong checksum', 'length-checksum');
     }
-    const length = Number(front.readBigUInt64LE());
-    if (length > MAX_IMAGE_BYTES || offset + FRONT_BYTES + length + 4 > file.bytes) {
-      throw wrong(
+    const length = Number(header.readBigUInt64LE());
+    if (length > MAX_IMAGE_BYTES || offset + HEADER_BYTES + length + 4 > file.bytes) {
+      throw formatError(
         offset,
-        `a record of ${length} bytes where ${file.bytes - offset - FRONT_BYTES} are left`,
+        `a record of ${length} bytes where ${file.bytes - offset - HEADER_BYTES} are left`,
         'truncated',
       );
     }
-    const record = await file.look(offset + FRONT_BYTES, length + 4);
+    const record = await file.look(offset + HEADER_BYTES, length + 4);
     const data = record.subarray(0, length);
     if (record.readUInt32LE(length) !== maskedCrc32c(data))
-      throw wrong(offset, 'a record has a wrong checksum', 'data-checksum');
-    const { image, label } = imageIn(data, (reason) => wrong(offset, reason));
-    yield { offset, image: { offset: offset + FRONT_BYTES + image.offset, bytes: image.bytes }, label };
-    offset += FRONT_BYTES + length + 4;
+      throw formatError(offset, 'a record has a wrong checksum', 'data-checksum');
+    const { image, label } = parseExample(data, (reason) => formatError(offset, reason));
+    yield { offset, image: { offset: offset + HEADER_BYTES + image.offset, bytes: image.bytes }, label };
+    offset += HEADER_BYTES + length + 4;
   }
 }
 
-function imageIn(
+function parseExample(
   example: Buffer,
-  wrong: (reason: string) => FormatError,
-): { readonly image: Slice; readonly label: string } {
-  let features: Map<string, Feature>;
+  formatError: (reason: string) => FormatError,
+): { readonly image: ByteRange; readonly label: string } {
+  let features: Map<string, FeatureValue>;
   try {
-    features = featuresOf(example);
+    features = firstValuesOf(example);
   } catch (cause) {
-    throw wrong(`no tf.train.Example (${(cause as Error).message})`);
+    throw formatError(`no tf.train.Example (${(cause as Error).message})`);
   }
-  const named = (names: readonly string[]): Feature | undefined =>
-    names.map((name) => features.get(name)).find((feature) => feature !== undefined);
-  const [image, label] = [named(IMAGE_NAMES), named(LABEL_NAMES)];
+  const firstPresent = (names: readonly string[]): FeatureValue =>
+    names.map((name) => features.get(name)).find((value) => value !== undefined) ?? null;
+  const [image, label] = [firstPresent(IMAGE_NAMES), firstPresent(LABEL_NAMES)];
   const found = [...features.keys()].slice(0, 20).join(', ');
-  const slice = image?.kind === 'bytes' ? image.values[0] : undefined;
-  if (slice === undefined)
-    throw wrong(`no image among its features (${found}); expected bytes in ${IMAGE_NAMES.join(', ')}`);
-  if (label?.kind === 'integers' && label.values[0] !== undefined)
-    return { image: slice, label: String(label.values[0]) };
-  const text = label?.kind === 'bytes' ? label.values[0] : undefined;
-  if (text === undefined)
-    throw wrong(`no label among its features (${found}); expected one of ${LABEL_NAMES.join(', ')}`);
-  return { image: slice, label: textOf(example, text) };
+  if (!Buffer.isBuffer(image))
+    throw formatError(`no image among its features (${found}); expected bytes in ${IMAGE_NAMES.join(', ')}`);
+  if (label === null)
+    throw formatError(`no label among its features (${found}); expected one of ${LABEL_NAMES.join(', ')}`);
+  return { image: { offset: image.byteOffset - example.byteOffset, bytes: image.length }, label: label.toString() };
 }

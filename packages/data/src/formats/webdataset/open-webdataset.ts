@@ -15,16 +15,17 @@ import { type TarMember, tarMembers } from './tar.ts';
 
 const FORMAT = 'a WebDataset shard';
 
-/** Fields that are the image of a sample: `jpg`, and so on, alone or behind `image.` or `img.`. */
+/** A sample's image is a field such as `jpg`, optionally prefixed with `image.` or `img.`. */
 const IMAGE_FIELD = /^(?:(?:image|img)\.)?(?:jpe?g|png|pgm|ppm|webp)$/;
 
-/** Of a JSON description, the first that is there. */
+/** The label is the first of these keys that a sample's JSON has. */
 const LABEL_KEYS = ['label', 'class', 'cls', 'identity'];
 
 /**
- * WebDataset shards: tar archives in which members with the same name up to the first dot are a sample. Its image is the field `jpg`,
- * `png` …, its class the number or text in `cls`, or `label` in `json`. Only headers and labels are read; images are found by their
- * place. In memory: some 45 bytes an image.
+ * Opens WebDataset shards: tar archives in which the members with the same name up to the first dot form a sample. Its
+ * image is a field such as `jpg` or `png`, and its class is the content of `cls`, or `label` in `json`. Only headers
+ * and labels are read here, and images are later read by offset. The index takes about 45 bytes of memory for each
+ * image.
  * Source: webdataset/webdataset src/webdataset/tariterators.py.
  *
  * @throws FormatError, FormatUnsupportedError, DataMissingError, DataUnreadableError, NoImagesError, OutsideLinkError
@@ -36,13 +37,13 @@ export async function openWebDataset(path: string, options: LinkOptions & Progre
   const shardOf = column((length) => new Uint16Array(length));
   const keys = textColumn();
   const labels = labelledClasses();
-  const walked = walkProgress(shards, options);
+  const reportProgress = walkProgress(shards, options);
   const skipLog = new SkipLog();
-  let numOther = 0;
+  let numWithoutImage = 0;
   for (const [shard, file] of shards.entries()) {
     for await (const { key, label, image } of samplesOf(file)) {
       if (image === null || image.bytes >= 2 ** 32) {
-        numOther++;
+        numWithoutImage++;
         skipLog.add('sampleWithoutImage', key);
         continue;
       }
@@ -54,12 +55,12 @@ export async function openWebDataset(path: string, options: LinkOptions & Progre
       keys.push(key);
       offsets.push(image.offset);
       sizes.push(image.bytes);
-      walked(shard, image.offset + image.bytes);
+      reportProgress(shard, image.offset + image.bytes);
       shardOf.push(shard);
     }
   }
   const numItems = offsets.values().length;
-  if (numItems === 0) throw new NoImagesError(path, `${numOther} samples without an image`);
+  if (numItems === 0) throw new NoImagesError(path, `${numWithoutImage} samples without an image`);
   const { classes, classIndex } = labels.finish();
   const items = itemTable(numItems, (index) =>
     lazyItem(() => `${basename(shards[shardOf.values()[index] as number] as string)}/${keys.at(index)}`, {
@@ -72,7 +73,7 @@ export async function openWebDataset(path: string, options: LinkOptions & Progre
     classes,
     items,
     notes: [
-      `${name}: ${classes.length} classes, ${numItems} images in ${shards.length} shards; ${numOther} samples without an image`,
+      `${name}: ${classes.length} classes, ${numItems} images in ${shards.length} shards; ${numWithoutImage} samples without an image`,
     ],
     fingerprint: fingerprintOf(classes, items, (index) => sizes.values()[index] as number),
     caveats: skipLog.lines,
@@ -106,11 +107,11 @@ interface Sample {
 
 async function* samplesOf(path: string): AsyncGenerator<Sample> {
   await using file = await openWindow(path);
-  // Of its whole type: what a loop assigns the compiler does not see.
+  // The cast stops TypeScript from narrowing the variable to null.
   let sample = null as Sample | null;
   try {
     for await (const member of tarMembers(file)) {
-      const name = member.isFile ? partsOf(member.name) : null;
+      const name = member.isFile ? splitMemberName(member.name) : null;
       if (name === null) continue;
       if (sample?.key !== name.key) {
         if (sample !== null) yield sample;
@@ -119,7 +120,8 @@ async function* samplesOf(path: string): AsyncGenerator<Sample> {
       if (sample.fields.has(name.field)) throw new Error(`sample ${name.key} has the field ${name.field} twice`);
       sample.fields.add(name.field);
       if (IMAGE_FIELD.test(name.field)) sample.image ??= member;
-      else if (name.field === 'cls' || name.field === 'json') sample.label ??= await labelIn(file, member, name.field);
+      else if (name.field === 'cls' || name.field === 'json')
+        sample.label ??= await readLabel(file, member, name.field);
     }
   } catch (cause) {
     const { code } = cause as { code?: unknown };
@@ -129,15 +131,15 @@ async function* samplesOf(path: string): AsyncGenerator<Sample> {
   if (sample !== null) yield sample;
 }
 
-/** Up to the first dot of the file's name, and what stands behind it; null for what is no part of a sample. */
-function partsOf(name: string): { readonly key: string; readonly field: string } | null {
+/** Splits a member's path at the first dot of its file name. Returns null for a member that belongs to no sample. */
+function splitMemberName(name: string): { readonly key: string; readonly field: string } | null {
   const slash = name.lastIndexOf('/');
   const dot = name.indexOf('.', slash + 1);
   const isData = dot > slash + 1 && !/^__.*__/.test(name.slice(slash + 1));
   return isData ? { key: name.slice(0, dot), field: name.slice(dot + 1).toLowerCase() } : null;
 }
 
-async function labelIn(file: FileWindow, { name, offset, bytes }: TarMember, field: string): Promise<string | null> {
+async function readLabel(file: FileWindow, { name, offset, bytes }: TarMember, field: string): Promise<string | null> {
   if (bytes > MAX_MEMBER_BYTES) throw new Error(`${name} has ${bytes} bytes, expected at most ${MAX_MEMBER_BYTES}`);
   const text = Buffer.from(await file.look(offset, bytes))
     .toString('utf8')
@@ -149,8 +151,8 @@ async function labelIn(file: FileWindow, { name, offset, bytes }: TarMember, fie
   } catch (cause) {
     throw new Error(`${name} is not valid JSON`, { cause });
   }
-  const of = typeof found === 'object' && found !== null ? (found as Record<string, unknown>) : {};
-  const label = LABEL_KEYS.map((key) => of[key]).find(
+  const metadata = typeof found === 'object' && found !== null ? (found as Record<string, unknown>) : {};
+  const label = LABEL_KEYS.map((key) => metadata[key]).find(
     (value) => typeof value === 'string' || typeof value === 'number',
   );
   return label === undefined ? null : String(label);

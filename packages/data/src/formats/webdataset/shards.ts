@@ -6,15 +6,15 @@ import { MAX_WEBDATASET_SHARDS } from '../../limits.ts';
 import { asDataError } from '../folder.ts';
 
 /**
- * The shards that a path stands for: a .tar file, a folder of them, or WebDataset's own notation `data-{000000..000146}.tar`.
+ * Returns the shard files for a .tar file, a folder of them, or a brace range such as `data-{000000..000146}.tar`.
  * @throws FormatError, FormatUnsupportedError, DataMissingError, OutsideLinkError
  */
 export function shardsOf(path: string, options: LinkOptions): string[] {
-  const shards = expanded(path, options);
-  const packed = shards.find((shard) => /\.(tgz|tar\.(gz|bz2|xz|zst))$/i.test(shard));
-  if (packed !== undefined) {
+  const shards = expandPath(path, options);
+  const compressed = shards.find((shard) => /\.(tgz|tar\.(gz|bz2|xz|zst))$/i.test(shard));
+  if (compressed !== undefined) {
     throw new FormatUnsupportedError(
-      packed,
+      compressed,
       'a compressed tar archive',
       'decompress each shard to a .tar, or unpack class folders into one folder',
     );
@@ -22,17 +22,17 @@ export function shardsOf(path: string, options: LinkOptions): string[] {
   return shards;
 }
 
-function expanded(path: string, options: LinkOptions): string[] {
+function expandPath(path: string, options: LinkOptions): string[] {
   const range = /^(.*)\{(\d{1,9})\.\.(\d{1,9})\}(.*)$/.exec(path);
   if (range !== null) {
-    const [, front = '', first = '', last = '', back = ''] = range;
+    const [, prefix = '', first = '', last = '', suffix = ''] = range;
     const count = Number(last) - Number(first) + 1;
     if (count < 1 || count > MAX_WEBDATASET_SHARDS) {
       throw new FormatError(path, 'a range of shards', `expected 1 to ${MAX_WEBDATASET_SHARDS} shards, got ${count}`);
     }
-    const folder = dataFolder(dirname(front + first), options);
+    const folder = dataFolder(dirname(prefix + first), options);
     return Array.from({ length: count }, (_, i) => {
-      const shard = resolve(`${front}${String(Number(first) + i).padStart(first.length, '0')}${back}`);
+      const shard = resolve(`${prefix}${String(Number(first) + i).padStart(first.length, '0')}${suffix}`);
       return folder.at(relative(folder.path, shard));
     });
   }

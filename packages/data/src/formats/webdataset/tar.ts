@@ -1,16 +1,17 @@
 import type { FileWindow } from '../../core/window.ts';
 import { MAX_MEMBER_BYTES } from '../../limits.ts';
 
-// Tar archives: ustar, GNU and pax. Source: POSIX.1-2017 pax, "ustar Interchange Format"; GNU tar manual, "Basic Tar Format".
+// This reads ustar, GNU and pax archives. Sources: POSIX.1-2017 pax, "ustar Interchange Format"; GNU tar manual, "Basic
+// Tar Format".
 
 const BLOCK = 512;
 
 type NameDecoder = (bytes: Buffer) => string;
 
 export interface TarMember {
-  /** With folders. */
+  /** The name includes the member's folders. */
   readonly name: string;
-  /** Where its data begins. */
+  /** This is the byte offset of the member's data. */
   readonly offset: number;
   readonly bytes: number;
   readonly isFile: boolean;
@@ -20,34 +21,34 @@ export interface TarMember {
 }
 
 /**
- * The members of an archive by their headers alone; data is stepped over.
- * @throws Error with a sentence: at which byte, what was expected, what came
+ * Yields the members of a tar archive, reading only their headers.
+ * @throws Error that names the fault and its byte offset
  */
 export async function* tarMembers(
   file: FileWindow,
   decode: NameDecoder = (bytes) => bytes.toString('utf8'),
 ): AsyncGenerator<TarMember> {
-  // What headers before the next member say of it.
+  // Extended headers set these for the member that follows them.
   let longName: string | null = null;
   let longLink: string | null = null;
   let pax = new Map<string, string>();
-  for (let at = 0; at < file.bytes;) {
-    const header = Buffer.from(await file.look(at, BLOCK));
-    if (header.length < BLOCK) throw new Error(`at byte ${at}: it ends within a header`);
+  for (let headerOffset = 0; headerOffset < file.bytes;) {
+    const header = Buffer.from(await file.look(headerOffset, BLOCK));
+    if (header.length < BLOCK) throw new Error(`at byte ${headerOffset}: it ends within a header`);
     if (header.every((byte) => byte === 0)) return;
-    mustHaveChecksum(header, at);
+    assertChecksum(header, headerOffset);
     const type = String.fromCharCode(header[156] as number);
-    const bytes = Number(pax.get('size') ?? sizeOf(header, at));
-    const offset = at + BLOCK;
+    const bytes = Number(pax.get('size') ?? sizeOf(header, headerOffset));
+    const offset = headerOffset + BLOCK;
     if (!Number.isSafeInteger(bytes) || bytes < 0 || offset + bytes > file.bytes) {
-      throw new Error(`at byte ${at}: a member of ${bytes} bytes lies beyond the end of the file`);
+      throw new Error(`at byte ${headerOffset}: a member of ${bytes} bytes lies beyond the end of the file`);
     }
     if (type === 'L' || type === 'K' || type === 'x' || type === 'g') {
-      if (bytes > MAX_MEMBER_BYTES) throw new Error(`at byte ${at}: a header of ${bytes} bytes`);
+      if (bytes > MAX_MEMBER_BYTES) throw new Error(`at byte ${headerOffset}: a header of ${bytes} bytes`);
       const data = Buffer.from(await file.look(offset, bytes));
       if (type === 'L') longName = textOf(data, decode);
       if (type === 'K') longLink = textOf(data, decode);
-      if (type === 'x') pax = paxOf(data, at, decode);
+      if (type === 'x') pax = parsePaxHeader(data, headerOffset, decode);
     } else {
       const name = pax.get('path') ?? longName ?? nameOf(header, decode);
       const target = (): string => pax.get('linkpath') ?? longLink ?? textOf(header.subarray(157, 257), decode);
@@ -64,29 +65,29 @@ export async function* tarMembers(
       longLink = null;
       pax = new Map();
     }
-    at = offset + Math.ceil(bytes / BLOCK) * BLOCK;
+    headerOffset = offset + Math.ceil(bytes / BLOCK) * BLOCK;
   }
   throw new Error(`at byte ${file.bytes}: it ends without the empty blocks that mark the end`);
 }
 
-/** The sum of the header's bytes, its own eight taken for blanks. */
-function mustHaveChecksum(header: Buffer, at: number): void {
-  if (at === 0 && header.readUInt16BE(0) === 0x1f8b) throw new Error('it is compressed; unpack it first');
-  const said = octal(header.subarray(148, 156));
+/** Verifies a header's checksum, which is the sum of its bytes with the checksum field counted as spaces. */
+function assertChecksum(header: Buffer, headerOffset: number): void {
+  if (headerOffset === 0 && header.readUInt16BE(0) === 0x1f8b) throw new Error('it is compressed; unpack it first');
+  const stored = octal(header.subarray(148, 156));
   let sum = 8 * 32;
   for (let i = 0; i < BLOCK; i++) if (i < 148 || i >= 156) sum += header[i] as number;
-  if (said !== sum)
+  if (stored !== sum)
     throw new Error(
-      `at byte ${at}: no header of a tar archive (its checksum is ${said ?? 'no number'}, expected ${sum})`,
+      `at byte ${headerOffset}: no header of a tar archive (its checksum is ${stored ?? 'no number'}, expected ${sum})`,
     );
 }
 
-function sizeOf(header: Buffer, at: number): number {
+function sizeOf(header: Buffer, headerOffset: number): number {
   const field = header.subarray(124, 136);
-  // GNU tar, from 8 GiB on: a set upper bit, then the number in base 256.
+  // For sizes from 8 GiB, GNU tar sets the top bit and stores the number in base 256.
   if ((field[0] as number) >= 0x80) return field.subarray(4).reduce((size, byte) => size * 256 + byte, 0);
   const size = octal(field);
-  if (size === null) throw new Error(`at byte ${at}: a size is not an octal number`);
+  if (size === null) throw new Error(`at byte ${headerOffset}: a size is not an octal number`);
   return size;
 }
 
@@ -102,21 +103,21 @@ function textOf(field: Buffer, decode: NameDecoder): string {
 }
 
 function nameOf(header: Buffer, decode: NameDecoder): string {
-  const cut = (from: number, to: number): string => textOf(header.subarray(from, to), decode);
-  // GNU's own magic has times where ustar has a prefix.
-  const prefix = header.toString('latin1', 257, 263) === 'ustar\0' ? cut(345, 500) : '';
-  return prefix === '' ? cut(0, 100) : `${prefix}/${cut(0, 100)}`;
+  const field = (from: number, to: number): string => textOf(header.subarray(from, to), decode);
+  // The GNU format stores timestamps where ustar has the name's prefix.
+  const prefix = header.toString('latin1', 257, 263) === 'ustar\0' ? field(345, 500) : '';
+  return prefix === '' ? field(0, 100) : `${prefix}/${field(0, 100)}`;
 }
 
-/** Lines of `length key=value`, the length that of the whole line. */
-function paxOf(bytes: Buffer, at: number, decode: NameDecoder): Map<string, string> {
+/** Parses lines of `length key=value`, where the length covers the entire line. */
+function parsePaxHeader(bytes: Buffer, headerOffset: number, decode: NameDecoder): Map<string, string> {
   const records = new Map<string, string>();
   for (let from = 0; from < bytes.length;) {
-    const blank = bytes.indexOf(0x20, from);
-    const length = Number(bytes.toString('latin1', from, blank));
-    const line = decode(bytes.subarray(blank + 1, from + length - 1));
-    if (blank < 0 || !Number.isSafeInteger(length) || length <= 0 || !line.includes('=')) {
-      throw new Error(`at byte ${at}: a pax header is malformed`);
+    const space = bytes.indexOf(0x20, from);
+    const length = Number(bytes.toString('latin1', from, space));
+    const line = decode(bytes.subarray(space + 1, from + length - 1));
+    if (space < 0 || !Number.isSafeInteger(length) || length <= 0 || !line.includes('=')) {
+      throw new Error(`at byte ${headerOffset}: a pax header is malformed`);
     }
     records.set(line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1));
     from += length;
