@@ -20,7 +20,7 @@ import { contentOf, tensor } from './support/checkpoint-content.ts';
 const names = async (folder: string): Promise<string[]> => (await readdir(folder)).sort();
 
 describe('writeCheckpoint and readCheckpoint', () => {
-  it('give back every field, and leave nothing else in the folder', async () => {
+  it('round-trip every field, and leave no other files in the folder', async () => {
     await using folder = await temporaryFolder();
     const directory = join(folder.path, 'runs/one/checkpoints');
     const written = await writeCheckpoint(directory, contentOf(120));
@@ -56,7 +56,7 @@ describe('writeCheckpoint and readCheckpoint', () => {
     expect(await names(folder.path)).toEqual(['latest', 'step-000005']);
   });
 
-  it('use the checkpoint that stepped aside when its replacement never came', async () => {
+  it('fall back to the replaced checkpoint when its replacement was never renamed into place', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(5));
     await rename(path, join(folder.path, '.step-000005.replaced-99')); // killed between the two moves
@@ -70,7 +70,7 @@ describe('writeCheckpoint and readCheckpoint', () => {
     expect(await names(folder.path)).toEqual(['latest', 'step-000005', 'step-000006']);
   });
 
-  it('remove what a killed writer left', async () => {
+  it('remove the leftovers of a killed writer', async () => {
     await using folder = await temporaryFolder();
     await mkdir(join(folder.path, '.step-000004.partial-12345'), { recursive: true });
     await writeFile(join(folder.path, '.latest-12345'), 'step');
@@ -78,7 +78,7 @@ describe('writeCheckpoint and readCheckpoint', () => {
     expect(await names(folder.path)).toEqual(['latest', 'step-000005']);
   });
 
-  it('refuse a step that is none', async () => {
+  it('reject an invalid step', async () => {
     await using folder = await temporaryFolder();
     await expect(writeCheckpoint(folder.path, contentOf(1.5))).rejects.toMatchObject({
       code: 'CIRCLET_CHECKPOINT_CONTENT',
@@ -86,7 +86,7 @@ describe('writeCheckpoint and readCheckpoint', () => {
     expect(await names(folder.path)).toEqual([]);
   });
 
-  it('leave earlier checkpoints when the folder cannot be written', async () => {
+  it('keep earlier checkpoints when the folder cannot be written', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(1));
     const blocked = join(path, 'state.json'); // a file where a folder should be
@@ -101,37 +101,40 @@ describe('writeCheckpoint and readCheckpoint', () => {
 describe('a damaged checkpoint', () => {
   const files = ['model.safetensors', 'optimizer.safetensors', 'state.json'];
 
-  it.each(files)('is refused wherever %s is cut off, lengthened or changed, and the file is named', async (file) => {
-    await using folder = await temporaryFolder();
-    const { path } = await writeCheckpoint(folder.path, contentOf(7));
-    const whole = await readFile(join(path, file));
-    const expectRefusal = async (what: string): Promise<void> => {
-      const copy = join(folder.path, 'copy');
-      await expect(readCheckpoint(copy), what).rejects.toMatchObject({
-        code: expect.stringMatching(/^CIRCLET_CHECKPOINT_(DAMAGED|VERSION)$/) as string,
-        message: expect.stringContaining(join(copy, file)) as string,
-      });
-      await rm(copy, { recursive: true });
-    };
-    for (const share of [0, 0.1, 0.5, 0.9]) {
+  it.each(files)(
+    'is rejected with the file name if %s is truncated, extended or changed at any offset',
+    async (file) => {
+      await using folder = await temporaryFolder();
+      const { path } = await writeCheckpoint(folder.path, contentOf(7));
+      const whole = await readFile(join(path, file));
+      const expectRefusal = async (what: string): Promise<void> => {
+        const copy = join(folder.path, 'copy');
+        await expect(readCheckpoint(copy), what).rejects.toMatchObject({
+          code: expect.stringMatching(/^CIRCLET_CHECKPOINT_(DAMAGED|VERSION)$/) as string,
+          message: expect.stringContaining(join(copy, file)) as string,
+        });
+        await rm(copy, { recursive: true });
+      };
+      for (const share of [0, 0.1, 0.5, 0.9]) {
+        await cp(path, join(folder.path, 'copy'), { recursive: true });
+        await truncate(join(folder.path, 'copy', file), Math.floor(share * whole.length));
+        await expectRefusal(`cut off at ${share}`);
+      }
       await cp(path, join(folder.path, 'copy'), { recursive: true });
-      await truncate(join(folder.path, 'copy', file), Math.floor(share * whole.length));
-      await expectRefusal(`cut off at ${share}`);
-    }
-    await cp(path, join(folder.path, 'copy'), { recursive: true });
-    await appendFile(join(folder.path, 'copy', file), 'x');
-    await expectRefusal('lengthened');
-    for (let at = 3; at < whole.length; at += Math.ceil(whole.length / 40)) {
-      if (file === 'state.json' && /\s/.test(String.fromCharCode(whole[at] ?? 0))) continue; // blanks mean nothing in JSON
-      await cp(path, join(folder.path, 'copy'), { recursive: true });
-      const changed = Buffer.from(whole);
-      changed[at] = (changed[at] ?? 0) ^ 1;
-      await writeFile(join(folder.path, 'copy', file), changed);
-      await expectRefusal(`changed at byte ${at}`);
-    }
-  });
+      await appendFile(join(folder.path, 'copy', file), 'x');
+      await expectRefusal('lengthened');
+      for (let at = 3; at < whole.length; at += Math.ceil(whole.length / 40)) {
+        if (file === 'state.json' && /\s/.test(String.fromCharCode(whole[at] ?? 0))) continue; // blanks mean nothing in JSON
+        await cp(path, join(folder.path, 'copy'), { recursive: true });
+        const changed = Buffer.from(whole);
+        changed[at] = (changed[at] ?? 0) ^ 1;
+        await writeFile(join(folder.path, 'copy', file), changed);
+        await expectRefusal(`changed at byte ${at}`);
+      }
+    },
+  );
 
-  it.each(files)('is refused without %s', async (file) => {
+  it.each(files)('is rejected if %s is missing', async (file) => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     await rm(join(path, file));
@@ -139,7 +142,7 @@ describe('a damaged checkpoint', () => {
     await expect(readCheckpoint(path)).rejects.toMatchObject({ code });
   });
 
-  it('says what differs', async () => {
+  it('reports the expected and actual values', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     const file = join(path, 'model.safetensors');
@@ -155,7 +158,7 @@ describe('a damaged checkpoint', () => {
     );
   });
 
-  it('of a newer format is refused by number', async () => {
+  it('is rejected with its format number if that is newer', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     const text = await readFile(join(path, 'state.json'), 'utf8');
@@ -167,13 +170,13 @@ describe('a damaged checkpoint', () => {
   });
 });
 
-describe('a checkpoint read piece by piece', () => {
+describe('streaming a checkpoint', () => {
   const shapes = (map: ReadonlyMap<string, { shape: readonly number[] }>) =>
     [...map].map(([name, { shape }]) => ({ name, shape }));
   const wanted = { model: shapes(contentOf(7).model), optimizer: shapes(contentOf(7).optimizer) };
   const nothing = (): Promise<void> => Promise.resolve();
 
-  it('gives every tensor in order of name, the model’s first, and then its state', async () => {
+  it('yields the model’s tensors and then the optimizer’s, sorted by name, and returns the state', async () => {
     await using folder = await temporaryFolder();
     const large = tensor([3, 500_000]); // 6 MB in pieces of 4 MiB
     const content = { ...contentOf(7), model: new Map([...contentOf(7).model, ['b', large]]) };
@@ -200,7 +203,7 @@ describe('a checkpoint read piece by piece', () => {
     }
   });
 
-  it('of another architecture is refused with the first differing names and shapes, before a value is taken', async () => {
+  it('rejects another architecture with the differing names and shapes, before reading any value', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     const model = [
@@ -232,7 +235,7 @@ describe('a checkpoint read piece by piece', () => {
     );
   });
 
-  it('is refused when one bit of it changed, at the end at the latest', async () => {
+  it('detects a flipped bit, at the latest when the file ends', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     const file = join(path, 'optimizer.safetensors');
@@ -249,7 +252,7 @@ describe('a checkpoint read piece by piece', () => {
   });
 });
 
-describe('a tensor that comes piece by piece', () => {
+describe('writing a streamed tensor', () => {
   const sourceOf = (lengths: readonly number[]) => ({
     shape: [5],
     // eslint-disable-next-line @typescript-eslint/require-await -- as what comes over a network does
@@ -259,7 +262,7 @@ describe('a tensor that comes piece by piece', () => {
     })(),
   });
 
-  it('is written as the same values in memory are', async () => {
+  it('gives the same file as writing it from memory', async () => {
     await using folder = await temporaryFolder();
     const whole = tensor([5], 0);
     const model = new Map([
@@ -278,7 +281,7 @@ describe('a tensor that comes piece by piece', () => {
     }
   });
 
-  it('with another number of values than its shape is refused, and leaves no checkpoint', async () => {
+  it('rejects a number of values that does not match the shape, and leaves no checkpoint', async () => {
     await using folder = await temporaryFolder();
     const model = new Map([['a', sourceOf([2, 2])]]);
     await expect(writeCheckpoint(folder.path, { ...contentOf(1), model })).rejects.toMatchObject({
@@ -290,7 +293,7 @@ describe('a tensor that comes piece by piece', () => {
 });
 
 describe('the checkpoints of a folder', () => {
-  it('are listed by step, whatever else is there', async () => {
+  it('are listed by step, ignoring other files', async () => {
     await using folder = await temporaryFolder();
     for (const step of [10, 2, 1_000_000]) await writeCheckpoint(folder.path, contentOf(step));
     await mkdir(join(folder.path, 'step-12'));
@@ -304,7 +307,7 @@ describe('the checkpoints of a folder', () => {
     expect(await listCheckpoints(join(folder.path, 'nowhere'))).toEqual([]);
   });
 
-  it('have a latest one: the last written, or the highest step where the pointer is gone', async () => {
+  it('have as latest the last one written, or the highest step if the pointer is missing', async () => {
     await using folder = await temporaryFolder();
     await expect(latestCheckpoint(folder.path)).rejects.toMatchObject({ code: 'CIRCLET_CHECKPOINT_MISSING' });
     for (const step of [10, 20, 15]) await writeCheckpoint(folder.path, contentOf(step));
@@ -326,7 +329,7 @@ describe('the checkpoints of a folder', () => {
     expect(existsSync(join(folder.path, 'nowhere'))).toBe(false);
   });
 
-  it('may be large: chunks and hashes agree beyond one chunk', async () => {
+  it('verify when they span several chunks', async () => {
     await using folder = await temporaryFolder();
     const model = new Map([['fc.weight', tensor([1_500_000])]]); // 6 MB against chunks of 4 MiB
     const { path } = await writeCheckpoint(folder.path, { ...contentOf(1), model });

@@ -7,7 +7,7 @@ import { failure, naming } from '../../../vitest.matchers.ts';
 import { latestCheckpoint, readCheckpoint, readSafetensors, writeCheckpoint } from '../src/index.ts';
 import { contentOf } from './support/checkpoint-content.ts';
 
-/** A state with other fields, and the digest of those: no accident, somebody's work. */
+/** Forges a state with changed fields and a matching checksum. */
 async function rewriteState(path: string, change: (body: Record<string, unknown>) => unknown): Promise<void> {
   const {
     format,
@@ -19,7 +19,7 @@ async function rewriteState(path: string, change: (body: Record<string, unknown>
   await writeFile(join(path, 'state.json'), JSON.stringify({ format, sha256, ...changed }));
 }
 
-describe('a checkpoint from somebody else, with the right digest', () => {
+describe('a forged checkpoint with a valid checksum', () => {
   const digest = { bytes: 8, sha256: 'a'.repeat(64) };
   it.each<[string, unknown]>([
     ['step', '7'],
@@ -33,7 +33,7 @@ describe('a checkpoint from somebody else, with the right digest', () => {
     ['files', undefined],
     ['files', { 'model.safetensors': null, 'optimizer.safetensors': digest }],
     ['files', { 'model.safetensors': { ...digest, sha256: '../x' }, 'optimizer.safetensors': digest }],
-  ])('and %s as %j is refused by the name of the field', async (field, value) => {
+  ])('is rejected with the field name if %s is %j', async (field, value) => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     await rewriteState(path, (body) => ({ ...body, [field]: value }));
@@ -43,14 +43,14 @@ describe('a checkpoint from somebody else, with the right digest', () => {
     });
   });
 
-  it('and lists without end in it is refused', async () => {
+  it('is rejected if its lists are nested too deeply', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     await writeFile(join(path, 'state.json'), `{"format":1,"random":${'['.repeat(400_000)}${']'.repeat(400_000)}}`);
     await expect(readCheckpoint(path)).rejects.toThrow(failure('CIRCLET_CHECKPOINT_DAMAGED', 32));
   });
 
-  it('and further fields is read without them', async () => {
+  it('is read without its unknown fields', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     await rewriteState(path, (body) => ({ ...body, model: 'x', further: 1 }));
@@ -60,8 +60,8 @@ describe('a checkpoint from somebody else, with the right digest', () => {
   });
 });
 
-describe('a folder of checkpoints from somebody else', () => {
-  it('with folders where files should be is damaged, and the place is named', async () => {
+describe('an untrusted checkpoint folder', () => {
+  it('is reported as damaged, with the path, if a file is a folder', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     for (const name of ['optimizer.safetensors', 'model.safetensors', 'state.json']) {
@@ -75,7 +75,7 @@ describe('a folder of checkpoints from somebody else', () => {
   });
 
   it.each(['../../../etc', '/etc/passwd', 'step-000009', 'x'.repeat(1_000)])(
-    'whose pointer is %j goes on from the last checkpoint in it',
+    'resumes from the last checkpoint if its pointer is %j',
     async (pointer) => {
       await using folder = await temporaryFolder();
       const { path } = await writeCheckpoint(folder.path, contentOf(7));
@@ -84,7 +84,7 @@ describe('a folder of checkpoints from somebody else', () => {
     },
   );
 
-  it('whose pointer is a folder goes on from the last checkpoint in it', async () => {
+  it('resumes from the last checkpoint if its pointer is a folder', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     await rm(join(folder.path, 'latest'));
@@ -92,7 +92,7 @@ describe('a folder of checkpoints from somebody else', () => {
     expect((await latestCheckpoint(folder.path)).path).toBe(path);
   });
 
-  it('with a state larger than states are is not read', async () => {
+  it('is rejected if state.json exceeds the size limit', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(7));
     await truncate(join(path, 'state.json'), 2 ** 30);
@@ -100,8 +100,8 @@ describe('a folder of checkpoints from somebody else', () => {
   });
 });
 
-describe('a model file from somebody else', () => {
-  it('whose header says that it is longer than headers are is refused before memory is asked for', async () => {
+describe('an untrusted model file', () => {
+  it('is rejected before allocating memory if its header length exceeds the limit', async () => {
     await using folder = await temporaryFolder();
     const path = join(folder.path, 'model.safetensors');
     const length = Buffer.alloc(8);
@@ -111,7 +111,7 @@ describe('a model file from somebody else', () => {
     await expect(readSafetensors(path)).rejects.toThrow(failure('CIRCLET_CHECKPOINT_DAMAGED', 2 ** 24));
   });
 
-  it('cannot write to the terminal by a tensor’s name', async () => {
+  it('cannot inject terminal escapes through a tensor’s name', async () => {
     await using folder = await temporaryFolder();
     const path = join(folder.path, 'model.safetensors');
     const json = Buffer.from('{"\\u001b[2J":{"dtype":"F32","shape":[1],"data_offsets":[4,8]}}');

@@ -8,7 +8,7 @@ import { drawn, SEED, writeAndDie } from './support/killed-writer.ts';
 
 const OLD = { step: 1, first: 1 };
 
-/** Two at a time: a child mostly waits for its start. */
+/** Two children run at a time, because each mostly waits for its start-up. */
 async function inPairs<T>(all: readonly T[], each: (one: T) => Promise<void>): Promise<void> {
   const rest = [...all];
   const worker = async (): Promise<void> => {
@@ -17,11 +17,11 @@ async function inPairs<T>(all: readonly T[], each: (one: T) => Promise<void>): P
   await Promise.all([worker(), worker()]);
 }
 
-describe('a writer killed at any place', () => {
+describe('a writer that is killed at any point', () => {
   it.each([
     ['of a new checkpoint', { step: 2, first: 2 }],
     ['of one that replaces another of its step', { step: 1, first: 2 }],
-  ])('%s leaves a whole one, the old or the new, and the next write clears up', async (_what, written) => {
+  ])('%s leaves the old or the new checkpoint intact, and the next write cleans up', async (_what, written) => {
     await using folder = await temporaryFolder();
     const tools = join(folder.path, 'tools');
     const old = async (name: string): Promise<string> => {

@@ -9,9 +9,9 @@ import { drawn, writeAndDie } from './support/killed-writer.ts';
 
 const OLD = { step: 1, first: 1 };
 
-describe('a writer', () => {
+describe('a checkpoint writer', () => {
   // interrupted-write.long.test.ts kills it after every call of the file system.
-  it('that is killed in the middle of a file leaves the old checkpoint, and the next write clears up', async () => {
+  it('leaves the old checkpoint if it is killed mid-file, and the next write cleans up', async () => {
     await using folder = await temporaryFolder();
     const directory = join(folder.path, 'checkpoints');
     await writeCheckpoint(directory, contentOf(1));
@@ -23,7 +23,7 @@ describe('a writer', () => {
     expect((await readdir(directory)).toSorted()).toEqual(['latest', 'step-000001', 'step-000003']);
   });
 
-  it('of which power is lost has flushed every file before its name, and every name before the next step', async () => {
+  it('flushes every file before renaming it, and every rename before continuing, to survive a power failure', async () => {
     await using folder = await temporaryFolder();
     const log = await writeAndDie(join(folder.path, 'tools'), join(folder.path, 'checkpoints'), OLD, null);
     const { calls } = log as NonNullable<typeof log>;
@@ -45,7 +45,7 @@ describe('a writer', () => {
   });
 });
 
-it('a disk that keeps another bit than it was given is found out before the checkpoint has a name', async () => {
+it('detects a bit that the disk flipped before it publishes the checkpoint', async () => {
   await using folder = await temporaryFolder();
   const tools = join(folder.path, 'tools');
   const { bytes } = (await writeAndDie(tools, join(folder.path, 'undisturbed'), OLD, null)) ?? { bytes: 0 };
@@ -64,7 +64,7 @@ describe('a disk that fills up', () => {
     ['model', 10],
     ['optimizer', 2],
   ])(
-    'while %s is written: the checkpoint before stays usable, the partial one goes, the error says so',
+    'while %s is written keeps the previous checkpoint, removes the partial one and reports the cause',
     async (place, megabytes) => {
       await using folder = await temporaryFolder();
       const directory = join(folder.path, 'checkpoints');

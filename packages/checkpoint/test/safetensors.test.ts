@@ -36,7 +36,7 @@ describe('safetensors', () => {
     expect(new Map([...back.tensors].sort())).toEqual(new Map([...tensors].sort()));
   });
 
-  it('reads every kind of number of the reference as float32', async () => {
+  it('reads every dtype of the reference file as float32', async () => {
     const { tensors, metadata } = await readSafetensors(golden('kinds.safetensors'));
     expect(metadata).toEqual({});
     const values = Object.fromEntries([...tensors].map(([name, { values: v }]) => [name, [...v]]));
@@ -53,7 +53,7 @@ describe('safetensors', () => {
     });
   });
 
-  it('gives back any tensors bit for bit', async () => {
+  it('round-trips any tensors bit for bit', async () => {
     const entry = fc.record({
       name: fc.string({ minLength: 1, unit: 'binary' }).filter((name) => name !== '__metadata__'),
       values: fc.float32Array({ maxLength: 9 }),
@@ -73,7 +73,7 @@ describe('safetensors', () => {
     );
   });
 
-  it('writes a part of a larger array as it is', async () => {
+  it('writes a view into a larger array', async () => {
     await using folder = await temporaryFolder();
     const path = join(folder.path, 'view');
     const values = Float32Array.of(9, 1, 2, 9).subarray(1, 3);
@@ -128,7 +128,7 @@ describe('safetensors', () => {
     }
   });
 
-  it('stores no tensor whose values do not fit its shape, and none with the reserved name', async () => {
+  it('rejects a tensor whose values do not match its shape, and the reserved name', async () => {
     await using folder = await temporaryFolder();
     const path = join(folder.path, 'never');
     const wrong = new Map([['a', { shape: [3], values: new Float32Array(2) }]]);

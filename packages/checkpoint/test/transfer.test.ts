@@ -86,7 +86,7 @@ describe('without a shared disk', () => {
     expect((await readCheckpoint(copy.path)).step).toBe(3);
   });
 
-  it('an upload that is damaged on the way fails, and leaves the earlier checkpoint as the latest', async () => {
+  it('an upload that is damaged in transit fails, and the earlier checkpoint stays the latest', async () => {
     const answer = server();
     await save(remoteWorker(answer), large(1));
     const damaging = remoteWorker((request) =>
@@ -100,7 +100,7 @@ describe('without a shared disk', () => {
     expect(stored()).toEqual(['latest', 'step-000001']);
   });
 
-  it('a checkpoint of a rank 0 that was replaced never gets its name', async () => {
+  it('a checkpoint from a replaced rank 0 is never published', async () => {
     const answer = server();
     await save(remoteWorker(answer), contentOf(1));
     const stale = await remoteWorker(answer).beginCheckpoint(2);

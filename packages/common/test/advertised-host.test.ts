@@ -2,16 +2,17 @@ import type { NetworkInterfaceInfo } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { hostForOthers, isVirtual } from '../src/advertised-host.ts';
 
-describe('interfaces', () => {
-  it.each(['docker0', 'br-1f2e', 'virbr0', 'veth12', 'cni0', 'flannel.1', 'podman0'])('%s is of containers', (name) =>
-    expect(isVirtual(name)).toBe(true),
+describe('isVirtual', () => {
+  it.each(['docker0', 'br-1f2e', 'virbr0', 'veth12', 'cni0', 'flannel.1', 'podman0'])(
+    'accepts the container interface %s',
+    (name) => expect(isVirtual(name)).toBe(true),
   );
-  it.each(['eth0', 'enp5s0', 'ib0', 'wlan0', 'lo', 'bond0'])('%s is not', (name) =>
+  it.each(['eth0', 'enp5s0', 'ib0', 'wlan0', 'lo', 'bond0'])('rejects the interface %s', (name) =>
     expect(isVirtual(name)).toBe(false),
   );
 });
 
-describe('the address for others', () => {
+describe('hostForOthers', () => {
   const having = (...addresses: string[]): NetworkInterfaceInfo[] =>
     addresses.map((address) => {
       const own = { address, netmask: '', mac: '', cidr: null, internal: /^(127|::1$)/.test(address) };
@@ -19,7 +20,7 @@ describe('the address for others', () => {
     });
   const lo = having('127.0.0.1', '::1');
 
-  it('is the one that was asked for', () => expect(hostForOthers('10.0.0.1', { lo })).toBe('10.0.0.1'));
+  it('returns a specific address unchanged', () => expect(hostForOthers('10.0.0.1', { lo })).toBe('10.0.0.1'));
 
   it.each<[string, string[], string]>([
     ['*', ['fe80::1', 'fd00::1', '10.0.0.2'], '10.0.0.2'],
@@ -27,7 +28,7 @@ describe('the address for others', () => {
     ['::', ['fd00::1', '10.0.0.2'], '10.0.0.2'],
     ['::', ['fe80::1', 'fd00::1'], 'fd00::1'],
     ['0.0.0.0', ['fd00::1'], '127.0.0.1'],
-  ])('of a socket on %s, where there is %j, is %s', (host, addresses, expected) => {
+  ])('maps the wildcard %s with the interfaces %j to %s', (host, addresses, expected) => {
     expect(hostForOthers(host, { lo, docker0: having('172.17.0.1'), eth0: having(...addresses) })).toBe(expected);
   });
 });

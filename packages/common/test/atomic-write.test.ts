@@ -10,7 +10,7 @@ describe.each<[string, Replace]>([
   ['replaceFile', (path, write) => replaceFile(path, (partial) => Promise.resolve(write(partial)))],
   ['replaceFileSync', (path, write) => Promise.resolve().then(() => replaceFileSync(path, write))],
 ])('%s', (_name, replace) => {
-  it('keeps the old file until the new one is whole, and after a failure', async () => {
+  it('keeps the old file until the new one is complete, and after a failure', async () => {
     await using folder = await temporaryFolder();
     const path = join(folder.path, 'file');
     const contents = (): string[] =>

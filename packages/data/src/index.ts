@@ -9,11 +9,10 @@ export type { IndexOptions } from './core/build-index.ts';
 export { openFolder } from './formats/folder.ts';
 export type { DatasetPairs, IgnoredReason, ImageDataset, ImageLocation } from './core/image-dataset.ts';
 export { DATASET_KINDS, type DatasetKind } from './formats/kinds.ts';
-export { openDataset, type OpenDatasetOptions } from './formats/open-dataset.ts';
+export { type LabelFlags, labelOptionsOf, openDataset, type OpenDatasetOptions } from './formats/open-dataset.ts';
 export type { Layout } from './core/layout.ts';
 export type { SkippedFiles, SkipReason } from './core/skipped-files.ts';
 export { partOfName } from './core/split-names.ts';
-export { type LabelFlags, labelOptionsOf } from './formats/label-flags.ts';
 export { readerVersionOfPrepared } from './formats/prepared/preparation.ts';
 export {
   type ContactSheet,

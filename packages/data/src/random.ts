@@ -97,7 +97,7 @@ export function shuffle(values: Int32Array, random: RandomStream): Int32Array {
 }
 
 /** Returns 0, 1, …, length − 1. */
-export function countUp(length: number): Int32Array {
+export function arange(length: number): Int32Array {
   const values = new Int32Array(length);
   for (let i = 0; i < length; i++) values[i] = i;
   return values;

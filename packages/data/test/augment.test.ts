@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type AugmentOptions, augmentImage, checkAugment, type PositionKey } from '../src/transforms/augment.ts';
 import { warp } from '../src/transforms/warp.ts';
 
-/** Every pixel's value tells where it came from. */
+/** Each pixel's value encodes its original position. */
 function numbered(height: number, width: number, channels: 1 | 3): Uint8Array {
   return Uint8Array.from({ length: height * width * channels }, (_, i) => (i % 250) + 1);
 }
@@ -97,7 +97,7 @@ describe('augmentImage', () => {
     );
   });
 
-  it('warp turns about the middle and scales by no more than it may, and by all of it', () => {
+  it('warp rotates about the centre and scales over its full range, but no further', () => {
     const shape = { height: 81, width: 81, channels: 1 } as const;
     const original = new Uint8Array(81 * 81);
     // A dot of 5 × 5, 30 pixels to the right of the middle.
@@ -123,7 +123,7 @@ describe('augmentImage', () => {
     }
   });
 
-  it('warp brings its fill in from outside, and moves pixels as they are by a quarter turn', () => {
+  it('warp fills from outside the image, and keeps pixel values in a quarter turn', () => {
     const [height, width, channels] = [3, 3, 3] as const;
     const image = { height, width, channels, values: numbered(3, 3, 3) };
     // x' = 2 − y, y' = x.
@@ -164,7 +164,7 @@ describe('augmentImage', () => {
     }
   });
 
-  it('applies each kind to its share of images', () => {
+  it('applies each augmentation with its probability', () => {
     const shape = { height: 2, width: 2, channels: 3 } as const;
     const original = numbered(2, 2, 3);
     for (const options of [{ flip: 0.3 }, { grey: 0.3 }] satisfies AugmentOptions[]) {
@@ -196,7 +196,7 @@ describe('augmentImage', () => {
     expect(new Set([base, ...others]).size).toBe(6);
   });
 
-  it('draws each kind from a stream of its own: turning one on leaves the others as they were', () => {
+  it('gives each augmentation its own random stream, so that enabling one does not change the others', () => {
     const shape = { height: 8, width: 8, channels: 3 } as const;
     for (let index = 0; index < 50; index++) {
       const position: PositionKey = [1, 0, 0, 0, index];
@@ -209,7 +209,7 @@ describe('augmentImage', () => {
 });
 
 describe('checkAugment', () => {
-  it('names every problem at once', () => {
+  it('lists all invalid options in one error', () => {
     const wrong: AugmentOptions = {
       warp: { degrees: 270, scale: 1, fill: 256 },
       flip: 1.5,

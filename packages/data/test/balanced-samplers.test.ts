@@ -13,7 +13,7 @@ function epochOf(sampler: PlannedSampler, epoch: number): number[] {
 describe('the class-balanced sampler', () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 15 }), { minLength: 1, maxLength: 12 });
 
-  it('shows every class as often as any other, within one, and the images of a class in turn', () => {
+  it('samples all classes equally often, within one, and cycles through each class’s images', () => {
     fc.assert(
       fc.property(sizes, fc.nat(), fc.nat(50), (counts, seed, epoch) => {
         const dataset = imagelessDataset(counts);
@@ -40,7 +40,7 @@ describe('the class-balanced sampler', () => {
     );
   });
 
-  it('takes as many steps as the shuffled one, says so, and refuses a batch larger than the data', () => {
+  it('has as many steps as the shuffled sampler, notes that, and rejects a batch larger than the data', () => {
     const dataset = imagelessDataset([90, 5, 5]);
     const plan = { kind: 'class-balanced', seed: 1, globalBatch: 20, shardSize: 10 } as const;
     const sampler = createSampler(dataset, plan);
@@ -61,7 +61,7 @@ describe('P×K batches across cameras', () => {
     return { ...dataset, items };
   };
 
-  it('has as many cameras in a visit as a round can give each of its visits', () => {
+  it('spreads each visit over as many cameras as possible', () => {
     // Four cameras of two images each: two visits of four, each with all cameras.
     const dataset = seen([
       [0, 0, 1, 1, 2, 2, 3, 3],
@@ -87,7 +87,7 @@ describe('P×K batches across cameras', () => {
     expect(sampler.notes).toContainEqual(naming(2, 4, /source|camera/));
   });
 
-  it('keeps to all other rules of P×K, with any cameras', () => {
+  it('keeps the other P×K invariants for any cameras', () => {
     const cameras = fc.array(fc.array(fc.nat(3), { minLength: 2, maxLength: 9 }), { minLength: 2, maxLength: 6 });
     fc.assert(
       fc.property(cameras, fc.integer({ min: 2, max: 5 }), fc.nat(), (lists, imagesPerClass, seed) => {

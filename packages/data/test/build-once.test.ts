@@ -16,7 +16,7 @@ describe('buildOnce', () => {
       () => null,
     );
 
-  it('builds again what is damaged, and leaves nothing else behind', async () => {
+  it('rebuilds a damaged file, and leaves no other files', async () => {
     await using folder = await tempFolder();
     const path = await folder.write('cached', contents);
     await truncate(path, 3);
@@ -47,7 +47,7 @@ describe('buildOnce', () => {
     expect(await readdir(folder.path)).toEqual([]);
   });
 
-  it('says where it cannot write', async () => {
+  it('names the folder that it cannot write', async () => {
     await using folder = await tempFolder();
     const file = await folder.write('file', '');
     await expect(openDataset('emoji', { cacheDir: join(file, 'below') })).rejects.toMatchObject({

@@ -57,7 +57,7 @@ describe('decodeImage', () => {
     expect(await decode(cmyk, colour(8, 8))).toHaveLength(192);
   });
 
-  it.each([16, 300])('takes no notice of a colour profile, as PIL does: %i pixels wide', async (side) => {
+  it.each([16, 300])('ignores a colour profile, as PIL does: %i pixels wide', async (side) => {
     const values = Uint8Array.from({ length: side * side * 3 }, (_, i) => Math.imul(i, 0x9e3779b1) >>> 24);
     const noise = sharp(values, { raw: { height: side, width: side, channels: 3 } });
     const plain = await noise.clone().jpeg().toBuffer();
@@ -103,7 +103,7 @@ describe('decodeImage', () => {
     expect(await decode(pgm, colour(5, 3))).toEqual(new Array(45).fill(80));
   });
 
-  it('refuses empty, foreign and truncated files', async () => {
+  it('rejects empty, unknown and truncated files', async () => {
     const noise = await sharp({
       create: {
         width: 64,
@@ -134,7 +134,7 @@ describe('decodeImage', () => {
 });
 
 describe('toChannels', () => {
-  it('keeps every grey as it is on the way through colour', () => {
+  it('keeps every grey value in a round trip through RGB', () => {
     const values = Uint8Array.from({ length: 256 }, (_, v) => v);
     const asColour = toChannels({ height: 16, width: 16, channels: 1, values }, 3);
     expect(toChannels({ height: 16, width: 16, channels: 3, values: asColour }, 1)).toEqual(values);

@@ -33,7 +33,7 @@ beforeAll(async () => {
 afterAll(() => cache[Symbol.asyncDispose]());
 
 describe('the quick-start set', () => {
-  it('is drawn by one of two processes that start at once, and leaves one file', async () => {
+  it('is rendered by only one of two concurrent processes, and leaves one file', async () => {
     expect(drawn.map(({ numDrawn }) => numDrawn).sort((a, b) => a - b)).toEqual([0, 8161]);
     expect(drawn.map(({ fingerprint }) => fingerprint)).toEqual([emoji.fingerprint, emoji.fingerprint]);
     const files = await readdir(join(cache.path, 'circlet/data'));
@@ -64,11 +64,11 @@ describe('the quick-start set', () => {
     for (const part of ['Apache-2.0', 'MIT', 'CC-BY-4.0', 'Google', 'Twitter', 'Microsoft', 'Emoji One']) {
       expect(emoji.notes.join('\n')).toContain(part);
     }
-    // Licences are none: scores go without them.
+    // Licences are notes, not caveats on a metric.
     expect(emoji.caveats).toEqual([]);
   });
 
-  it('splits into 610 classes to train and 609 unseen; raw pixels find 0.327 of the unseen', async () => {
+  it('splits into 610 training and 609 held-out classes, on which raw pixels have a Recall@1 of 0.327', async () => {
     const { train, unseen } = splitClasses(emoji, { kind: 'every-nth', every: 2, by: 'class' });
     expect(train.classes).toHaveLength(610);
     expect(train.classes[1]).toBe(emoji.classes[2]);
@@ -89,7 +89,7 @@ describe('the quick-start set', () => {
 });
 
 describe('the README', () => {
-  it('has an example that runs as it stands, with the cache where XDG_CACHE_HOME says', async () => {
+  it('has an example that runs unchanged, and caches in XDG_CACHE_HOME', async () => {
     const packageFolder = fileURLToPath(new URL('..', import.meta.url));
     const [, example = ''] =
       /```ts\n([\s\S]*?)```/.exec(await readFile(join(packageFolder, 'README.md'), 'utf8')) ?? [];

@@ -53,7 +53,7 @@ describe('alignment by five landmarks', () => {
     [a, b, tx, ty].forEach((found, i) => expect(found).toBeCloseTo(expected[i] as number, 8));
   });
 
-  it('finds any similarity again from points that it has moved', () => {
+  it('recovers any similarity transform from the transformed points', () => {
     for (const [a, b, tx, ty] of [
       [1, 0, 0, 0],
       [0.3, -2, 40, -7],
@@ -74,7 +74,7 @@ describe('alignment by five landmarks', () => {
     }
   });
 
-  it('refuses landmarks in one place, or that are no numbers', () => {
+  it('rejects landmarks that coincide or are not finite', () => {
     expect(() => similarityTransform(new Array<number>(10).fill(3), FACE_TEMPLATE)).toThrow(
       failure({ name: 'Error' }, 'landmarks'),
     );
@@ -94,7 +94,7 @@ describe('alignment by five landmarks', () => {
   });
 
   // aligned-face.png is cv2.warpAffine(FACE, M, (112, 112)) of opencv-python-headless 5.1.0, M by Umeyama's SVD in NumPy.
-  it('draws what OpenCV draws, to the bit, of a face that is turned by 26° and 1.6 times as large', async () => {
+  it('matches OpenCV bit for bit on a face that is rotated by 26° and scaled by 1.6', async () => {
     const { height, width, values } = await decodePixels(
       readFileSync(new URL('golden/aligned-face.png', import.meta.url)),
     );
@@ -103,7 +103,7 @@ describe('alignment by five landmarks', () => {
     expect(Buffer.compare(aligned.values, values)).toBe(0);
   });
 
-  it('moves pixels: an image that is aligned stays, one moved by whole pixels comes back, outside is black', () => {
+  it('keeps an aligned image, undoes an integer shift, and fills the outside with black', () => {
     const values = Uint8Array.from({ length: 112 * 112 }, (_, i) => (i * 37) % 251);
     const image: Pixels = { height: 112, width: 112, channels: 1, values };
     expect(alignFace(image, FACE_TEMPLATE).values).toEqual(values);
@@ -132,7 +132,7 @@ describe('resampling', () => {
       front: number[];
     }[];
   };
-  it.each(cases)('equals PIL to the bit: $from to $to, $filter', ({ from, to, filter, sha256, front }) => {
+  it.each(cases)('matches PIL bit for bit: $from to $to, $filter', ({ from, to, filter, sha256, front }) => {
     const [height, width, channels] = from;
     const values = Uint8Array.from(
       { length: height * width * channels },
@@ -143,7 +143,7 @@ describe('resampling', () => {
     expect(createHash('sha256').update(resized.values).digest('hex')).toBe(sha256);
   });
 
-  it('is what decoding uses where the kernel says so, covering or filling', async () => {
+  it('is used by decoding for PIL kernels, with cover and fill', async () => {
     await using folder = await tempFolder();
     const path = await folder.write(
       'a/1.pgm',
@@ -244,7 +244,7 @@ describe('IJB', () => {
 });
 
 describe('MegaFace', () => {
-  it('reads lists and noise lists: noisy images are passed over', async () => {
+  it('reads the lists, and skips the images in the noise lists', async () => {
     await using folder = await tempFolder();
     const probes = ['Adam_Brody/Adam_Brody_1.png', 'Adam_Brody/Adam_Brody_2.png'];
     const distractors = ['1000/22@N0/1.jpg', '1000/22@N0/2.jpg'];

@@ -7,7 +7,7 @@ import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 
 describe('openFolder', () => {
-  it('takes the folder that holds an image for its class, at any depth, sorted by code unit', async () => {
+  it('uses an image’s parent folder as its class, at any depth, sorted by code unit', async () => {
     await using folder = await tempFolder();
     for (const path of ['b/2.PNG', 'b/1.jpeg', 'a/deep/er/x.pgm', 'a/y.jpg', 'B/z.ppm', 'ä/q.png']) {
       await folder.write(path, path);
@@ -25,7 +25,7 @@ describe('openFolder', () => {
     expect(dataset.locate(4)).toEqual({ kind: 'file', path: join(folder.path, 'b/2.PNG') });
   });
 
-  it('ignores and counts dot files, __MACOSX, what is not an image, and images outside any class folder', async () => {
+  it('skips and counts dot files, __MACOSX, non-images, and images outside any class folder', async () => {
     await using folder = await tempFolder();
     for (const path of ['a/1.png', 'a/.DS_Store', 'a/notes.txt', 'README.md', 'root.png', '.cache/x/1.png']) {
       await folder.write(path, path);
@@ -38,7 +38,7 @@ describe('openFolder', () => {
     expect(dataset.notes).toContainEqual(naming(1, 2, 'hidden'));
   });
 
-  it('takes loose images too where that is allowed, and one image file as a data set', async () => {
+  it('accepts unlabeled images and a single image file with allowLooseImages', async () => {
     await using folder = await tempFolder();
     for (const path of ['root.png', 'a/1.png', 'b/notes.txt']) await folder.write(path, path);
     const options = { allowLooseImages: true, allowEmptyClasses: true };
@@ -56,7 +56,7 @@ describe('openFolder', () => {
     );
   });
 
-  it('follows links, but not back into their own ancestors, and passes over dangling ones', async () => {
+  it('follows links except into their own ancestors, and skips dangling ones', async () => {
     await using folder = await tempFolder();
     await folder.write('a/1.png', '');
     await symlink('a', join(folder.path, 'linked'));
@@ -74,7 +74,7 @@ describe('openFolder', () => {
     expect(dataset.items.map((item) => item.sourceIndex)).toEqual([0, 1, undefined]);
   });
 
-  it('has the same fingerprint for the same files anywhere, and another for another name or size', async () => {
+  it('gives a fingerprint that depends on names and sizes but not on the location', async () => {
     const make = async (files: Record<string, string>): Promise<string> => {
       await using folder = await tempFolder();
       for (const [path, contents] of Object.entries(files)) await folder.write(path, contents);
@@ -88,8 +88,8 @@ describe('openFolder', () => {
   });
 });
 
-describe('what openDataset refuses', () => {
-  it('a missing path, a file that is no zip, a folder without images, an empty class', async () => {
+describe('openDataset', () => {
+  it('rejects a missing path, an invalid zip file, a folder without images and an empty class', async () => {
     await using folder = await tempFolder();
     const missing = join(folder.path, 'missing');
     await expect(openDataset(missing)).rejects.toMatchObject({ code: 'CIRCLET_DATA_MISSING', path: missing });
@@ -112,7 +112,7 @@ describe('what openDataset refuses', () => {
 });
 
 describe('splitClasses', () => {
-  it('trains even and keeps odd classes unseen, with dense labels and the same images behind them', async () => {
+  it('trains even and holds out odd classes, with dense labels and the same images', async () => {
     await using folder = await tempFolder();
     for (const name of ['a', 'b', 'c', 'd', 'e']) {
       await folder.write(`${name}/1_c${name === 'b' ? 2 : 1}.png`, name);
@@ -131,7 +131,7 @@ describe('splitClasses', () => {
     expect(train.notes.at(-1)).toEqual(naming(2, 3));
   });
 
-  it('keeps every n-th folder of classes unseen, with all its classes, and none of the others', async () => {
+  it('holds out every n-th folder with all its classes, and no others', async () => {
     await using folder = await tempFolder();
     const classes = ['set/Greek/1', 'set/Greek/2', 'set/Greek/Old/1', 'set/Latin/1', 'set/Latin/2', 'set/Thai/1'];
     for (const path of classes) await folder.write(`${path}/1.png`, '');

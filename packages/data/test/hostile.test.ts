@@ -13,8 +13,8 @@ import { zip } from './support/zip.ts';
 
 const shape = { height: 4, width: 4, channels: 3 } as const;
 
-describe('a folder from somebody else', () => {
-  it('of links to each other ends in a sentence, not after all ways through them', async () => {
+describe('an untrusted folder', () => {
+  it('is rejected early if its folders link to each other', async () => {
     await using folder = await tempFolder();
     await folder.write('l20/1.png', '');
     for (let level = 0; level < 20; level++) {
@@ -27,13 +27,13 @@ describe('a folder from somebody else', () => {
     });
   });
 
-  it('deeper than folders are is refused', async () => {
+  it('is rejected if it exceeds the depth limit', async () => {
     await using folder = await tempFolder();
     await folder.write(`${'d/'.repeat(33)}1.png`, '');
     await expect(openFolder(folder.path)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE', 32));
   });
 
-  it('with links to nothing, to themselves and through files is read without them', async () => {
+  it('is read without its dangling links, link loops and links through files', async () => {
     await using folder = await tempFolder();
     await folder.write('a/1.png', '');
     await symlink('self', join(folder.path, 'a/self'));
@@ -42,7 +42,7 @@ describe('a folder from somebody else', () => {
   });
 });
 
-describe('a zip file from somebody else', () => {
+describe('an untrusted zip file', () => {
   const open = async (entries: Parameters<typeof zip>[0]) => {
     const folder = await tempFolder();
     return { folder, dataset: openZip(await folder.write('x.zip', zip(entries))) };
@@ -53,13 +53,13 @@ describe('a zip file from somebody else', () => {
     ['of thousands of bytes', `a/${'n'.repeat(2_000)}.png`, failure('CIRCLET_DATA_ARCHIVE_CORRUPT', 1024, 2006)],
     ['that leads out', '../a/1.png', failure('CIRCLET_DATA_ARCHIVE_CORRUPT', '../a/1.png')],
     ['that is absolute', '/a/1.png', failure('CIRCLET_DATA_ARCHIVE_CORRUPT', '/a/1.png')],
-  ])('with a name %s is refused', async (_what, name, problem) => {
+  ])('is rejected with a name %s', async (_what, name, problem) => {
     const { folder, dataset } = await open([{ name, data: flatGrey(1) }]);
     await expect(dataset).rejects.toThrow(problem);
     await folder[Symbol.asyncDispose]();
   });
 
-  it('that holds more than its directory says is not unpacked beyond it', async () => {
+  it('is not inflated beyond the size in its directory', async () => {
     const bomb = deflateRawSync(Buffer.alloc(2 ** 24));
     const { folder, dataset } = await open([{ name: 'a/1.png', data: bomb, method: 8 }]);
     using reader = imageReader({});
@@ -68,8 +68,8 @@ describe('a zip file from somebody else', () => {
   });
 });
 
-describe('an image from somebody else', () => {
-  it('whose header says more pixels than images have is refused before they are decoded', async () => {
+describe('an untrusted image', () => {
+  it('is rejected before decoding if its header exceeds the pixel limit', async () => {
     const huge = png(30_000, 30_000, 8, 'grey', [[0]]);
     await expect(decodeImage(huge, shape, {})).rejects.toThrow(/pixel limit/);
     await expect(decodeImage(Buffer.from('P5 9000 9000 255\n'), shape, {})).rejects.toThrow(
@@ -81,11 +81,11 @@ describe('an image from somebody else', () => {
     ['SVG', '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>'],
     ['PDF', '%PDF-1.4\n'],
     ['nothing', ''],
-  ])('that is %s is not handed to a decoder', async (_what, text) => {
+  ])('never reaches a decoder if it is %s', async (_what, text) => {
     await expect(decodeImage(Buffer.from(text), shape, {})).rejects.toThrow(failure({ name: 'Error' }, 'PNG', 'JPEG'));
   });
 
-  it('that is larger than images are is not read', async () => {
+  it('is not read if it exceeds the size limit', async () => {
     await using folder = await tempFolder();
     const path = await folder.write('a/1.png', '');
     await truncate(path, 300 * 2 ** 20);
@@ -94,14 +94,14 @@ describe('an image from somebody else', () => {
   });
 });
 
-describe('a sampler’s state from somebody else', () => {
-  it.each([null, 7, [], {}, { fingerprint: 7 }])('as %j is that of other data', (state) => {
+describe('an untrusted sampler state', () => {
+  it.each([null, 7, [], {}, { fingerprint: 7 }])('fails the fingerprint check if it is %j', (state) => {
     expect(() => resumeSampler(imagelessDataset([4, 4]), state as unknown as SamplerState)).toThrow(
       failure('CIRCLET_DATA_CHANGED'),
     );
   });
 
-  it.each([undefined, null, { kind: 'x' }])('with the plan %j is refused', (plan) => {
+  it.each([undefined, null, { kind: 'x' }])('is rejected if its plan is %j', (plan) => {
     const state = { fingerprint: imagelessDataset([4, 4]).fingerprint, plan, step: 0 };
     expect(() => resumeSampler(imagelessDataset([4, 4]), state as unknown as SamplerState)).toThrow(
       failure('CIRCLET_DATA_OPTIONS', 'plan'),

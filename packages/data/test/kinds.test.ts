@@ -6,7 +6,7 @@ import { kindOfFile, kindOfFolder } from '../src/formats/kinds.ts';
 import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 
-describe('what a folder is', () => {
+describe('detecting a folder’s format', () => {
   it.each([
     [
       'Market-1501 without queries',
@@ -34,19 +34,19 @@ describe('what a folder is', () => {
       ['cars/cars_annos.mat', 'ms1m/train.rec', 'x/a'],
       failure('CIRCLET_DATA_KIND', 'cars', 'cars196', 'ms1m', 'recordio'),
     ],
-  ])('%s is refused, not taken for a folder of classes', async (_, files, expected) => {
+  ])('rejects %s instead of reading it as class folders', async (_, files, expected) => {
     await using folder = await tempFolder();
     for (const file of files) await folder.write(file, '');
     expect(() => kindOfFolder(folder.path)).toThrow(expected);
   });
 
-  it('classes may be called as parts of sets are', async () => {
+  it('allows classes that are named like a benchmark’s folders', async () => {
     await using folder = await tempFolder();
     for (const file of ['query/a.png', 'meta/a.png', 'list_train.txt']) await folder.write(file, '');
     expect(kindOfFolder(folder.path)).toBe('folder');
   });
 
-  it('shards are found by their names, those of TensorFlow by their numbers', async () => {
+  it('detects shards by extension, and TensorFlow’s by their numbering', async () => {
     await using folder = await tempFolder();
     await folder.write('tars/data-000000.tar', '');
     await folder.write('tars/README', '');
@@ -64,7 +64,7 @@ describe('what a folder is', () => {
     ]);
   });
 
-  it('the images of CUHK03 are found by the split beside them', async () => {
+  it('detects CUHK03’s image folder by the split file beside it', async () => {
     await using folder = await tempFolder();
     await folder.write('images_labeled/1_001_1_01.png', '');
     expect(kindOfFolder(join(folder.path, 'images_labeled'))).toBe('folder');

@@ -7,13 +7,13 @@ import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { SAMPLES } from './support/samples.ts';
 
-/** Puts each file in turn somewhere else, with a link to it in its place, and opens the data set. */
+/** Replaces each file in turn with a link to a copy outside the folder, and opens the data set. */
 async function mustRefuseLinks(folder: string, files: readonly string[], kind: DatasetKind, path = ''): Promise<void> {
   await using elsewhere = await tempFolder();
   const open = (options: { readonly outsideLinks?: boolean } = {}) =>
     openDataset(join(folder, path), { kind, ...options });
   const { fingerprint } = await open();
-  // What the user names may be a link.
+  // The path that the user gives may itself be a link.
   for (const file of files.filter((name) => name !== path)) {
     const [link, target] = [join(folder, file), join(elsewhere.path, 'file')];
     await rename(link, target);
@@ -24,9 +24,9 @@ async function mustRefuseLinks(folder: string, files: readonly string[], kind: D
   }
 }
 
-describe('links that lead out of a data set', () => {
+describe('links that point outside a data set', () => {
   it.each(SAMPLES.map((sample) => [sample.kind, sample.path ?? 'its folder', sample] as const))(
-    '%s by %s: none of its files may be one, unless all may',
+    'are rejected for every file of %s opened by %s, unless outsideLinks is set',
     async (_kind, _path, sample) => {
       await using folder = await tempFolder();
       for (const [name, contents] of Object.entries(sample.files)) await folder.write(name, contents);
@@ -34,12 +34,12 @@ describe('links that lead out of a data set', () => {
     },
   );
 
-  it('prepared: none of its files may be one, unless all may', async () => {
+  it('are rejected for every file of a prepared set, unless outsideLinks is set', async () => {
     await using source = await tempFolder();
     await source.write('a/1.pgm', flatGrey(1));
     await using folder = await tempFolder();
     await prepareDataset(await openFolder(source.path), { folder: join(folder.path, 'set') });
-    // The others are for people.
+    // The other files are only reports, and are never read.
     const files = ['prepared.json', 'index.bin', 'classes.jsonl', 'images-00000.crec'];
     await mustRefuseLinks(join(folder.path, 'set'), files, 'prepared');
   });
@@ -52,13 +52,13 @@ describe('links that lead out of a data set', () => {
     expect((await openDataset(table, { outsideLinks: true })).items).toHaveLength(1);
   });
 
-  it('are looked for in every kind that has more than one file', () => {
+  it('are tested for every format that has more than one file', () => {
     const oneFile: readonly DatasetKind[] = ['emoji', 'zip', 'tar', 'verification-bin'];
     const tried = new Set([...SAMPLES.map(({ kind }) => kind), 'table', 'prepared']);
     expect(DATASET_KINDS.filter((kind) => !tried.has(kind))).toEqual(oneFile);
   });
 
-  it('are told in one sentence, with what allows them', async () => {
+  it('cause an error that names the option that allows them', async () => {
     await using folder = await tempFolder();
     await using elsewhere = await tempFolder();
     await folder.write('a/1.png', '');
@@ -73,7 +73,7 @@ describe('links that lead out of a data set', () => {
     );
   });
 
-  it('may be those of files that are not read', async () => {
+  it('are allowed for files that are not read', async () => {
     await using folder = await tempFolder();
     await using elsewhere = await tempFolder();
     await folder.write('a/1.png', '');
@@ -84,7 +84,7 @@ describe('links that lead out of a data set', () => {
   });
 });
 
-it('links that stay in a data set are followed, in a folder that is a link itself', async () => {
+it('links within a data set are followed, even if its folder is a link', async () => {
   await using folder = await tempFolder();
   await folder.write('store/1.png', '');
   await folder.write('store/2.png', '');

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { decodeImage } from '../src/image/decode.ts';
-import { mayBeKept } from '../src/image/kept-images.ts';
+import { fitsInCache } from '../src/image/image-cache.ts';
 import {
   type ImageDataset,
   imageLoader,
@@ -54,7 +54,7 @@ const all = (): Int32Array => Int32Array.from(dataset.items, (_, i) => i);
 const wholeItems = (): Int32Array => all().filter((i) => !broken.has(dataset.items.at(i)?.id ?? ''));
 
 describe('imageLoader', () => {
-  it('returns images, labels and items in the order asked for, as bytes', async () => {
+  it('returns images as bytes, with labels and items, in the requested order', async () => {
     await using loader = imageLoader(dataset, options);
     const items = wholeItems().reverse();
     const batch = await loader.load({ items, augment: null });
@@ -69,7 +69,7 @@ describe('imageLoader', () => {
     expect((await loader.load({ items: new Int32Array(0), augment: null })).images).toHaveLength(0);
   });
 
-  it('augments by position: the same as doing it by hand, for any number of processes and threads', async () => {
+  it('augments as augmentImage does at that position, for any number of processes and threads', async () => {
     const shapeRgb = { height: 8, width: 8, channels: 3 } as const;
     const full: LoaderOptions = {
       shape: shapeRgb,
@@ -103,7 +103,7 @@ describe('imageLoader', () => {
     }
   });
 
-  it('decodes what was announced ahead of the asking, and no more than `prefetch` batches', async () => {
+  it('decodes queued batches ahead, up to `prefetch` of them', async () => {
     await using copy = await tempFolder();
     for (let i = 0; i < 3; i++) await copy.write(`a/${i}.pgm`, flatGrey(i));
     const set = await openFolder(copy.path);
@@ -121,14 +121,14 @@ describe('imageLoader', () => {
     await expect(loader.load(request(2))).rejects.toMatchObject({ code: 'CIRCLET_DATA_TOO_MANY_BROKEN' });
   });
 
-  it('drops announced batches that were passed over, so that they cannot block the queue', async () => {
+  it('drops queued batches that were skipped, so that they cannot block the queue', async () => {
     await using loader = imageLoader(dataset, { ...options, prefetch: 1 });
     const request = (step: number) => ({ items: Int32Array.of(0), augment: { epoch: 0, step, shard: 0 } });
     for (let step = 0; step < 10; step++) loader.prefetch(request(step));
     for (const step of [5, 9, 2]) expect((await loader.load(request(step))).images[0]).toBe(valueOf(0));
   });
 
-  it('decodes the images of a small set once, however they are augmented', async () => {
+  it('decodes the images of a small data set only once, even with augmentation', async () => {
     await using copy = await tempFolder();
     for (let i = 0; i < 2; i++) await copy.write(`a/${i}.pgm`, flatGrey(100));
     const set = await openFolder(copy.path);
@@ -138,11 +138,11 @@ describe('imageLoader', () => {
     expect(new Set(first.images).size).toBeGreaterThan(1);
     await rm(copy.path, { recursive: true });
     expect(await loader.load(request)).toEqual(first);
-    expect(mayBeKept(set, shape)).toBe(true);
-    expect(mayBeKept(set, { ...shape, height: 16_384, width: 8_192 })).toBe(false);
+    expect(fitsInCache(set, shape)).toBe(true);
+    expect(fitsInCache(set, { ...shape, height: 16_384, width: 8_192 })).toBe(false);
   });
 
-  it('names every problem with its options at once', () => {
+  it('lists all invalid options in one error', () => {
     const wrong = {
       shape: { height: 0, width: 4, channels: 2 as 1 },
       seed: -1,
@@ -156,7 +156,7 @@ describe('imageLoader', () => {
   });
 });
 
-describe('a broken image', () => {
+describe('a corrupt image', () => {
   it('is counted once, named, and replaced by an image of its class, or any image where the class has no other', async () => {
     await using loader = imageLoader(dataset, options);
     for (const step of [0, 1, 2]) {
@@ -174,7 +174,7 @@ describe('a broken image', () => {
     expect(loader.skipped.every(({ reason }) => reason.length > 5)).toBe(true);
   });
 
-  it('is replaced by a pure function of seed and position: neither history nor processes matter', async () => {
+  it('gets a replacement that depends only on the seed and position', async () => {
     const target = {
       items: Int32Array.from([indexOf('c0/2.png'), indexOf('c2/0.png'), indexOf('c3/0.png'), 0]),
       augment,
@@ -196,7 +196,7 @@ describe('a broken image', () => {
     expect(drawn.size).toBe(5); // all others of c0, over thirty positions
   });
 
-  it('ends the loading when there are more than allowed, naming them', async () => {
+  it('fails the load beyond maxBroken, with the images’ names', async () => {
     await using loader = imageLoader(dataset, { ...options, maxBroken: 2 });
     await expect(loader.load({ items: all(), augment: null })).rejects.toMatchObject({
       code: 'CIRCLET_DATA_TOO_MANY_BROKEN',
@@ -204,7 +204,7 @@ describe('a broken image', () => {
     });
   });
 
-  it('ends the loading when nothing whole is left', async () => {
+  it('fails the load if no intact image is left', async () => {
     await using copy = await tempFolder();
     for (let i = 0; i < 3; i++) await copy.write(`a/${i}.png`, 'nothing');
     await using loader = imageLoader(await openFolder(copy.path), options);
@@ -214,7 +214,7 @@ describe('a broken image', () => {
   });
 });
 
-describe('a decoding process that dies', () => {
+describe('a decoder process', () => {
   const unruly = { decoderEntry: new URL('./support/unruly-decoder.mjs', import.meta.url) };
   const single: LoaderOptions = { shape: { height: 1, width: 1, channels: 1 }, seed: 0 };
 
@@ -227,7 +227,7 @@ describe('a decoding process that dies', () => {
     return Object.assign(imageLoader(await openFolder(files.path), { ...single, ...more }, unruly), { folder: files });
   }
 
-  it('is replaced, and what it was doing is done again', async () => {
+  it('is restarted after a crash, and its task is retried', async () => {
     await using loader = imageLoader(dataset, { ...options, processes: 2 });
     await loader.load({ items: wholeItems(), augment: null });
     const before = loader.processIds;
@@ -238,7 +238,7 @@ describe('a decoding process that dies', () => {
     expect(before.every(isGone)).toBe(true);
   });
 
-  it('is not one that Ctrl-C or SIGTERM reached with the rest of its process group', async () => {
+  it('survives a Ctrl-C or SIGTERM to its process group', async () => {
     await using loader = imageLoader(dataset, options);
     await loader.load({ items: wholeItems(), augment: null });
     const before = loader.processIds;
@@ -247,7 +247,7 @@ describe('a decoding process that dies', () => {
     expect(loader.processIds).toEqual(before);
   });
 
-  it('is forgiven once per image', async () => {
+  it('may crash once on an image', async () => {
     const loader = await unrulyLoader(['0.png', '1-crash-once.png', '2.png']);
     const batch = await loader.load({ items: Int32Array.of(0, 1, 2), augment: null });
     expect([...batch.images]).toEqual([9, 9, 9]);
@@ -255,7 +255,7 @@ describe('a decoding process that dies', () => {
     await loader.folder[Symbol.asyncDispose]();
   });
 
-  it('twice on one image ends that batch, naming the image, and no other batch', async () => {
+  it('fails only the affected batch, naming the image, if it crashes twice on it', async () => {
     const loader = await unrulyLoader(['0.png', '1.png', 'crash.png']);
     const [bad, good] = await Promise.allSettled([
       loader.load({ items: Int32Array.of(0, 1, 2), augment: null }),
@@ -273,8 +273,8 @@ describe('a decoding process that dies', () => {
     await loader.folder[Symbol.asyncDispose]();
   });
 
-  it('counts as dead when it stays silent', async () => {
-    // The loader's clock is the test's: a process on a busy machine is not silent, whatever it takes to start and to answer.
+  it('is killed when it stops answering', async () => {
+    // The test controls the loader's clock, so that a slow process on a busy machine does not time out.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const loader = await unrulyLoader(['0.png', 'hang.png'], { decodeTimeoutMs: 60_000 });
@@ -294,7 +294,7 @@ describe('a decoding process that dies', () => {
     await loader.folder[Symbol.asyncDispose]();
   });
 
-  it('before it ever ran is an error that says why', async () => {
+  it('that cannot start causes an error with the reason', async () => {
     const entry = new URL('./support/missing.mjs', import.meta.url);
     expect(() => imageLoader(dataset, options, { decoderEntry: entry })).toThrow(fileURLToPath(entry));
     // Three starts are tried, so that a process killed while starting is not the end.
@@ -306,8 +306,8 @@ describe('a decoding process that dies', () => {
   });
 });
 
-describe('the end', () => {
-  it('disposal ends the processes and rejects what was awaited', async () => {
+describe('disposing of the loader', () => {
+  it('ends the processes and rejects pending loads', async () => {
     const loader = imageLoader(dataset, options);
     const { processIds } = loader;
     const pending = loader.load({ items: wholeItems(), augment: null });

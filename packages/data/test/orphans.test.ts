@@ -19,7 +19,7 @@ async function startParent(data: string, mode: 'stay' | 'leave') {
 
 const ended = (pid: number): Promise<void> => until(() => isGone(pid), `process ${pid} has ended`);
 
-describe('decoding processes', () => {
+describe('decoder processes', () => {
   it('end when their parent is killed without warning', async () => {
     await using folder = await tempFolder();
     await folder.write('a/1.pgm', flatGrey(1));
@@ -30,7 +30,7 @@ describe('decoding processes', () => {
     await Promise.all(decoders.map(ended));
   });
 
-  it('do not keep a parent running that has nothing else to do', async () => {
+  it('do not keep an idle parent alive', async () => {
     await using folder = await tempFolder();
     await folder.write('a/1.pgm', flatGrey(1));
     const { exited, decoders } = await startParent(folder.path, 'leave');

@@ -2,12 +2,12 @@ import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
 import { pictureSheet } from '../src/index.ts';
 
-/** Pictures of one grey each. */
+/** Each image has a single grey value. */
 const greys = (values: readonly number[], size: number): Uint8Array =>
   Uint8Array.from(values.flatMap((value) => new Array<number>(size).fill(value)));
 
-describe('a sheet of pictures', () => {
-  it('has each picture in its place', async () => {
+describe('pictureSheet', () => {
+  it('puts each image in its tile', async () => {
     const shape = { height: 16, width: 16, channels: 3 } as const;
     const images = greys([40, 120, 200], 16 * 16 * 3);
     const { jpeg, tile } = await pictureSheet(images, shape, { pictures: [2, 0, 1, 2], columns: 2, mostPixels: 96 });
@@ -19,7 +19,7 @@ describe('a sheet of pictures', () => {
     [200, 40, 120, 200].forEach((value, index) => expect(Math.abs((seen[index] as number) - value)).toBeLessThan(4));
   });
 
-  it('makes large pictures smaller and centres tall ones on white', async () => {
+  it('scales large images down, and centres tall ones on white', async () => {
     const shape = { height: 256, width: 128, channels: 3 } as const;
     const { jpeg, tile } = await pictureSheet(greys([0], 256 * 128 * 3), shape, {
       pictures: [0],

@@ -21,7 +21,7 @@ import { type Sample, SAMPLES } from './support/samples.ts';
 
 const shape = { height: 4, width: 4, channels: 1 } as const;
 
-/** 3 classes: one broken image, one the same as another of its class, one the same as one of another class. */
+/** The 3 classes have one corrupt image, one duplicate within a class, and one duplicate across classes. */
 async function source(folder: TempFolder): Promise<ImageDataset> {
   for (const [path, value] of Object.entries({ 'a/1': 1, 'a/2': 2, 'a/3': 2, 'b/1': 3, 'b/2': 4, 'c/1': 3 })) {
     await folder.write(`set/${path}.pgm`, flatGrey(value));
@@ -42,7 +42,7 @@ const manifestOf = async (folder: string): Promise<PreparedManifest> =>
   JSON.parse(await readFile(join(folder, 'prepared.json'), 'utf8')) as PreparedManifest;
 
 describe('prepareDataset', () => {
-  it('makes a set with the same classes, names and images, says what is broken and what is there twice', async () => {
+  it('keeps the classes, names and images, and reports corrupt images and duplicates', async () => {
     await using folder = await tempFolder();
     const dataset = await source(folder);
     const told: number[] = [];
@@ -66,11 +66,11 @@ describe('prepareDataset', () => {
       { image: 'a/3.pgm', sameAs: 'a/2.pgm', isOtherClass: false },
       { image: 'c/1.pgm', sameAs: 'b/1.pgm', isOtherClass: true },
     ]);
-    // Again: nothing is done, the same is said.
+    // A second call does no work and returns the same manifest.
     expect(await prepare(dataset, folder)).toEqual(manifest);
   });
 
-  it('goes on after an end at any byte, to the same bytes as in one go', async () => {
+  it('resumes after an interruption at any byte, and gives the same files as an uninterrupted run', async () => {
     await using folder = await tempFolder();
     const dataset = await source(folder);
     await prepare(dataset, folder, { shardBytes: 200 });
@@ -98,14 +98,14 @@ describe('prepareDataset', () => {
     }
   });
 
-  /** More than are dealt with at a time. */
+  /** This has more images than one batch. */
   async function manyImages(folder: TempFolder): Promise<ImageDataset> {
     const values = Array.from({ length: 150 }, (_, i) => i);
     for (const value of values) await folder.write(`set/a/${String(value).padStart(3, '0')}.pgm`, flatGrey(value));
     return openDataset(join(folder.path, 'set'));
   }
 
-  it('stops where the disk goes away, and goes on when it is back: no image is broken for that', async () => {
+  it('stops at an I/O error without marking images corrupt, and resumes afterwards', async () => {
     await using folder = await tempFolder();
     const dataset = await manyImages(folder);
     const [there, away] = [join(folder.path, 'set'), join(folder.path, 'away')];
@@ -123,7 +123,7 @@ describe('prepareDataset', () => {
     expect(manifest).toMatchObject({ images: 150, broken: 0 });
   });
 
-  it('stops where it is asked to and goes on with the same call', async () => {
+  it('stops when aborted, and resumes with the same call', async () => {
     await using folder = await tempFolder();
     const dataset = await manyImages(folder);
     const stop = new AbortController();
@@ -138,7 +138,7 @@ describe('prepareDataset', () => {
     expect(manifest?.images).toBe(150);
   });
 
-  it('stores pixels of one size, and trains on exactly what the loader would have made', async () => {
+  it('stores resized pixels that equal those of the loader', async () => {
     await using folder = await tempFolder();
     await folder.write(
       'set/a/1.png',
@@ -183,7 +183,7 @@ describe('prepareDataset', () => {
   );
 
   it.each([undefined, { height: 112, width: 112, channels: 1 } as const])(
-    'stores faces aligned by their landmarks, which a prepared set has no more: pixels %o',
+    'stores faces already aligned, since a prepared set has no landmarks: pixels %o',
     async (pixels) => {
       await using folder = await tempFolder();
       // The template, moved to the right by 5 and down by 3: aligned, a face is what lies there.
@@ -204,7 +204,7 @@ describe('prepareDataset', () => {
     },
   );
 
-  it('keeps pairs', async () => {
+  it('keeps verification pairs', async () => {
     await using folder = await tempFolder();
     const { pickles } = JSON.parse(await readFile(new URL('golden/pickles.json', import.meta.url), 'utf8')) as {
       pickles: Record<string, string>;
@@ -214,7 +214,7 @@ describe('prepareDataset', () => {
     expect((await openDataset(join(folder.path, 'pairs'))).pairs).toEqual(pairs.pairs);
   });
 
-  it('keeps the lists that templates are scored by, and reads sets of before it did', async () => {
+  it('keeps IJB’s metadata files, and reads older sets without them', async () => {
     await using folder = await tempFolder();
     const { files } = SAMPLES.find(({ kind }) => kind === 'ijb') as Sample;
     for (const [name, contents] of Object.entries(files)) await folder.write(`set/${name}`, contents);
@@ -233,7 +233,7 @@ describe('prepareDataset', () => {
     expect(await openDataset(path)).toMatchObject({ lists: [], name: 'IJB-C' });
   });
 
-  it('is divided by its bytes: every slice finds its own records, and all together each once', async () => {
+  it('can be split into byte ranges that together yield each record once', async () => {
     await using folder = await tempFolder();
     await prepare(await source(folder), folder);
     const shard = join(folder.path, 'prepared/images-00000.crec');
@@ -248,7 +248,7 @@ describe('prepareDataset', () => {
     }
   });
 
-  it('has another fingerprint when a pixel is another, and the same when made again', async () => {
+  it('gives a reproducible fingerprint that changes with any pixel', async () => {
     await using folder = await tempFolder();
     const dataset = await source(folder);
     const prints = [];
@@ -263,7 +263,7 @@ describe('prepareDataset', () => {
     expect(prints[2]).not.toBe(prints[0]);
   });
 
-  it('refuses folders with other things, another source, and options out of range', async () => {
+  it('rejects a non-empty folder, a different source, and options out of range', async () => {
     await using folder = await tempFolder();
     const dataset = await source(folder);
     await folder.write('full/x', '');
@@ -298,7 +298,7 @@ describe('prepareDataset', () => {
   });
 });
 
-describe('a prepared set that is not as it was made', () => {
+describe('a damaged prepared set', () => {
   const damaged = async (name: string, change: (bytes: Buffer) => Buffer): Promise<TempFolder> => {
     const folder = await tempFolder();
     await prepare(await source(folder), folder);
@@ -357,12 +357,12 @@ describe('a prepared set that is not as it was made', () => {
       (b: Buffer) => Buffer.from(b.toString().replace('"version": 1', '"version": 2')),
       failure('CIRCLET_DATA_FORMAT_UNSUPPORTED', 2),
     ],
-  ])('%s is refused in one sentence', async (_, name, change, expected) => {
+  ])('is rejected with a clear error: %s', async (_, name, change, expected) => {
     await using folder = await damaged(name, change);
     await expect(openDataset(join(folder.path, 'prepared'))).rejects.toThrow(expected);
   });
 
-  it('a changed image is found by its checksum when it is read', async () => {
+  it('fails the checksum when a changed image is read', async () => {
     await using folder = await damaged('images-00000.crec', (bytes) => {
       bytes[60] = (bytes[60] as number) ^ 1;
       return bytes;

@@ -2,7 +2,7 @@ import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
 import { imageDataset } from '../src/core/image-dataset.ts';
 import { withQuarterTurns } from '../src/core/quarter-turns.ts';
-import { quarterTurned } from '../src/transforms/quarter-turn.ts';
+import { rotateQuarterTurns } from '../src/image/read-image.ts';
 
 const items = [
   { id: 'alpha/1.png', classIndex: 0 },
@@ -21,7 +21,7 @@ const upright = imageDataset({
 describe('withQuarterTurns', () => {
   const turned = withQuarterTurns(upright);
 
-  it('has every class and image four times, each with the class of its turn', () => {
+  it('repeats every class and image four times, with a class for each rotation', () => {
     expect(turned.classes).toHaveLength(8);
     expect(turned.classes.slice(0, 4)).toEqual(['alpha', 'beta', 'alpha, turned by 90°', 'beta, turned by 90°']);
     expect(turned.items.map(({ classIndex }) => classIndex)).toEqual([0, 0, 1, 2, 2, 3, 4, 4, 5, 6, 6, 7]);
@@ -29,14 +29,14 @@ describe('withQuarterTurns', () => {
     expect(turned.fingerprint).not.toBe(upright.fingerprint);
   });
 
-  it('says where an image is, and how it is to be turned', () => {
+  it('locates each image with its rotation', () => {
     expect(turned.locate(1)).toEqual({ kind: 'file', path: '/alpha/2.png' });
     expect(turned.locate(11)).toEqual({ kind: 'file', path: '/beta/1.png', quarterTurns: 3 });
   });
 });
 
-describe('quarterTurned', () => {
-  it.each([1, 3] as const)('turns %i channels as sharp does', async (channels) => {
+describe('rotateQuarterTurns', () => {
+  it.each([1, 3] as const)('rotates %i channels as sharp does', async (channels) => {
     const shape = { height: 5, width: 5, channels };
     const values = Uint8Array.from({ length: 25 * channels }, (_, at) => 3 * at);
     for (const turns of [1, 2, 3] as const) {
@@ -45,7 +45,7 @@ describe('quarterTurned', () => {
         .toColourspace(channels === 1 ? 'b-w' : 'srgb')
         .raw()
         .toBuffer();
-      expect(Buffer.from(quarterTurned(values, shape, turns))).toEqual(expected);
+      expect(Buffer.from(rotateQuarterTurns(values, shape, turns))).toEqual(expected);
     }
   });
 });

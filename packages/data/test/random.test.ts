@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { countUp, keyedRandom, shuffle } from '../src/random.ts';
+import { arange, keyedRandom, shuffle } from '../src/random.ts';
 
 describe('keyedRandom', () => {
-  it('is pinned: other numbers here mean that every saved run would go on in another order', () => {
+  it('gives pinned numbers, on which the sample order of every saved run depends', () => {
     const draw = (...key: number[]) => {
       const random = keyedRandom(...key);
       return [random.below(1000), random.below(1000), random.below(2 ** 31), random.unit().toFixed(12)];
@@ -31,7 +31,7 @@ describe('keyedRandom', () => {
     `);
   });
 
-  it('gives each key a stream of its own: no prefix, order, length or high half is lost', () => {
+  it('gives distinct streams for keys that differ in prefix, order, length or high bits', () => {
     const keys = [
       [0],
       [1],
@@ -86,7 +86,7 @@ describe('shuffle', () => {
   it('gives each of the 24 orders of four about equally often', () => {
     const counts = new Map<string, number>();
     for (let i = 0; i < 24_000; i++) {
-      const order = shuffle(countUp(4), keyedRandom(i)).join();
+      const order = shuffle(arange(4), keyedRandom(i)).join();
       counts.set(order, (counts.get(order) ?? 0) + 1);
     }
     expect(counts.size).toBe(24);
@@ -94,8 +94,8 @@ describe('shuffle', () => {
     for (const count of counts.values()) expect(Math.abs(count - 1000)).toBeLessThan(150);
   });
 
-  it('leaves nothing and one thing as they are', () => {
-    expect([...shuffle(countUp(0), keyedRandom(1))]).toEqual([]);
-    expect([...shuffle(countUp(1), keyedRandom(1))]).toEqual([0]);
+  it('leaves empty and single-element arrays unchanged', () => {
+    expect([...shuffle(arange(0), keyedRandom(1))]).toEqual([]);
+    expect([...shuffle(arange(1), keyedRandom(1))]).toEqual([0]);
   });
 });

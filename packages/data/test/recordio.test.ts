@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { imageRecord as headerOf } from '../src/formats/recordio/image-record.ts';
 import { openRecordIO } from '../src/formats/recordio/open-recordio.ts';
-import { readRecord } from '../src/formats/recordio/read-record.ts';
+import { readRecord } from '../src/formats/recordio/framing.ts';
 import { walkRecords } from '../src/formats/recordio/walk.ts';
 import { imageRecord, insightFace, recordIo } from '../src/formats/synthetic/write-record-io.ts';
 import { imageReader } from '../src/image/read-image.ts';
@@ -15,7 +15,7 @@ const shape = { height: 4, width: 4, channels: 1 } as const;
 const magic = Buffer.from('0a23d7ce', 'hex');
 const text = (...parts: (string | Buffer)[]): Buffer => Buffer.concat(parts.map((part) => Buffer.from(part)));
 
-/** Of a record, and of the file that dmlc-core makes of it. */
+/** Each vector has a record, and the file that dmlc-core writes for it. */
 const VECTORS: readonly (readonly [string, Buffer, string])[] = [
   ['empty', text(''), '0a23d7ce00000000'],
   ['abcde', text('abcde'), '0a23d7ce050000006162636465000000'],
@@ -44,7 +44,7 @@ describe('RecordIO', () => {
     expect(headerOf(bytes, bytes.length)).toEqual({ label: labels[0], labels, key, headerBytes: bytes.length });
   });
 
-  it('reads an InsightFace training set: class records and record 0 are no images, labels are those of the images', async () => {
+  it('reads an InsightFace training set, skipping class records and record 0, with the images’ labels', async () => {
     await using folder = await tempFolder();
     const { rec, idx } = insightFace([[flatGrey(1), flatGrey(2)], [flatGrey(3)], [flatGrey(4), flatGrey(5)]]);
     await folder.write('faces/train.rec', rec);
@@ -65,7 +65,7 @@ describe('RecordIO', () => {
     expect((await reader.read(dataset.locate(4), shape))[0]).toBe(5);
   });
 
-  it('says how many class ranges disagree, and goes by the images', async () => {
+  it('reports class ranges that disagree, and uses the images’ labels', async () => {
     await using folder = await tempFolder();
     const records = [imageRecord([0], 1, flatGrey(1)), imageRecord([1], 2, flatGrey(2)), imageRecord([1, 3], 3)];
     const { file, offsets } = recordIo([...records, imageRecord([3, 4], 0)]);
@@ -76,7 +76,7 @@ describe('RecordIO', () => {
     expect(caveats).toContainEqual(naming('x.rec', 1, 'ranges'));
   });
 
-  it('puts split records together, reads label arrays, and needs no index', async () => {
+  it('joins split records, reads label arrays, and needs no index', async () => {
     await using folder = await tempFolder();
     // The image's pixels hold the magic number at a multiple of four of the record: 24 + 4·1 header, 11 of the PGM.
     const image = Buffer.concat([Buffer.from('P5 5 4 255\n\0'), magic, Buffer.alloc(3, 9), Buffer.alloc(12, 7)]);
@@ -91,7 +91,7 @@ describe('RecordIO', () => {
     expect(dataset.items.at(1)?.id).toBe(`two.rec@${file.length - 8 - 24 - 28}`);
   });
 
-  it('walks an index that is not in the order of the file, and one with gaps', async () => {
+  it('reads an unsorted index, and one with gaps', async () => {
     await using folder = await tempFolder();
     const { file, offsets } = recordIo([1, 2, 3].map((key) => imageRecord([key], key, flatGrey(key))));
     await folder.write('x.rec', file);
@@ -117,7 +117,7 @@ describe('RecordIO', () => {
     ['labels that do not fit', changed(8, 0xff, 0xff), failure('CIRCLET_DATA_FORMAT', 65_535)],
     ['a label that is no class', changed(12, 0, 0, 0xc0, 0x7f), failure('CIRCLET_DATA_FORMAT', 'NaN')],
     ['nothing', Buffer.alloc(0), failure('CIRCLET_DATA_NO_IMAGES')],
-  ])('refuses %s in one sentence', async (_, file, expected) => {
+  ])('rejects %s with a clear error', async (_, file, expected) => {
     await using folder = await tempFolder();
     const path = await folder.write('x.rec', file);
     await expect(openRecordIO(path)).rejects.toThrow(expected);
@@ -134,7 +134,7 @@ describe('RecordIO', () => {
     await expect(openRecordIO(`${folder.path}/x.rec`)).rejects.toThrow(expected);
   });
 
-  it('reads an im2rec list of files, blanks around its tabs and all', async () => {
+  it('reads an im2rec list with spaces around its tabs', async () => {
     await using folder = await tempFolder();
     await folder.write('b/1.pgm', flatGrey(1));
     await folder.write('a/2.pgm', flatGrey(2));

@@ -30,7 +30,7 @@ const rows = (dataset: ImageDataset): string[] =>
   );
 
 describe('re-identification sets', () => {
-  it('Market-1501: junk is left out, the background stays, persons of training and test are apart', async () => {
+  it('Market-1501: skips junk, keeps distractors, and separates training and test persons', async () => {
     await using folder = await folderOf([
       'bounding_box_train/0002_c1s1_000451_03.jpg',
       'bounding_box_train/0007_c3s3_077419_03.jpg',
@@ -62,7 +62,7 @@ describe('re-identification sets', () => {
     });
   });
 
-  it('DukeMTMC-style names, and names that are none', async () => {
+  it('reads DukeMTMC-style names, and rejects invalid ones', async () => {
     await using folder = await folderOf([
       'bounding_box_train/0005_c2_f0046985.jpg',
       'query/0006_c8_f0046985.jpg',
@@ -86,24 +86,27 @@ describe('re-identification sets', () => {
     [`${folder}test${folder === '' ? '' : '_v2'}/0000/0000_000_15_0303morning_0008_0.jpg`]: flatGrey(1),
     [`${folder}test${folder === '' ? '' : '_v2'}/0000/0000_001_04_0303morning_0008_0.jpg`]: flatGrey(1),
   });
-  it.each(['', 'mask_'])('MSMT17 with folders %strain: persons numbered twice from 0 are different', async (prefix) => {
-    await using folder = await folderOf([], msmt(prefix));
-    const dataset = await openDataset(folder.path);
-    expect(dataset.classes).toEqual(['test/0000', 'train/0000']);
-    expect(dataset.items.map(({ part }) => part)).toEqual(['train', 'validation', 'query', 'gallery']);
-    expect(dataset.sources).toEqual(['1', '2', '4', '15']);
-    expect(splitByParts(dataset)?.train.items).toHaveLength(1);
-    await folder.write('list_val.txt', '');
-    expect((await openDataset(folder.path)).items).toHaveLength(3);
-    await folder.write('list_query.txt', '');
-    await expect(openDataset(folder.path)).rejects.toThrow(
-      failure({ code: 'CIRCLET_DATA_FORMAT', path: folder.path }, 'query'),
-    );
-    await folder.write('list_query.txt', 'x.jpg 0\n');
-    await expect(openDataset(folder.path)).rejects.toThrow(failure('CIRCLET_DATA_FORMAT', 'line 1', 'x.jpg 0'));
-  });
+  it.each(['', 'mask_'])(
+    'MSMT17 with folders %strain: training and test persons of the same number are distinct',
+    async (prefix) => {
+      await using folder = await folderOf([], msmt(prefix));
+      const dataset = await openDataset(folder.path);
+      expect(dataset.classes).toEqual(['test/0000', 'train/0000']);
+      expect(dataset.items.map(({ part }) => part)).toEqual(['train', 'validation', 'query', 'gallery']);
+      expect(dataset.sources).toEqual(['1', '2', '4', '15']);
+      expect(splitByParts(dataset)?.train.items).toHaveLength(1);
+      await folder.write('list_val.txt', '');
+      expect((await openDataset(folder.path)).items).toHaveLength(3);
+      await folder.write('list_query.txt', '');
+      await expect(openDataset(folder.path)).rejects.toThrow(
+        failure({ code: 'CIRCLET_DATA_FORMAT', path: folder.path }, 'query'),
+      );
+      await folder.write('list_query.txt', 'x.jpg 0\n');
+      await expect(openDataset(folder.path)).rejects.toThrow(failure('CIRCLET_DATA_FORMAT', 'line 1', 'x.jpg 0'));
+    },
+  );
 
-  it('CUHK03 by its 767/700 split, of either kind of boxes', async () => {
+  it('CUHK03: reads the 767/700 split with labeled or detected boxes', async () => {
     const names = ['1_001_1_01.png', '1_001_2_06.png', '1_002_1_01.png', '1_002_2_06.png'];
     await using folder = await folderOf(
       names.map((name) => `images_labeled/${name}`),
@@ -121,7 +124,7 @@ describe('re-identification sets', () => {
     );
   });
 
-  it('CUHK03 by a file of splits: in the classic ones every test image is a query and in the gallery', async () => {
+  it('CUHK03: reads a splits file, and uses every test image of a classic split as query and gallery', async () => {
     const [train, a, b] = ['1_001_1_01.png', '2_001_1_01.png', '2_001_2_06.png'].map((name, index) => [
       `/home/them/cuhk03/images_detected/${name}`,
       0,
@@ -161,14 +164,14 @@ describe('re-identification sets', () => {
       ]),
       failure('CIRCLET_DATA_FORMAT', 'images_labeled', '/etc/passwd'),
     ],
-  ])('CUHK03: a file of splits that %s is refused in a sentence', async (_, text, expected) => {
+  ])('CUHK03: rejects a splits file that %s', async (_, text, expected) => {
     await using folder = await folderOf([], { 'splits_new_labeled.json': text });
     await expect(openDataset(join(folder.path, 'splits_new_labeled.json'))).rejects.toThrow(expected);
   });
 });
 
 describe('retrieval sets', () => {
-  it('CUB-200-2011: the first hundred classes are trained, whatever the list for classification says', async () => {
+  it('CUB-200-2011: trains the first hundred classes, and ignores the classification split', async () => {
     const files = ['001.Black_footed_Albatross/a.jpg', '100.Brown_Pelican/b.jpg', '101.White_Pelican/c.jpg'];
     await using folder = await folderOf(
       files.map((file) => `images/${file}`),
@@ -191,7 +194,7 @@ describe('retrieval sets', () => {
     );
   });
 
-  it.each(['cars', 'carsCompressed'])('Cars196 by annotations as MATLAB writes them (%s)', async (name) => {
+  it.each(['cars', 'carsCompressed'])('Cars196: reads annotations that MATLAB wrote (%s)', async (name) => {
     await using folder = await folderOf(
       ['1', '2', '3', '4'].map((i) => `car_ims/00000${i}.jpg`),
       { 'cars_annos.mat': mat(name) },
@@ -204,7 +207,7 @@ describe('retrieval sets', () => {
     ]);
   });
 
-  it.each(['devkit/', './'])('Cars196 by the halves of its kit, labels of the test in %s', async (place) => {
+  it.each(['devkit/', './'])('Cars196: reads the devkit layout, with the test labels in %s', async (place) => {
     await using folder = await folderOf(['cars_train/00001.jpg', 'cars_train/00002.jpg', 'cars_test/00001.jpg'], {
       'devkit/cars_train_annos.mat': mat('train'),
       [`${place}cars_test_annos_withlabels.mat`]: mat('test'),
@@ -220,7 +223,7 @@ describe('retrieval sets', () => {
     );
   });
 
-  it('Stanford Online Products and In-Shop by their lists', async () => {
+  it('reads the lists of Stanford Online Products and In-Shop', async () => {
     await using products = await folderOf(['bicycle_final/1_0.JPG', 'bicycle_final/2_0.JPG'], {
       'Ebay_train.txt': 'image_id class_id super_class_id path\n1 1 1 bicycle_final/1_0.JPG\n',
       'Ebay_test.txt': 'image_id class_id super_class_id path\n59552 11319 1 bicycle_final/2_0.JPG\n',
@@ -253,7 +256,7 @@ describe('retrieval sets', () => {
 });
 
 describe('lists that are shorter than published', () => {
-  it('are named, and what is whole, longer, emptied or not published is not', async () => {
+  it('cause a warning, unlike complete, longer, empty or unknown lists', async () => {
     expect(shortListNotes('a/Ebay_test.txt', 60_501)).toEqual([naming('Ebay_test.txt', 60_501, 60_502)]);
     // 32,621 with the images of list_val.txt, which is empty then.
     for (const [list, length] of [
@@ -274,7 +277,7 @@ describe('lists that are shorter than published', () => {
 });
 
 describe('MATLAB files', () => {
-  it('cut off anywhere end in a sentence', async () => {
+  it('are rejected with a clear error if truncated at any byte', async () => {
     await using folder = await tempFolder();
     for (const name of ['cuhk03', 'train']) {
       const whole = mat(name);
@@ -289,7 +292,7 @@ describe('MATLAB files', () => {
     }
   });
 
-  it('of version 7.3 are named as what they are', async () => {
+  it('are reported as unsupported in version 7.3', async () => {
     await using folder = await tempFolder();
     const path = await folder.write('x.mat', 'MATLAB 7.3 MAT-file, Platform: GLNXA64');
     expect(() => readMat(path)).toThrow(failure('CIRCLET_DATA_FORMAT_UNSUPPORTED', '7.3', '-v7'));

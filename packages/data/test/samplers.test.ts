@@ -13,7 +13,7 @@ import {
 } from '../src/index.ts';
 import { imagelessDataset } from './support/images.ts';
 
-/** Shuffled plans over up to 300 images, any V and b. */
+/** These are shuffled plans over up to 300 images, with any number and size of micro-batches. */
 const shuffledCases = fc
   .record({
     shardSize: fc.integer({ min: 1, max: 8 }),
@@ -70,7 +70,7 @@ describe('shuffledSampler', () => {
     );
   });
 
-  it('gives the same global order for any cut into shards', () => {
+  it('gives the same global order for any micro-batch size', () => {
     fc.assert(
       fc.property(fc.constantFrom(1, 2, 3, 4, 6, 12), fc.nat(), fc.nat(99), (numShards, seed, epoch) => {
         const dataset = imagelessDataset([100]);
@@ -128,7 +128,7 @@ describe('pkSampler', () => {
     );
   });
 
-  it('visits classes evenly: within an epoch no class twice more than another, classes with one image never', () => {
+  it('visits all classes equally often, within one, and never those with one image', () => {
     fc.assert(
       fc.property(pkCases, ({ dataset, sampler, epoch, sizes }) => {
         const visits = sizes.map(() => 0);
@@ -144,7 +144,7 @@ describe('pkSampler', () => {
     );
   });
 
-  it('uses every image of a class before any comes again, as far as K divides their number', () => {
+  it('uses every image of a class before repeating any, if K divides their number', () => {
     const sampler = pkSampler(imagelessDataset([8, 8, 8]), {
       seed: 1,
       classesPerBatch: 3,
@@ -155,7 +155,7 @@ describe('pkSampler', () => {
     for (let epoch = 0; epoch < 20; epoch++) expect(new Set(epochOf(sampler, epoch)).size).toBe(24);
   });
 
-  it('gives the same global batch for any cut into shards, shards being contiguous slices', () => {
+  it('gives the same global batch for any micro-batch size, in contiguous slices', () => {
     const dataset = imagelessDataset(Array.from({ length: 20 }, () => 5));
     const plan = { seed: 9, classesPerBatch: 6, imagesPerClass: 4 };
     const whole = pkSampler(dataset, { ...plan, shardSize: 24 });
@@ -171,7 +171,7 @@ describe('pkSampler', () => {
     expect(pkSampler(dataset, plan).stepsPerEpoch).toBe(33);
   });
 
-  it('tells what it leaves out', () => {
+  it('notes the classes that it leaves out', () => {
     const sampler = pkSampler(imagelessDataset([1, 3, 3]), {
       seed: 0,
       classesPerBatch: 2,
@@ -183,7 +183,7 @@ describe('pkSampler', () => {
 });
 
 describe('any sampler', () => {
-  it('goes on after a resume exactly as without it, by any worker, in any order of asking', () => {
+  it('gives the same batches after a resume, on any worker and in any order of requests', () => {
     const plans = fc.oneof(
       shuffledCases.map(({ dataset, sampler }) => ({ dataset, sampler })),
       pkCases.map(({ dataset, sampler }) => ({ dataset, sampler })),
@@ -210,7 +210,7 @@ describe('any sampler', () => {
     );
   });
 
-  it('covers all positions once, however many workers share the shards', () => {
+  it('covers all positions once for any world size', () => {
     fc.assert(
       fc.property(shuffledCases, fc.integer({ min: 1, max: 9 }), ({ sampler, epoch }, numWorkers) => {
         const trained: number[] = [];
@@ -223,7 +223,7 @@ describe('any sampler', () => {
     );
   });
 
-  it('hands out arrays of its own: writing into one changes nothing', () => {
+  it('returns copies, so that writing to a batch has no effect', () => {
     const sampler = shuffledSampler(imagelessDataset([32]), { seed: 0, globalBatch: 8, shardSize: 4 });
     const first = sampler.shard(0, 0, 0);
     const copy = [...first];
@@ -231,7 +231,7 @@ describe('any sampler', () => {
     expect([...sampler.shard(0, 0, 0)]).toEqual(copy);
   });
 
-  it('refuses what cannot be planned', () => {
+  it('rejects impossible plans', () => {
     const dataset = imagelessDataset([3, 3, 1]);
     const code = (make: () => unknown): string => {
       try {

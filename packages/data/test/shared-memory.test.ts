@@ -25,7 +25,7 @@ describe.skipIf(process.platform !== 'linux')('shared memory', () => {
 });
 
 describe('pixelSender', () => {
-  it('gives the pixels back where there is no memory, or no room in it', () => {
+  it('returns the pixels themselves if shared memory is missing or full', () => {
     expect(pixelSender(3, null)(pixels(1))).toEqual(pixels(1));
     const unwritable = openSync(process.execPath, 'r');
     onTestFinished(() => closeSync(unwritable));

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeImage } from '../src/image/decode.ts';
 import { maybeDecodeSmallJpeg } from '../src/image/small-jpeg.ts';
 
-/** Noise in every channel: whatever a decoder does differently with colours or edges shows. */
+/** Noise in every channel reveals any difference in how decoders treat colours or edges. */
 function noise(height: number, width: number): Sharp {
   const values = Uint8Array.from({ length: height * width * 3 }, (_, i) => (i * 2_654_435_761) >>> 24);
   return sharp(values, { raw: { height, width, channels: 3 } });
@@ -24,7 +24,7 @@ describe('maybeDecodeSmallJpeg', () => {
     [33, 17],
     [1, 1],
     [256, 128],
-  ])('decodes %i×%i to the bits that sharp decodes it to', async (height, width) => {
+  ])('decodes %i×%i to the same bits as sharp', async (height, width) => {
     for (const chromaSubsampling of ['4:4:4', '4:2:0']) {
       for (const quality of [30, 100]) {
         const file = await noise(height, width).jpeg({ chromaSubsampling, quality }).toBuffer();
@@ -67,7 +67,7 @@ describe('maybeDecodeSmallJpeg', () => {
     expect(await maybeDecodeSmallJpeg(file, { height: 16, width: 16 })).not.toBeNull();
   });
 
-  it('says what is wrong with a damaged file in the words of sharp', async () => {
+  it('reports a damaged file with sharp’s error', async () => {
     const file = await noise(16, 16).jpeg().toBuffer();
     const shape = { height: 16, width: 16, channels: 3 } as const;
     await expect(decodeImage(file.subarray(0, file.length / 2), shape, {})).rejects.toThrow(
@@ -75,7 +75,7 @@ describe('maybeDecodeSmallJpeg', () => {
     );
   });
 
-  it('still decodes after more damaged files than the decoder survives', async () => {
+  it('keeps decoding after more failures than one WebAssembly instance survives', async () => {
     const file = await noise(8, 8).jpeg().toBuffer();
     const half = file.subarray(0, -8);
     for (let i = 0; i < 4_500; i++) expect(await maybeDecodeSmallJpeg(half)).toBeNull();

@@ -21,7 +21,7 @@ interface Layout {
   readonly colours: number;
 }
 
-/** Noise; a filter of its own for each line, all five by turns. */
+/** Encodes noise, and cycles through all five PNG filters row by row. */
 function png(layout: Layout, more: readonly Buffer[] = [], numLines = layout.height): Buffer {
   const { height, width, depth, colours } = layout;
   const header = Buffer.alloc(13);
@@ -41,7 +41,7 @@ function png(layout: Layout, more: readonly Buffer[] = [], numLines = layout.hei
 
 const grey = { height: 20, width: 13, depth: 8, colours: 0 };
 
-/** What sharp makes of it, in as many channels. */
+/** Decodes with sharp, to the same number of channels. */
 async function bySharp(file: Buffer, channels: number): Promise<Buffer> {
   const { data, info } = await sharp(file, { failOn: 'error' })
     .toColourspace('srgb')
@@ -57,7 +57,7 @@ describe('maybeDecodeSmallPng', () => {
     [4, 0],
     [8, 0],
     [8, 2],
-  ])('decodes %i bits a value of colour type %i to the bits that sharp decodes them to', async (depth, colours) => {
+  ])('decodes bit depth %i and colour type %i to the same bits as sharp', async (depth, colours) => {
     for (const [height, width] of [
       [105, 105],
       [1, 1],
@@ -70,7 +70,7 @@ describe('maybeDecodeSmallPng', () => {
     }
   });
 
-  it('takes no notice of gamma, chromaticities, times and texts, as sharp does', async () => {
+  it('ignores gamma, chromaticity, time and text chunks, as sharp does', async () => {
     const chromaticities = [31_270, 32_900, 64_000, 33_000, 30_000, 60_000, 15_000, 6_000];
     const words = (values: readonly number[]): Buffer =>
       Buffer.concat(values.map((value) => Buffer.from(value.toString(16).padStart(8, '0'), 'hex')));
@@ -84,7 +84,7 @@ describe('maybeDecodeSmallPng', () => {
     expect(Buffer.from(maybeDecodeSmallPng(file)?.values ?? [])).toEqual(await bySharp(file, 1));
   });
 
-  it('takes no notice of a colour profile', async () => {
+  it('ignores a colour profile', async () => {
     const noise = sharp(Buffer.alloc(300, 77), { raw: { height: 10, width: 10, channels: 3 } });
     const file = await noise.withIccProfile('p3').png().toBuffer();
     const values = await sharp(file, { ignoreIcc: true }).raw().toBuffer();
@@ -111,7 +111,7 @@ describe('maybeDecodeSmallPng', () => {
     for (const [name, bytes] of Object.entries(left)) expect(maybeDecodeSmallPng(bytes), name).toBeNull();
   });
 
-  it('decodes nothing from a damaged file that sharp refuses or reads otherwise', async () => {
+  it('never accepts a damaged file that sharp rejects or decodes differently', async () => {
     const file = png(grey);
     await fc.assert(
       fc.asyncProperty(fc.nat(file.length - 1), fc.integer({ min: 1, max: 255 }), async (at, change) => {

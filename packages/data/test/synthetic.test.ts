@@ -6,7 +6,7 @@ import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 
 it.each(Object.keys(LAYOUTS) as SyntheticKind[])(
-  'made-up images in the layout of %s are read as such',
+  'synthetic data in the layout of %s is read as that format',
   async (kind) => {
     await using folder = await tempFolder();
     await writeSynthetic(folder.path, kind, { train: 3, unseen: 2, imagesPerClass: 2 });
@@ -17,7 +17,7 @@ it.each(Object.keys(LAYOUTS) as SyntheticKind[])(
     const trained = items.filter(({ part }) => part === undefined || part === 'train');
     const unseen = items.filter((item) => !trained.includes(item));
     const counts = [trained, unseen].map((part) => [part.length, new Set(part.map((item) => item.classIndex)).size]);
-    // Of faces all classes are trained.
+    // The face layout has no held-out classes.
     expect(counts).toEqual(
       kind === 'recordio'
         ? [

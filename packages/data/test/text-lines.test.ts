@@ -12,8 +12,8 @@ async function linesOf(contents: string | Buffer): Promise<string[]> {
   return lines;
 }
 
-describe('lists as people save them', () => {
-  it('may have a mark of byte order, line ends of Windows, blank lines and no end', async () => {
+describe('textLines', () => {
+  it('accepts a byte order mark, CRLF, blank lines and a missing final newline', async () => {
     expect(await linesOf('\ufeff1 a.jpg\r\n\r\n2 b.jpg\r\n3 ü.jpg')).toEqual(['1 1 a.jpg', '3 2 b.jpg', '4 3 ü.jpg']);
   });
 
@@ -24,7 +24,7 @@ describe('lists as people save them', () => {
       failure('CIRCLET_DATA_FORMAT', 'UTF-16', 'UTF-8'),
     ],
     ['line ends of old Macs', 'header\r1 a.jpg\r2 b.jpg', failure('CIRCLET_DATA_FORMAT', 'line 1', 'CR', 'LF')],
-  ])('refuses %s, which would be other lines', async (_, contents, expected) => {
+  ])('rejects %s, which it would misread', async (_, contents, expected) => {
     await expect(linesOf(contents)).rejects.toThrow(expected);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { crc32c } from '../src/formats/tfrecord/crc32c.ts';
-import { featuresOf } from '../src/formats/tfrecord/example.ts';
+import { firstValuesOf } from '../src/formats/tfrecord/example.ts';
 import { imageReader } from '../src/image/read-image.ts';
 import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
@@ -26,15 +26,16 @@ describe('TFRecord', () => {
   });
 
   it('reads features packed or not, in any order', () => {
-    const features = featuresOf(example);
-    expect(features.get('label')).toEqual({ kind: 'integers', values: [7] });
-    expect(features.get('w')).toEqual({ kind: 'floats' });
-    expect(features.get('image')).toEqual({ kind: 'bytes', values: [{ offset: example.length - 2, bytes: 2 }] });
+    const features = firstValuesOf(example);
+    expect(features.get('label')).toBe(7);
+    expect(features.get('w')).toBeNull();
+    const image = features.get('image') as Buffer;
+    expect([image.byteOffset - example.byteOffset, image.length]).toEqual([example.length - 2, 2]);
     const unpacked = field(1, feature('label', 3, Buffer.from('08ffffffffffffffffff01', 'hex')));
-    expect(featuresOf(unpacked).get('label')).toEqual({ kind: 'integers', values: [-1] });
+    expect(firstValuesOf(unpacked).get('label')).toBe(-1);
   });
 
-  it('finds images and labels, numbers and names', async () => {
+  it('reads images with numeric or text labels', async () => {
     await using folder = await tempFolder();
     const number = (value: number): Buffer => feature('image/class/label', 3, Buffer.from([0x0a, 1, value]));
     const file = Buffer.concat([record(exampleOf(flatGrey(5), number(12))), record(exampleOf(flatGrey(6), number(3)))]);
@@ -68,7 +69,7 @@ describe('TFRecord', () => {
     ['no example', record(Buffer.from('ff', 'hex')), failure('CIRCLET_DATA_FORMAT', 'tf.train.Example')],
     ['a compressed file', Buffer.from('1f8b08000000000000000000', 'hex'), failure('CIRCLET_DATA_FORMAT_UNSUPPORTED')],
     ['nothing', Buffer.alloc(0), failure('CIRCLET_DATA_NO_IMAGES')],
-  ])('refuses %s in one sentence', async (_, file, expected) => {
+  ])('rejects %s with a clear error', async (_, file, expected) => {
     await using folder = await tempFolder();
     await expect(openDataset(await folder.write('x.tfrecord', file))).rejects.toThrow(expected);
   });

@@ -25,7 +25,7 @@ describe('verification sets of InsightFace', () => {
     expect(values).toEqual([10, 20, 30, 200]);
   });
 
-  it('never runs what a pickle asks for: it names what it does not know and stops', async () => {
+  it('never executes a pickle’s code, and rejects an unknown global by name', async () => {
     await using folder = await tempFolder();
     await expect(openDataset(await folder.write('x.bin', pickle('evil')))).rejects.toMatchObject({
       code: 'CIRCLET_DATA_FORMAT',
@@ -53,7 +53,7 @@ describe('verification sets of InsightFace', () => {
     ['no pairs', '80025d5d862e', failure('CIRCLET_DATA_FORMAT', 0)],
     ['numbers for images', '80025d284b014b01655d8861862e', failure('CIRCLET_DATA_FORMAT', 'image 0')],
     ['a mark that is not there', '8002742e', failure('CIRCLET_DATA_FORMAT', 2, 'mark')],
-  ])('refuses %s in one sentence', async (_, hex, expected) => {
+  ])('rejects %s with a clear error', async (_, hex, expected) => {
     await using folder = await tempFolder();
     const error: unknown = await openDataset(await folder.write('x.bin', Buffer.from(hex, 'hex'))).catch(
       (thrown: unknown) => thrown,
@@ -65,18 +65,21 @@ describe('verification sets of InsightFace', () => {
     expect(root).not.toBeInstanceOf(TypeError);
   });
 
-  it.each(['python2-numpy-flags', 'numpy-5', 'py3-bytes-2'])('refuses %s cut off anywhere', async (name) => {
-    await using folder = await tempFolder();
-    const whole = pickle(name);
-    for (let length = 0; length < whole.length; length++) {
-      const path = await folder.write('x.bin', whole.subarray(0, length));
-      await expect(openDataset(path), `${length} bytes`).rejects.toMatchObject({ code: 'CIRCLET_DATA_FORMAT' });
-    }
-  });
+  it.each(['python2-numpy-flags', 'numpy-5', 'py3-bytes-2'])(
+    'rejects %s if it is truncated at any byte',
+    async (name) => {
+      await using folder = await tempFolder();
+      const whole = pickle(name);
+      for (let length = 0; length < whole.length; length++) {
+        const path = await folder.write('x.bin', whole.subarray(0, length));
+        await expect(openDataset(path), `${length} bytes`).rejects.toMatchObject({ code: 'CIRCLET_DATA_FORMAT' });
+      }
+    },
+  );
 });
 
 describe('readPickle', () => {
-  it('has the str of Python 2 as text, for names, and as bytes, for who wants them', () => {
+  it('gives a Python 2 str both as text and as bytes', () => {
     // cPickle.dumps({'conv1.weight': ('storage', '\xff\x00')}, 2)
     const hex = '80027d7101550c636f6e76312e7765696768747102550773746f7261676571035502ff007104867105732e';
     const { value, bytesOf } = readPickle(memorySource(Buffer.from(hex, 'hex')), { names: new Map() });
@@ -84,7 +87,7 @@ describe('readPickle', () => {
     expect(bytesOf('\u00ff\0')).toMatchObject({ offset: hex.indexOf('ff00') / 2, length: 2, isLatin1Text: false });
   });
 
-  it('reads plain data of every kind, refers outside by the caller, and says where it ended', () => {
+  it('reads every plain type, resolves persistent IDs, and returns the end offset', () => {
     // {'a': (1, 2.5, None, -1, 2**40), 'b': [True]} of protocol 2, then a persistent id, then STOP.
     const hex = [
       '8002', '7d7100', '28', '580100000061', '28', '4b01', '474004000000000000', '4e', '4affffffff', '8a06000000000001', '74',

@@ -34,7 +34,7 @@ describe('an image is decoded as PIL shows it', () => {
     }
   });
 
-  it.each(['fill', 'cover'] as const)('and is turned before it is resized: %s', async (fit) => {
+  it.each(['fill', 'cover'] as const)('and is rotated before it is resized: %s', async (fit) => {
     const { height, width, rgb } = images['orientation.png'] as Golden;
     const upright = sharp(Buffer.from(rgb, 'base64'), { raw: { height, width, channels: 3 } });
     const shape = { height: 4, width: 5, channels: 3 } as const;

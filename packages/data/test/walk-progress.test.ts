@@ -15,7 +15,7 @@ const { file: records } = recordIo([imageRecord([1], 1, flatGrey(1))]);
 it.each([
   ['webdataset', 'tar', shard],
   ['recordio', 'rec', records],
-] as const)('files of kind %s tell how much of all of them is read', async (kind, ending, file) => {
+] as const)('reports the progress of scanning files of kind %s', async (kind, ending, file) => {
   await using folder = await tempFolder();
   for (const name of ['0', '1', '2']) await folder.write(`set/${name}.${ending}`, file);
   const told: number[] = [];

@@ -17,7 +17,7 @@ const sample = (key: string, label: string, value: number) => [
 ];
 
 describe('WebDataset shards', () => {
-  it('reads shards by the notation of a range, and by their folder, classes by number', async () => {
+  it('reads shards from a brace range or a folder, and sorts classes numerically', async () => {
     await using folder = await tempFolder();
     await folder.write(
       's/d-008.tar',
@@ -39,7 +39,7 @@ describe('WebDataset shards', () => {
     expect((await reader.read(byRange.locate(2), shape))[0]).toBe(3);
   });
 
-  it('takes labels from json, upper case for lower, the part behind the first dot for the field', async () => {
+  it('takes labels from json, ignores the case of fields, and splits names at the first dot', async () => {
     await using folder = await tempFolder();
     const shard = tar([
       { name: 'a.b/k.PGM', data: flatGrey(1) },
@@ -51,7 +51,7 @@ describe('WebDataset shards', () => {
     expect([...dataset.items].map(({ id }) => id)).toEqual(['x.tar/a.b/k']);
   });
 
-  it('reads long names of GNU and pax, sizes of pax and in base 256', async () => {
+  it('reads GNU and pax long names, pax sizes and base-256 sizes', async () => {
     await using folder = await tempFolder();
     const long = `${'d'.repeat(60)}/${'n'.repeat(60)}`;
     const image = flatGrey(7);
@@ -112,12 +112,12 @@ describe('WebDataset shards', () => {
       failure('CIRCLET_DATA_FORMAT', 0, 'checksum'),
     ],
     ['nothing', Buffer.alloc(0), failure('CIRCLET_DATA_FORMAT', 0)],
-  ])('refuses %s in one sentence', async (_, shard, expected) => {
+  ])('rejects %s with a clear error', async (_, shard, expected) => {
     await using folder = await tempFolder();
     await expect(openDataset(await folder.write('x.tar', shard))).rejects.toThrow(expected);
   });
 
-  it('says what to do with compressed shards and ranges of nothing', async () => {
+  it('gives a remedy for compressed shards and empty ranges', async () => {
     await using folder = await tempFolder();
     await folder.write('s/x.tar.gz', '');
     await expect(openDataset(join(folder.path, 's'), { kind: 'webdataset' })).rejects.toThrow(

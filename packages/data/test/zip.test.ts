@@ -30,7 +30,7 @@ describe('openZip', () => {
     }
   });
 
-  it('ignores and counts __MACOSX, dot files, texts, images outside classes and second entries of a name', async () => {
+  it('skips and counts __MACOSX, dot files, text files, images outside classes and duplicate names', async () => {
     await using folder = await tempFolder();
     const names = ['a/1.pgm', '__MACOSX/a/._1.pgm', 'a/.hidden.png', 'a/t.txt', 'top.png', 'a/1.pgm'];
     const path = await folder.write('set.ZIP', zip(names.map((name) => ({ name, data: flatGrey(1) }))));
@@ -39,7 +39,7 @@ describe('openZip', () => {
     expect(dataset.ignored).toEqual({ hidden: 2, notAnImage: 1, outsideClasses: 1, duplicate: 1 });
   });
 
-  it('refuses what is not a whole zip file', async () => {
+  it('rejects a truncated or invalid zip file', async () => {
     await using folder = await tempFolder();
     const whole = zip(Object.entries(images).map(([name, data]) => ({ name, data })));
     const refused: Record<string, Buffer> = {
@@ -56,7 +56,7 @@ describe('openZip', () => {
     }
   });
 
-  it('refuses a set whose lists or folders say more than classes do', async () => {
+  it('rejects a zipped benchmark, whose protocol would be lost', async () => {
     await using folder = await tempFolder();
     const market = ['bounding_box_train', 'query', 'bounding_box_test'].map((name) => `Market-1501/${name}/1.pgm`);
     for (const names of [market, ['x/1.pgm', 'Ebay_train.txt', 'Ebay_test.txt']]) {
@@ -67,7 +67,7 @@ describe('openZip', () => {
     }
   });
 
-  it('refuses passwords and foreign compression, naming the entry', async () => {
+  it('rejects encryption and unsupported compression, naming the entry', async () => {
     await using folder = await tempFolder();
     const data = flatGrey(1);
     const locked = await folder.write('locked.zip', zip([{ name: 'a/1.pgm', data, deflate: true, flags: 1 }]));
@@ -103,7 +103,7 @@ describe('openZip', () => {
     await expect(reader.read(dataset.locate(0), shape)).rejects.toThrow('checksum');
   });
 
-  it('does not unpack more than the directory promised', async () => {
+  it('does not inflate more than the directory states', async () => {
     await using folder = await tempFolder();
     const bomb = zip([{ name: 'a/1.pgm', data: Buffer.alloc(1_000_000), deflate: true }]);
     const directory = bomb.lastIndexOf('PK\x01\x02');

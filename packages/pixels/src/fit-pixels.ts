@@ -1,8 +1,7 @@
-import { toChannels } from './channels.ts';
-import type { Pixels } from './pixels.ts';
+import { type Pixels, toChannels } from './pixels.ts';
 import { resample, type ResampleFilter } from './resample.ts';
-import { shrunkSide } from './vips-axis.ts';
-import { vipsResize } from './vips-resize.ts';
+import { shrinkHeight, shrinkWidth, shrunkSide } from './vips-axis.ts';
+import { enlarge } from './vips-enlarge.ts';
 import { roundHalfEven, type VipsKernel } from './vips-weights.ts';
 
 export type ResizeKernel = VipsKernel | `pil-${ResampleFilter}`;
@@ -47,7 +46,6 @@ export function centerCrop(image: Pixels, { height, width }: Size): Pixels {
   return cropWithOffset(image, height, width, (excess) => roundHalfEven(excess / 2));
 }
 
-
 /** With `cover` and a PIL kernel, the longer side is left for the caller to crop. */
 function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOptions): Pixels {
   if (image.height === height && image.width === width) return image;
@@ -85,4 +83,36 @@ function cropWithOffset(image: Pixels, height: number, width: number, offsetOf: 
     cropped.set(values.subarray(begin, begin + width * channels), row * width * channels);
   }
   return { height, width, channels, values: cropped };
+}
+
+/**
+ * This is the top left corner of the crop that follows. libvips computes only that crop, so its rounding depends on the
+ * corner.
+ */
+interface Corner {
+  readonly top: number;
+  readonly left: number;
+}
+
+/**
+ * Resizes like libvips 8.18, bit for bit (libvips/resample/resize.c). It shrinks the height and then the width, with a
+ * box filter for the integer factor and the kernel for the rest. It upscales by interpolation. Weights have 12
+ * fractional bits, and coordinates are rounded to 1/64 pixel.
+ *
+ * @param hshrink, vshrink Each side is divided by its factor and rounded.
+ */
+function vipsResize(
+  image: Pixels,
+  hshrink: number,
+  vshrink: number,
+  kernel: VipsKernel,
+  { top, left }: Corner = { top: 0, left: 0 },
+): Pixels {
+  // libvips inverts the scale twice. Simplifying that would change the rounding.
+  const [hscale, vscale] = [Math.max(1 / hshrink, 1 / image.width), Math.max(1 / vshrink, 1 / image.height)];
+  let result = image;
+  if (vscale < 1) result = shrinkHeight(result, 1 / vscale, kernel, top);
+  if (hscale < 1) result = shrinkWidth(result, 1 / hscale, kernel, left);
+  if (hscale <= 1 && vscale <= 1) return result;
+  return enlarge(result, Math.max(1, hscale), Math.max(1, vscale), kernel, left);
 }

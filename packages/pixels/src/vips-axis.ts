@@ -1,5 +1,5 @@
 import type { Pixels } from './pixels.ts';
-import { PLACES, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
+import { SUBPIXELS, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
 
 /** The box filter leaves at least this shrink factor for the kernel, like PIL's `reducing_gap`. */
 const REDUCING_GAP = 2;
@@ -16,7 +16,7 @@ export function shrunkSide(length: number, shrink: number): number {
  * Divides the width by `shrink`, which is at least 1 (libvips/resample/reduceh.cpp).
  * @param left The first column of the result that the caller will keep.
  */
-export function alongRows(image: Pixels, shrink: number, kernel: VipsKernel, left: number): Pixels {
+export function shrinkWidth(image: Pixels, shrink: number, kernel: VipsKernel, left: number): Pixels {
   const { height, width, channels, values } = image;
   const lines = { count: height, stride: width * channels, length: width, step: channels, width: channels };
   const { length, values: result } = reduce(lines, values, shrink, kernel, (position) => position === left);
@@ -27,7 +27,7 @@ export function alongRows(image: Pixels, shrink: number, kernel: VipsKernel, lef
  * Divides the height by `shrink`, which is at least 1 (libvips/resample/reducev.cpp).
  * @param top The first row of the result that the caller will keep.
  */
-export function alongColumns(image: Pixels, shrink: number, kernel: VipsKernel, top: number): Pixels {
+export function shrinkHeight(image: Pixels, shrink: number, kernel: VipsKernel, top: number): Pixels {
   const { height, width, channels, values } = image;
   const lines = { count: 1, stride: 0, length: height, step: width * channels, width: width * channels };
   const { length, values: result } = reduce(
@@ -129,7 +129,7 @@ function kernelShrink(
   for (let position = 0; position < outLength; position++, exact += shrink) {
     if (position === 0 || isTileStart(position)) exact = (position + 0.5) * shrink - 0.5 - offset;
     const first = Math.trunc(exact) - margin;
-    const taps = weights[((Math.trunc(exact * PLACES * 2) & (PLACES * 2 - 1)) + 1) >> 1] as Int32Array;
+    const taps = weights[((Math.trunc(exact * SUBPIXELS * 2) & (SUBPIXELS * 2 - 1)) + 1) >> 1] as Int32Array;
     // Clamping for every value in the inner loop would take most of the time.
     for (let i = 0; i < numPoints; i++) sources[i] = Math.min(length - 1, Math.max(0, first + i)) * step;
     for (let line = 0; line < count; line++) {

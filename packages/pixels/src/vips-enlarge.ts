@@ -1,5 +1,5 @@
 import type { Pixels } from './pixels.ts';
-import { PLACES, SHIFT, type VipsKernel } from './vips-weights.ts';
+import { SUBPIXELS, SHIFT, type VipsKernel } from './vips-weights.ts';
 
 const SCALE = 2 ** SHIFT;
 
@@ -95,7 +95,7 @@ function bicubic(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): numbe
 
 /** Returns the four Catmull-Rom weights for a coordinate, which is rounded to 1/64 pixel. */
 function catmullRom(exact: number): Int32Array {
-  const x = (((Math.trunc(exact * PLACES * 2) & (PLACES * 2 - 1)) + 1) >> 1) / PLACES;
+  const x = (((Math.trunc(exact * SUBPIXELS * 2) & (SUBPIXELS * 2 - 1)) + 1) >> 1) / SUBPIXELS;
   const left = 1 - x;
   const product = left * (-0.5 * x);
   const [w0, w3] = [left * product, x * product];

@@ -3,7 +3,7 @@ import { sinc } from './resample.ts';
 /** Weights are fixed-point numbers with this many fractional bits. */
 export const SHIFT = 12;
 /** Weights are precomputed for this many subpixel offsets. */
-export const PLACES = 64;
+export const SUBPIXELS = 64;
 
 interface Kernel {
   /** This is the kernel's radius in pixels. */
@@ -24,7 +24,6 @@ const KERNELS: Readonly<Record<VipsKernel, Kernel>> = {
   },
   lanczos3: { support: 3, weight: (x) => (Math.abs(x) <= 3 ? sinc(x) * sinc(x / 3) : 0) },
 };
-
 
 export interface VipsWeights {
   /** There is one set of weights for each of the 65 subpixel offsets from 0 to 1. */
@@ -54,8 +53,8 @@ export function vipsWeights(kernel: VipsKernel, shrink: number): VipsWeights {
 function coefficients(kernel: VipsKernel, shrink: number): VipsWeights {
   const { support, weight } = KERNELS[kernel];
   const numPoints = 2 * roundHalfEven(support * shrink) + 1;
-  const weights = Array.from({ length: PLACES + 1 }, (_, phase) => {
-    const half = phase / PLACES + numPoints / 2 - 1;
+  const weights = Array.from({ length: SUBPIXELS + 1 }, (_, phase) => {
+    const half = phase / SUBPIXELS + numPoints / 2 - 1;
     const exact = Array.from({ length: numPoints }, (_point, i) => weight((i - half) / shrink));
     const sum = exact.reduce((total, value) => total + value, 0);
     return Int32Array.from(exact, (value) => Math.trunc((value / sum) * 2 ** SHIFT));

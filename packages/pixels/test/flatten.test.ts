@@ -2,7 +2,7 @@ import sharp from 'sharp';
 import { expect, it } from 'vitest';
 import { flatten } from '../src/index.ts';
 
-it('puts any colour of any opacity on white as libvips does', async () => {
+it('composites any colour and alpha on white as libvips does', async () => {
   const rgba = Uint8Array.from({ length: 256 * 256 * 4 }, (_, i) =>
     i % 4 === 3 ? (i >> 2) % 256 : (i >> 10) + (i % 4),
   );

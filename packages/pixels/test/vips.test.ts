@@ -5,7 +5,10 @@ import { fitPixels } from '../src/index.ts';
 
 const side = (most: number) => fc.integer({ min: 1, max: most });
 
-/** Places are added up from the first column that is not cut away, and anew every 16 rows: here each of them rounds to another pixel. */
+/**
+ * libvips accumulates coordinates from the crop's first column, and restarts every 16 rows. These sizes are sensitive
+ * to that rounding.
+ */
 const ROUNDED = [
   { width: 18, height: 4, to: { width: 24, height: 12 }, fit: 'cover', kernel: 'linear', seed: 0 },
   { width: 421, height: 395, to: { width: 32, height: 32 }, fit: 'fill', kernel: 'linear', seed: 126 },
@@ -16,7 +19,7 @@ describe('fitPixels', () => {
   it.each([
     ['where every side is its own chance', 23, side(120), side(48)],
     ['where a box does most of the work', 11, fc.integer({ min: 300, max: 650 }), fc.constantFrom(20, 32, 33)],
-  ] as const)('has the bits of libvips, %s', async (_, numRuns, given, wanted) => {
+  ] as const)('matches libvips bit for bit, %s', async (_, numRuns, given, wanted) => {
     const cases = fc.record({
       width: given,
       height: given,
@@ -37,7 +40,7 @@ describe('fitPixels', () => {
     );
   });
 
-  it('leaves an image of the wanted size alone, and turns colour to grey behind the rest', () => {
+  it('does not resize an image of the target size, and converts to grey last', () => {
     const image = { width: 2, height: 1, channels: 3, values: Uint8Array.of(255, 0, 0, 0, 0, 255) } as const;
     const options = { fit: 'fill', kernel: 'linear' } as const;
     expect(fitPixels(image, { width: 2, height: 1, channels: 3 }, options).values).toBe(image.values);
@@ -45,7 +48,7 @@ describe('fitPixels', () => {
   });
 });
 
-/** xorshift: images whose every pixel differs from its neighbours, so that each weight counts. */
+/** Fills an image with xorshift noise, so that every filter weight affects the result. */
 function noise(length: number, seed: number): Uint8Array {
   let state = seed | 1;
   return Uint8Array.from({ length }, () => {

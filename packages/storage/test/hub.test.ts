@@ -180,7 +180,7 @@ it('reads the variables with the precedence of huggingface_hub', () => {
   expect(() => hubSettings({ ...env, HF_HUB_ETAG_TIMEOUT: 'long' })).toThrow('HF_HUB_ETAG_TIMEOUT');
 });
 
-it('tells names from paths', () => {
+it('distinguishes model names from paths', () => {
   expect(hubUrlOf('timm/resnet18.a1_in1k')).toBe('hf://timm/resnet18.a1_in1k');
   const paths = [
     'runs/latest',

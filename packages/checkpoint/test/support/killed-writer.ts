@@ -1,23 +1,26 @@
 import { outputOf, startChild } from './child.ts';
 
 /**
- * Where a writer is to be killed: right after its n-th call of the file system, from 1, or in the middle of a write, so many bytes in.
- * Or where the disk keeps another bit than it was given.
+ * This is the fault to inject: a kill after the n-th file system call (from 1), a kill after so many bytes of a write,
+ * or a flipped bit.
  */
 export type Death = { readonly call: number } | { readonly byte: number } | { readonly flipped: number } | null;
 
-/** What a writer that lived did: its calls in order, as `rename .step-000002.partial`, and how many bytes it wrote. */
+/**
+ * A writer that survives reports its calls in order, such as `rename .step-000002.partial`, and the number of bytes
+ * that it wrote.
+ */
 export interface WriterLog {
   readonly calls: readonly string[];
   readonly bytes: number;
 }
 
 /**
- * Writes a checkpoint in a process of its own, which kills itself by SIGKILL at the given place.
+ * Writes a checkpoint in a child process, which kills itself with SIGKILL at the given point.
  *
- * @param tools folder that the children share
- * @param first value of the first tensor: what tells this checkpoint from another of its step
- * @returns null of a writer that was killed
+ * @param tools A folder that the children share.
+ * @param first The first tensor's value, which distinguishes checkpoints of the same step.
+ * @returns null if the writer was killed
  */
 export async function writeAndDie(
   tools: string,
@@ -35,7 +38,7 @@ export async function writeAndDie(
 
 export const SEED = 20_261_127;
 
-/** Seeded, so that a failure can be looked at again: mulberry32. */
+/** This is mulberry32. It is seeded, so that failures can be reproduced. */
 export function drawn(count: number, below: number): number[] {
   let state = SEED;
   return Array.from({ length: count }, () => {
@@ -46,7 +49,7 @@ export function drawn(count: number, below: number): number[] {
   });
 }
 
-/** The calls are changed where Node has them, before the sources are loaded. */
+/** The child patches Node's file system functions before it loads the sources. */
 const PROGRAM = `
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';

@@ -2,7 +2,7 @@ import type { Item } from '../contract.ts';
 import { DataLayoutError, DataOptionsError, EmptyClassError, NoImagesError } from '../errors.ts';
 import { checkCameraPattern } from './camera-pattern.ts';
 import { describeParts, similarClassWarnings } from './describe.ts';
-import { fileNameOf, isImageName, isLitter, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
+import { fileNameOf, isImageName, isSystemFile, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
 import {
   fingerprintOf,
   type IgnoredReason,
@@ -46,7 +46,7 @@ export interface Listing<File extends FoundFile> {
   /** The paths of all folders below the root. */
   readonly folders: Iterable<string>;
   /** These hidden or system folders were not entered. */
-  readonly litterFolders?: readonly string[];
+  readonly systemFolders?: readonly string[];
   /** This records the files that were skipped while listing. The index adds to it. */
   readonly skipLog: SkipLog;
   readonly caveats?: readonly string[];
@@ -132,7 +132,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
 
 /** Returns why a file is not read as an image, or null if it is. */
 export function reasonToSkip(path: string, version: ReaderVersion): SkipReason | null {
-  if (isLitter(path, version)) return 'litter';
+  if (isSystemFile(path, version)) return 'litter';
   if (isImageName(path, version)) return null;
   if (isImageName(path, READER_VERSION)) return 'newerReader';
   if (isUnsupportedImageName(path)) return 'unsupportedImage';
@@ -173,14 +173,14 @@ function labelingOf(root: string, images: readonly FoundFile[], options: IndexOp
  * any file is refused, because it is usually a class whose copy failed.
  */
 function checkEmptyFolders(
-  { root, folders, litterFolders = [], files, skipLog }: Listing<FoundFile>,
+  { root, folders, systemFolders: litterFolders = [], files, skipLog }: Listing<FoundFile>,
   images: readonly FoundFile[],
   version: ReaderVersion,
   isAllowed: boolean,
 ): void {
   const withImages = foldersAbove(images);
   const empty = [...folders]
-    .filter((path) => !withImages.has(path) && withImages.has(parentOf(path)) && !isLitter(path, version))
+    .filter((path) => !withImages.has(path) && withImages.has(parentOf(path)) && !isSystemFile(path, version))
     .sort();
   if (empty.length === 0) return;
   const withFiles = foldersAbove(files);

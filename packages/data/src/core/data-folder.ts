@@ -20,7 +20,7 @@ export interface DataFolder {
   readonly path: string;
   readonly has: (name: string) => boolean;
   /** Returns the absolute path of an entry, which need not exist. @throws OutsideLinkError, DataUnreadableError */
-  readonly at: (name: string) => string;
+  readonly pathOf: (name: string) => string;
   /**
    * Returns an entry's stats, following links. @throws OutsideLinkError, DataUnreadableError, errors of the file system
    */
@@ -58,7 +58,7 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
     }
     return join(root, name);
   };
-  return { path: root, has: (name) => existsSync(join(root, name)), at, statsOf };
+  return { path: root, has: (name) => existsSync(join(root, name)), pathOf: at, statsOf };
 }
 
 function assertLinkStaysInside(realRoot: string, link: string): void {

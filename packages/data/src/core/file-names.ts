@@ -12,13 +12,13 @@ const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
 const UNSUPPORTED_IMAGE = /\.(?:hei[cf]|hif|jxl|jp2|j2k|pbm|svg|psd|ico|tga|exr|dcm|dng|cr[23]|nef|arw|raf|orf|rw2)$/i;
 
 /** Windows, macOS, file systems, NAS boxes and common tools leave these names in folders. They are in lower case. */
-const LITTER: ReadonlySet<string> = new Set([
+const SYSTEM_NAMES: ReadonlySet<string> = new Set([
   ...['thumbs.db', 'ehthumbs.db', 'desktop.ini', '$recycle.bin', 'recycler', 'system volume information'],
   ...['__macosx', 'icon\r', 'network trash folder', 'temporary items', 'thevolumesettingsfolder', 'lost+found'],
   ...['@eadir', '@tmp', '@sharebin', '#recycle', '#snapshot', '@recycle', '@recently-snapshot', '@__thumb'],
   ...['@transcode', '~snapshot', '__pycache__', 'node_modules', 'wandb', 'mlruns', 'lightning_logs'],
 ]);
-const LITTER_PATTERN = /^(?:\.|~\$|albumart(?:small|_\{).*\.jpg$|found\.\d{3}$|paxheaders?\b)|:zone\.identifier$/;
+const SYSTEM_NAME_PATTERN = /^(?:\.|~\$|albumart(?:small|_\{).*\.jpg$|found\.\d{3}$|paxheaders?\b)|:zone\.identifier$/;
 
 export function isImageName(path: string, version: ReaderVersion): boolean {
   return IMAGE_EXTENSIONS[version].test(path);
@@ -33,12 +33,12 @@ export function isTableName(path: string): boolean {
 }
 
 /** Tells whether any part of a path is hidden, or was left by an operating system or a tool. */
-export function isLitter(path: string, version: ReaderVersion): boolean {
+export function isSystemFile(path: string, version: ReaderVersion): boolean {
   if (version === 1) return path.split('/').some((part) => part.startsWith('.') || part === '__MACOSX');
   return path
     .toLowerCase()
     .split('/')
-    .some((part) => LITTER.has(part) || LITTER_PATTERN.test(part));
+    .some((part) => SYSTEM_NAMES.has(part) || SYSTEM_NAME_PATTERN.test(part));
 }
 
 /** Returns the folder of a path with `/` separators, or '' at the top. */

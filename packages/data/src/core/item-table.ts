@@ -25,9 +25,9 @@ export function itemTable(length: number, itemAt: (index: number) => Item): Item
 }
 
 /** These are an item's class, camera and split. */
-export type ItemFacts = Omit<Item, 'id'>;
+export type ItemLabels = Omit<Item, 'id'>;
 
-export function factsOf({ classIndex, sourceIndex, part }: Item): ItemFacts {
+export function labelsOfItem({ classIndex, sourceIndex, part }: Item): ItemLabels {
   return {
     classIndex,
     ...(sourceIndex === undefined ? {} : { sourceIndex }),
@@ -36,7 +36,7 @@ export function factsOf({ classIndex, sourceIndex, part }: Item): ItemFacts {
 }
 
 /** Creates an item whose `id` is computed on access. */
-export function lazyItem(idOf: () => string, labels: ItemFacts): Item {
+export function lazyItem(idOf: () => string, labels: ItemLabels): Item {
   return {
     get id() {
       return idOf();

@@ -3,7 +3,7 @@ import { DataLayoutError } from '../errors.ts';
 import { fileNameOf, parentOf } from './file-names.ts';
 import { type NameReader, patternReader, recognizeNames } from './name-labels.ts';
 import type { SkipReason } from './skipped-files.ts';
-import { isWholeTrainingSet, partOfName, settleParts, splitsAmong } from './split-names.ts';
+import { isFullTrainingSet, partOfName, resolveSplitRoles, splitsAmong } from './split-names.ts';
 
 /**
  * How the paths of images become classes and splits:
@@ -190,7 +190,7 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
 
 /** Tells whether a folder beside the splits is skipped without asking. `val` is no split where `trainval` holds its images. */
 function isExtra(name: string, splits: ReadonlyMap<string, Part>): boolean {
-  const isTrainingCopy = isWholeTrainingSet(name) || partOfName(name) === 'validation';
+  const isTrainingCopy = isFullTrainingSet(name) || partOfName(name) === 'validation';
   return EXTRA_FOLDER.test(name) || (isTrainingCopy && [...splits.values()].includes('train'));
 }
 
@@ -225,7 +225,7 @@ function splitsWithinClasses(
 ): Placements | null {
   const nested = folders.filter((folder) => folder.split('/').length >= depth + 2);
   const names = [...new Set(nested.map(fileNameOf))];
-  const splits = splitsAmong(names.filter((name) => partOfName(name) !== undefined || isWholeTrainingSet(name)));
+  const splits = splitsAmong(names.filter((name) => partOfName(name) !== undefined || isFullTrainingSet(name)));
   const placements = new Map<string, Placement>();
   for (const folder of nested) {
     const part = splits.get(fileNameOf(folder));
@@ -284,7 +284,7 @@ function partsOf(placements: Placements): Set<Part> {
 }
 
 function splitResolver(placements: Placements): (part: Part | undefined) => Part | undefined {
-  const resolveSplit = settleParts(partsOf(placements));
+  const resolveSplit = resolveSplitRoles(partsOf(placements));
   return (part) => (part === undefined ? undefined : resolveSplit(part));
 }
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Item } from '../contract.ts';
 import { imageDataset, type ImageDataset, type ImageLocation } from './image-dataset.ts';
-import { factsOf, itemTable, lazyItem } from './item-table.ts';
+import { labelsOfItem, itemTable, lazyItem } from './item-table.ts';
 
 const TURNS = [0, 1, 2, 3] as const;
 
@@ -21,7 +21,7 @@ export function withQuarterTurns(dataset: ImageDataset): ImageDataset {
       const turn = turnOf(index);
       const item = items.at(index % items.length) as Item;
       const classIndex = turn * classes.length + item.classIndex;
-      return lazyItem(() => named(item.id, turn), { ...factsOf(item), classIndex });
+      return lazyItem(() => named(item.id, turn), { ...labelsOfItem(item), classIndex });
     }),
     notes: [
       ...dataset.notes,

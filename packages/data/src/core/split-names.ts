@@ -44,7 +44,7 @@ export function partOfName(name: string): Part | undefined {
 }
 
 /** Tells whether a name such as `trainval` or `train_all` stands for all the images that may be trained. */
-export function isWholeTrainingSet(name: string): boolean {
+export function isFullTrainingSet(name: string): boolean {
   return /^train(?:ing)?[ _+-]?(?:all|val(?:id(?:ation)?)?)$/i.test(name);
 }
 
@@ -63,7 +63,7 @@ export function splitsAmong(names: readonly string[]): Map<string, Part> {
       qualifier === '' || named.some((other) => other.qualifier === qualifier && other.part !== part),
   );
   const parts = new Map(splits.map(({ name, part }) => [name, part]));
-  const [fullTrainingSet] = names.filter(isWholeTrainingSet).sort();
+  const [fullTrainingSet] = names.filter(isFullTrainingSet).sort();
   if (fullTrainingSet === undefined || parts.size === 0 || [...parts.values()].includes('train')) return parts;
   if (/val/i.test(fullTrainingSet)) for (const [name, part] of parts) if (part === 'validation') parts.delete(name);
   return parts.set(fullTrainingSet, 'train');
@@ -74,7 +74,7 @@ export function splitsAmong(names: readonly string[]): Map<string, Part> {
  * reverse, the test or validation images take the missing role, as in VeRi-776. A data set with a single split counts
  * as having none.
  */
-export function settleParts(present: ReadonlySet<Part>): (part: Part) => Part | undefined {
+export function resolveSplitRoles(present: ReadonlySet<Part>): (part: Part) => Part | undefined {
   if (present.size < 2) return () => undefined;
   if (present.has('query') === present.has('gallery')) return (part) => part;
   const [alone, missing] = present.has('query') ? (['query', 'gallery'] as const) : (['gallery', 'query'] as const);

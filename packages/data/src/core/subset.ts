@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Item } from '../contract.ts';
 import { imageDataset, type ImageDataset } from './image-dataset.ts';
-import { factsOf, itemTable, lazyItem } from './item-table.ts';
+import { labelsOfItem, itemTable, lazyItem } from './item-table.ts';
 
 /**
  * Returns a view of the images of some classes, with dense labels: `classIndices[k]` becomes class k. The class names
@@ -27,7 +27,7 @@ export function subset(
   const items = itemTable(originalIndex.length, (index) => {
     const item = dataset.items.at(originalIndex[index] as number) as Item;
     // The id is read lazily, because it may need a file read.
-    return lazyItem(() => item.id, { ...factsOf(item), classIndex: newIndexOf[item.classIndex] as number });
+    return lazyItem(() => item.id, { ...labelsOfItem(item), classIndex: newIndexOf[item.classIndex] as number });
   });
   return imageDataset({
     name,

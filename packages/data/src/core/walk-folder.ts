@@ -7,7 +7,7 @@ import { DataUnreadableError } from '../errors.ts';
 import { MAX_FOLDER_DEPTH, MAX_WAYS_TO_FOLDER } from '../limits.ts';
 import type { FoundFile, Listing } from './build-index.ts';
 import { dataFolder, type LinkOptions } from './data-folder.ts';
-import { isImageName, isLitter, nameOfBytes, printablePath, systemPath } from './file-names.ts';
+import { isImageName, isSystemFile, nameOfBytes, printablePath, systemPath } from './file-names.ts';
 import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
 import { SkipLog } from './skipped-files.ts';
 
@@ -38,13 +38,13 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
   const files: FolderFile[] = [];
   const folders: string[] = [];
   const skipLog = new SkipLog();
-  const litterFolders: string[] = [];
+  const systemFolders: string[] = [];
   const visitCounts = new Map<string, number>();
 
   const enter = async (below: string, ancestors: readonly string[]): Promise<void> => {
     const names = (await readdir(systemPath(join(root, below)), 'latin1')).map(nameOfBytes);
     const isRunFolder = below !== '' && names.includes('run.json') && names.includes('recipe.yaml');
-    if (isRunFolder && readerVersion > 1) return void litterFolders.push(printablePath(below));
+    if (isRunFolder && readerVersion > 1) return void systemFolders.push(printablePath(below));
     if (below !== '') folders.push(printablePath(below));
     for (let start = 0; start < names.length; start += MAX_CONCURRENT_STATS) {
       const children = names
@@ -54,20 +54,20 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
       for (const { child, isLink, stats } of entries) {
         const shown = printablePath(child);
         const isLinkToData = (): boolean =>
-          !isLitter(child, readerVersion) && (isImageName(child, readerVersion) || stats?.isDirectory() === true);
+          !isSystemFile(child, readerVersion) && (isImageName(child, readerVersion) || stats?.isDirectory() === true);
         if (shown !== child && readerVersion === 1) {
           skipLog.add('newerReader', shown);
           continue;
         }
-        if (isLink && isLinkToData()) folder.at(child);
+        if (isLink && isLinkToData()) folder.pathOf(child);
         if (stats === null) {
           skipLog.add('brokenLink', shown);
         } else if (stats.isFile()) {
           files.push({ path: shown, bytes: stats.size, ...(shown !== child && { stored: child }) });
         } else if (!stats.isDirectory()) {
           skipLog.add('specialFile', shown);
-        } else if (isLitter(child, readerVersion)) {
-          litterFolders.push(shown);
+        } else if (isSystemFile(child, readerVersion)) {
+          systemFolders.push(shown);
         } else if (!ancestors.includes(inodeKey(stats))) {
           assertWalkIsBounded(root, shown, ancestors.length, inodeKey(stats), visitCounts);
           await enter(child, [...ancestors, inodeKey(stats)]);
@@ -76,7 +76,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
     }
   };
   await enter('', [inodeKey(await statOf(root))]);
-  for (const litter of litterFolders) skipLog.add('litterFolder', litter);
+  for (const systemFolder of systemFolders) skipLog.add('litterFolder', systemFolder);
   const recoded = files.filter(({ stored }) => stored !== undefined);
   const example = readable(recoded[0]?.path ?? '', 100);
   return {
@@ -84,7 +84,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
     name: basename(root),
     files: recoded.length === 0 ? files : withUniquePaths(files),
     folders,
-    litterFolders,
+    systemFolders,
     skipLog,
     caveats:
       recoded.length === 0 ? [] : [`${recoded.length} paths are not UTF-8 and are shown as Windows-1252: ${example}`],

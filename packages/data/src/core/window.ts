@@ -6,7 +6,7 @@ import { asDataError } from '../formats/folder.ts';
 export interface FileWindow extends AsyncDisposable {
   readonly bytes: number;
   /** Returns bytes that stay valid until the next call. They are fewer than `length` only at the end of the file. */
-  look(offset: number, length: number): Buffer | Promise<Buffer>;
+  read(offset: number, length: number): Buffer | Promise<Buffer>;
 }
 
 const WINDOW_BYTES = 2 ** 18;
@@ -26,7 +26,7 @@ export async function openWindow(path: string): Promise<FileWindow> {
   let window: Buffer = Buffer.alloc(0);
   return {
     bytes: size,
-    look(offset, length) {
+    read(offset, length) {
       const end = Math.min(size, offset + length);
       if (offset >= start && end <= start + window.length) {
         return window.subarray(offset - start, Math.max(0, end - start));

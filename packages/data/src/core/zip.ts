@@ -4,7 +4,7 @@ import { basename, resolve } from 'node:path';
 import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, validateFileName, type ZipFile } from 'yauzl';
 import { ArchiveCorruptError, ArchiveUnsupportedError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
-import { mustNotBePackedSet } from '../formats/kinds.ts';
+import { assertNotArchivedBenchmark } from '../formats/kinds.ts';
 import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
 import { BlockReader } from './block-reader.ts';
 import { addFolder, buildIndex, type FoundFile, type IndexOptions } from './build-index.ts';
@@ -46,7 +46,7 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
   } finally {
     zip.close();
   }
-  mustNotBePackedSet(
+  assertNotArchivedBenchmark(
     path,
     'a zip file',
     files.map((file) => file.path),

@@ -29,7 +29,7 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
     augment: {},
     seed: 0,
     threads: 1,
-    keepsImages: false,
+    cachesImages: false,
     decodeTimeoutMs: 30_000,
   });
   return {

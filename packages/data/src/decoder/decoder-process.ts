@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { DecoderStartError } from '../errors.ts';
-import { type BrokenJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
+import { type FailedJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
 import { maybeSharedMemory, type SharedMemory } from './shared-memory.ts';
 
 /** This is the parent's handle to one decoder process. */
@@ -19,7 +19,7 @@ export interface DecoderProcess {
 export interface DecoderEvents {
   ready(): void;
   /** Receives a finished task. `pixels` has the shape [jobs, height, width, channels]. */
-  decoded(task: number, pixels: Uint8Array, broken: readonly BrokenJob[]): void;
+  decoded(task: number, pixels: Uint8Array, broken: readonly FailedJob[]): void;
   /** `exitReason` completes a message, such as `exited with code 1` or `was killed by SIGKILL`. */
   exit(exitReason: string): void;
 }

@@ -2,11 +2,11 @@ import { writeSync } from 'node:fs';
 import { messageOf } from '@circlet/common';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
-import { keptImages } from '../image/kept-images.ts';
+import { imageCache } from '../image/image-cache.ts';
 import { imageReader, type ImageReader } from '../image/read-image.ts';
 import { setSharpLoader } from '../image/sharp.ts';
 import { augmentImage, trainingCrop } from '../transforms/augment.ts';
-import type { BrokenJob, DecodeJob, DecoderSettings, FromDecoder, ToDecoder } from './messages.ts';
+import type { FailedJob, DecodeJob, DecoderSettings, FromDecoder, ToDecoder } from './messages.ts';
 import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
 
 /**
@@ -42,7 +42,7 @@ function main(): void {
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
-      reader = imageReader(settings.resize, settings.keepsImages ? keptImages() : undefined);
+      reader = imageReader(settings.resize, settings.cachesImages ? imageCache() : undefined);
       sendPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
       return;
     }
@@ -66,16 +66,16 @@ async function decodeAll(
   jobs: readonly DecodeJob[],
   settings: DecoderSettings,
   reader: ImageReader,
-): Promise<{ pixels: Uint8Array; broken: BrokenJob[] }> {
+): Promise<{ pixels: Uint8Array; broken: FailedJob[] }> {
   const { shape, augment, transforms = [], seed, threads } = settings;
   const imageBytes = imageBytesOf(settings);
   const pixels = new Uint8Array(jobs.length * imageBytes);
-  const broken: BrokenJob[] = [];
+  const broken: FailedJob[] = [];
   let next = 0;
   const runJobs = async (): Promise<void> => {
     while (next < jobs.length) {
       const jobIndex = next++;
-      const { location, place } = jobs[jobIndex] as DecodeJob;
+      const { location, position: place } = jobs[jobIndex] as DecodeJob;
       try {
         const isTransformed = place !== null && transforms.length > 0;
         if (isTransformed || location.kind === 'plugin') await (pluginsLoaded ??= loadPlugins(settings));

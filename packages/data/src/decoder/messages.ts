@@ -17,13 +17,13 @@ export interface DecoderSettings {
   /** This many images are decoded concurrently. It is the size of the process's libuv pool. */
   readonly threads: number;
   /** Whether decoded images are cached for the next epoch. */
-  readonly keepsImages: boolean;
+  readonly cachesImages: boolean;
 }
 
 export interface DecodeJob {
   readonly location: ImageLocation;
   /** This position in the training order seeds the augmentation. Null disables augmentation. */
-  readonly place: readonly [epoch: number, step: number, shard: number, index: number] | null;
+  readonly position: readonly [epoch: number, step: number, shard: number, index: number] | null;
 }
 
 export type ToDecoder =
@@ -41,12 +41,12 @@ export type FromDecoder =
       readonly kind: 'decoded';
       readonly task: number;
       /** The shape is [jobs, height, width, channels]. A corrupt image is all zeros. */
-      readonly pixels: Uint8Array | PlaceInMemory;
-      readonly broken: readonly BrokenJob[];
+      readonly pixels: Uint8Array | SharedMemoryRange;
+      readonly broken: readonly FailedJob[];
     };
 
 /** This locates a task's pixels in shared memory. They stay valid until two more tasks have been sent. */
-export interface PlaceInMemory {
+export interface SharedMemoryRange {
   readonly offset: number;
   readonly numBytes: number;
 }
@@ -56,7 +56,7 @@ export const IMAGES_PER_TASK = 32;
 /** A process works on one task and has another queued, so that it never waits for the parent. */
 export const TASKS_IN_FLIGHT = 2;
 
-export interface BrokenJob {
+export interface FailedJob {
   readonly jobIndex: number;
   readonly reason: string;
   /** A plugin is at fault and not the image, so the whole batch fails. */

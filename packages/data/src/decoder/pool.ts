@@ -2,7 +2,7 @@ import { PluginFailedError } from '@circlet/plugins';
 import { type Item } from '../contract.ts';
 import { DecoderCrashedError, DecoderStartError, LoaderClosedError } from '../errors.ts';
 import { type DecoderEvents, type DecoderProcess, startDecoder } from './decoder-process.ts';
-import { type BrokenJob, type DecodeJob, type DecoderSettings, IMAGES_PER_TASK, TASKS_IN_FLIGHT } from './messages.ts';
+import { type FailedJob, type DecodeJob, type DecoderSettings, IMAGES_PER_TASK, TASKS_IN_FLIGHT } from './messages.ts';
 
 /** A job is an image to decode. `slot` is its index in the batch. */
 export interface PoolJob extends DecodeJob {
@@ -129,7 +129,7 @@ class Pool implements DecoderPool {
       while (decoder.isReady && this.#queue.length > 0 && canAccept(decoder, this.#queue[0] as Task)) {
         const task = this.#queue.shift() as Task;
         decoder.inFlight.set(task.id, task);
-        const jobs = task.jobs.map(({ location, place }) => ({ location, place }));
+        const jobs = task.jobs.map(({ location, position: place }) => ({ location, place }));
         decoder.process.send({ kind: 'decode', task: task.id, jobs });
         this.#resetWatchdog(decoder);
       }
@@ -146,7 +146,7 @@ class Pool implements DecoderPool {
     this.#dispatch();
   }
 
-  #onDecoded(decoder: Decoder, taskId: number, pixels: Uint8Array, broken: readonly BrokenJob[]): void {
+  #onDecoded(decoder: Decoder, taskId: number, pixels: Uint8Array, broken: readonly FailedJob[]): void {
     const task = decoder.inFlight.get(taskId);
     decoder.inFlight.delete(taskId);
     this.#resetWatchdog(decoder);
@@ -154,7 +154,7 @@ class Pool implements DecoderPool {
     this.#dispatch();
   }
 
-  #finish({ batch, jobs }: Task, pixels: Uint8Array, broken: readonly BrokenJob[]): void {
+  #finish({ batch, jobs }: Task, pixels: Uint8Array, broken: readonly FailedJob[]): void {
     const fault = broken.find(({ isPluginFault }) => isPluginFault);
     if (fault !== undefined) return batch.reject(new PluginFailedError(fault.reason));
     jobs.forEach((job, jobIndex) => {

@@ -1,5 +1,5 @@
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
-import { IMAGES_PER_TASK, type PlaceInMemory, TASKS_IN_FLIGHT } from './messages.ts';
+import { IMAGES_PER_TASK, type SharedMemoryRange, TASKS_IN_FLIGHT } from './messages.ts';
 
 /**
  * Pixels travel from a decoder process to its parent through an unnamed file in memory, which the child inherits. The
@@ -8,7 +8,7 @@ import { IMAGES_PER_TASK, type PlaceInMemory, TASKS_IN_FLIGHT } from './messages
 export interface SharedMemory extends Disposable {
   /** The child inherits this descriptor through `stdio`. */
   readonly descriptor: number;
-  read(range: PlaceInMemory): Uint8Array;
+  read(range: SharedMemoryRange): Uint8Array;
 }
 
 const TMPFS_FOLDER = '/dev/shm';
@@ -47,7 +47,7 @@ export function maybeSharedMemory(): SharedMemory | null {
 export function pixelSender(
   imageBytes: number,
   descriptor: number | null,
-): (pixels: Uint8Array) => Uint8Array | PlaceInMemory {
+): (pixels: Uint8Array) => Uint8Array | SharedMemoryRange {
   let numSent = 0;
   return (pixels) => {
     if (descriptor === null) return pixels;

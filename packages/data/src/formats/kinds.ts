@@ -1,6 +1,6 @@
 import { type Dirent, existsSync, readdirSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { isImageName, isLitter } from '../core/file-names.ts';
+import { isImageName, isSystemFile } from '../core/file-names.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
 import { DataKindError, FormatUnsupportedError } from '../errors.ts';
 import { asDataError } from './folder.ts';
@@ -102,7 +102,7 @@ export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSI
     const missing = names.filter((name) => !present.includes(name)).join(' and ');
     throw new DataKindError(path, `of kind ${kind} by its ${present.join(' and ')}, but has no ${missing}`);
   }
-  const entries = entriesOf(path).filter(({ name }) => !isLitter(name, version));
+  const entries = entriesOf(path).filter(({ name }) => !isSystemFile(name, version));
   // A symbolic link counts as a folder unless it is named like a data file, because shards are often linked.
   const folders = entries.filter((entry) => !entry.isFile() && kindOfFile(entry.name) === null).map(({ name }) => name);
   const datasets = datasetsAmong(folders, (name) => existsSync(join(path, name)));
@@ -151,7 +151,7 @@ function datasetsAmong(
  * @param format - The archive's format with its article, for the message.
  * @throws FormatUnsupportedError
  */
-export function mustNotBePackedSet(
+export function assertNotArchivedBenchmark(
   path: string,
   format: string,
   files: Iterable<string>,

@@ -1,17 +1,19 @@
 import { stat } from 'node:fs/promises';
-import { findDefinition, type OptionValues } from '@circlet/plugins';
+import { resolve } from 'node:path';
 import { decodeText, isFile } from '@circlet/common';
+import { findDefinition, type OptionValues } from '@circlet/plugins';
 import { isS3Url } from '@circlet/storage';
 import { buildIndex, type IndexOptions } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import { isImageName } from '../core/file-names.ts';
 import type { Decoding, ImageDataset } from '../core/image-dataset.ts';
+import { LAYOUTS } from '../core/layout.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
 import { openWindow } from '../core/window.ts';
 import { openZip } from '../core/zip.ts';
 import { defineDataset } from '../custom/define.ts';
 import { openPluginDataset } from '../custom/plugin-dataset.ts';
-import { DataKindError, FormatUnsupportedError } from '../errors.ts';
+import { DataKindError, DataOptionsError, FormatUnsupportedError } from '../errors.ts';
 import { type EmojiOptions, openEmoji } from './emoji/open-emoji.ts';
 import { openIjb } from './faces/open-ijb.ts';
 import { openMegaface } from './faces/open-megaface.ts';
@@ -148,7 +150,7 @@ function hasExplicitLayout({ layout = 'auto', namePattern }: OpenDatasetOptions)
 /** Tells whether the start of a text file names an image. */
 async function listsImages(path: string): Promise<boolean> {
   await using file = await openWindow(path);
-  const words = decodeText(await file.look(0, 2 ** 14)).split(/[\s,;|"]/);
+  const words = decodeText(await file.read(0, 2 ** 14)).split(/[\s,;|"]/);
   return words.some((word) => isImageName(word, READER_VERSION));
 }
 
@@ -169,4 +171,29 @@ async function detectKind(source: string, options: OpenDatasetOptions): Promise<
   if (/\.(?:xlsx?|ods|numbers)$/i.test(source))
     throw new FormatUnsupportedError(source, 'a spreadsheet', 'save it as CSV');
   throw new DataKindError(source, 'a file with an unknown extension');
+}
+
+/** The command-line flags that say how a data set is labeled, as text. */
+export interface LabelFlags {
+  readonly layout?: string | undefined;
+  readonly namePattern?: string | undefined;
+  readonly cameraPattern?: string | undefined;
+  readonly columns?: string | undefined;
+  readonly imageRoot?: string | undefined;
+}
+
+/** Returns the options of `openDataset` for the flags that were given. @throws DataOptionsError */
+export function labelOptionsOf(flags: LabelFlags): OpenDatasetOptions {
+  const { namePattern, cameraPattern, columns, imageRoot } = flags;
+  const layout = LAYOUTS.find((name) => name === flags.layout);
+  if (layout === undefined && flags.layout !== undefined) {
+    throw new DataOptionsError([`--layout must be one of ${LAYOUTS.join(', ')}, got '${flags.layout}'`]);
+  }
+  return {
+    ...(layout !== undefined && { layout }),
+    ...(namePattern !== undefined && { namePattern }),
+    ...(cameraPattern !== undefined && { sourcePattern: cameraPattern }),
+    ...(columns !== undefined && { columns }),
+    ...(imageRoot !== undefined && { imageRoot: resolve(imageRoot) }),
+  };
 }

@@ -16,7 +16,7 @@ import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
 import { buildFileOnce } from './emoji/build-once.ts';
 import { defaultCacheDir } from './emoji/pixel-cache.ts';
 import { asDataError } from './folder.ts';
-import { mustNotBePackedSet } from './kinds.ts';
+import { assertNotArchivedBenchmark } from './kinds.ts';
 import { isWebDatasetShard, openWebDataset } from './webdataset/open-webdataset.ts';
 import { tarMembers } from './webdataset/tar.ts';
 
@@ -74,7 +74,7 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
   } catch (cause) {
     throw cause instanceof DataError ? cause : new FormatError(path, FORMAT, (cause as Error).message, { cause });
   }
-  mustNotBePackedSet(path, FORMAT, files.keys(), folders);
+  assertNotArchivedBenchmark(path, FORMAT, files.keys(), folders);
   return buildIndex(
     {
       root: path,
@@ -91,7 +91,7 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
 /** Training reads images in random order, which gzip does not allow. A compressed archive is therefore expanded once into the cache. */
 async function uncompressed(path: string, { cacheDir = defaultCacheDir(), onProgress }: TarOptions): Promise<string> {
   await using window = await openWindow(path);
-  const magic = (await window.look(0, 6)).toString('hex');
+  const magic = (await window.read(0, 6)).toString('hex');
   if (/^(?:425a683[1-9]3141|fd377a585a00|28b52ffd)/.test(magic)) {
     const remedy = 'unpack it into a folder with tar -xf, or decompress it to a .tar';
     throw new FormatUnsupportedError(path, 'compressed with bzip2, xz or zstd', remedy);

@@ -16,7 +16,7 @@ const NUM_ASYNC_READS = 64;
  *
  * @param now Returns the time in milliseconds.
  */
-export function imageFiles(now: () => number = () => performance.now()): (path: string) => Promise<Buffer> {
+export function imageFileReader(now: () => number = () => performance.now()): (path: string) => Promise<Buffer> {
   let numSlow = 0;
   let numAsyncLeft = 0;
   return async (path) => {
@@ -39,7 +39,7 @@ function readBlocking(path: string): Buffer {
   const descriptor = openSync(systemPath(path), 'r');
   try {
     const { size } = fstatSync(descriptor);
-    mustBeSmall(size);
+    assertImageSize(size);
     return readExactly(descriptor, 0, size);
   } finally {
     closeSync(descriptor);
@@ -49,7 +49,7 @@ function readBlocking(path: string): Buffer {
 async function readAsync(path: string): Promise<Buffer> {
   const file = await open(systemPath(path), 'r');
   try {
-    mustBeSmall((await file.stat()).size);
+    assertImageSize((await file.stat()).size);
     return await file.readFile();
   } finally {
     await file.close();
@@ -57,7 +57,7 @@ async function readAsync(path: string): Promise<Buffer> {
 }
 
 /** @throws Error if this size exceeds the limit for one image */
-export function mustBeSmall(bytes: number): void {
+export function assertImageSize(bytes: number): void {
   if (bytes > MAX_IMAGE_BYTES) throw new Error(`${bytes} bytes, above the limit of ${MAX_IMAGE_BYTES} for one image`);
 }
 

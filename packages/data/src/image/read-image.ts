@@ -5,14 +5,13 @@ import type { ImageShape } from '../contract.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
 import { readPluginImage } from '../custom/plugin-dataset.ts';
 import { preparedImage, type StoredImage } from '../formats/prepared/record.ts';
+import { readRecord } from '../formats/recordio/framing.ts';
 import { imageOf } from '../formats/recordio/image-record.ts';
-import { readRecord } from '../formats/recordio/read-record.ts';
 import { cropRegion } from '../transforms/crop-region.ts';
-import { quarterTurned } from '../transforms/quarter-turn.ts';
 import type { ChooseCrop } from '../transforms/random-resized-crop.ts';
 import { decodeCrop, decodeImage, decodePixels, fitPixels, resizeCrop, type ResizeOptions } from './decode.ts';
-import type { KeptImages } from './kept-images.ts';
-import { imageFiles, mustBeSmall, readExactly } from './read-file.ts';
+import type { ImageCache } from './image-cache.ts';
+import { assertImageSize, imageFileReader, readExactly } from './read-file.ts';
 
 const localHeaderBytes = 30;
 const inflate = promisify(inflateRaw);
@@ -37,7 +36,7 @@ export interface ImageReader extends Disposable {
 }
 
 /** Creates a reader. Decoded images are cached only if `cache` is given. */
-export function imageReader(options: ResizeOptions, cache?: KeptImages): ImageReader {
+export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageReader {
   // This maps paths to file descriptors, in LRU order.
   const containers = new Map<string, number>();
   const container = (path: string): number => {
@@ -51,7 +50,7 @@ export function imageReader(options: ResizeOptions, cache?: KeptImages): ImageRe
     }
     return descriptor;
   };
-  const readImageFile = imageFiles();
+  const readImageFile = imageFileReader();
   const stored = async (location: ImageLocation): Promise<StoredImage> => {
     switch (location.kind) {
       case 'file':
@@ -82,7 +81,7 @@ export function imageReader(options: ResizeOptions, cache?: KeptImages): ImageRe
     }
   };
   const readResized = async (location: ImageLocation, shape: ImageShape): Promise<Uint8Array> => {
-    const cached = cache?.find(location);
+    const cached = cache?.get(location);
     if (cached) return cached;
     const image = await stored(location);
     if (image.kind === 'pixels') return fitPixels(image.pixels, shape, options);
@@ -92,7 +91,7 @@ export function imageReader(options: ResizeOptions, cache?: KeptImages): ImageRe
       location.kind === 'file' && location.box !== undefined
         ? await fitPixels(cropRegion(await decodePixels(image.bytes, decoding), location), shape, options)
         : await decodeImage(image.bytes, shape, { ...options, decoding }, landmarks);
-    cache?.keep(location, values);
+    cache?.set(location, values);
     return values;
   };
   const readCropped = async (
@@ -113,7 +112,7 @@ export function imageReader(options: ResizeOptions, cache?: KeptImages): ImageRe
       const values = await (chooseCrop === undefined
         ? readResized(location, shape)
         : readCropped(location, shape, chooseCrop));
-      return location.quarterTurns === undefined ? values : quarterTurned(values, shape, location.quarterTurns);
+      return location.quarterTurns === undefined ? values : rotateQuarterTurns(values, shape, location.quarterTurns);
     },
     [Symbol.dispose]() {
       for (const descriptor of containers.values()) closeSync(descriptor);
@@ -123,7 +122,7 @@ export function imageReader(options: ResizeOptions, cache?: KeptImages): ImageRe
 }
 
 function readBytes(descriptor: number, location: Extract<ImageLocation, { readonly kind: 'bytes' }>): Buffer {
-  mustBeSmall(location.bytes);
+  assertImageSize(location.bytes);
   const bytes = readExactly(descriptor, location.offset, location.bytes);
   return location.isLatin1Text === true ? Buffer.from(bytes.toString('utf8'), 'latin1') : bytes;
 }
@@ -139,7 +138,7 @@ async function inflateEntry(stored: Buffer, bytes: number): Promise<Buffer> {
 
 /** The directory gave offset, sizes and checksum; only the length of the local header has to be looked up (APPNOTE 4.3.7). */
 async function readEntry(archive: number, entry: Extract<ImageLocation, { readonly kind: 'zip' }>): Promise<Buffer> {
-  mustBeSmall(Math.max(entry.bytes, entry.compressedBytes));
+  assertImageSize(Math.max(entry.bytes, entry.compressedBytes));
   const header = readExactly(archive, entry.headerOffset, localHeaderBytes);
   if (header.readUInt32LE(0) !== 0x04034b50) throw new Error('no zip entry at its offset');
   const dataOffset = entry.headerOffset + localHeaderBytes + header.readUInt16LE(26) + header.readUInt16LE(28);
@@ -148,4 +147,19 @@ async function readEntry(archive: number, entry: Extract<ImageLocation, { readon
   if (bytes.length !== entry.bytes || crc32(bytes) !== entry.crc32)
     throw new Error('damaged in the zip file (checksum)');
   return bytes;
+}
+
+/** Rotates a square image of [height, width, channels] clockwise by quarter turns. */
+export function rotateQuarterTurns(values: Uint8Array, { width, channels }: ImageShape, turns: 1 | 2 | 3): Uint8Array {
+  const last = width - 1;
+  const turned = new Uint8Array(values.length);
+  for (let row = 0; row < width; row++) {
+    for (let column = 0; column < width; column++) {
+      const [fromRow, fromColumn] =
+        turns === 1 ? [last - column, row] : turns === 2 ? [last - row, last - column] : [column, last - row];
+      const [to, from] = [(row * width + column) * channels, (fromRow * width + fromColumn) * channels];
+      for (let channel = 0; channel < channels; channel++) turned[to + channel] = values[from + channel] as number;
+    }
+  }
+  return turned;
 }

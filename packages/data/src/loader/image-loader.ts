@@ -1,16 +1,16 @@
 import { activePlugins } from '@circlet/plugins';
 import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contract.ts';
-import { type ClassIndex, indexByClass } from '../core/class-index.ts';
+import { type ClassIndex, indexByClass, itemsOfClass } from '../core/class-index.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, TooManyBrokenImagesError } from '../errors.ts';
 import type { ResizeOptions } from '../image/decode.ts';
-import { mayBeKept } from '../image/kept-images.ts';
+import { fitsInCache } from '../image/image-cache.ts';
 import { checkOptions } from '../options.ts';
+import { keyedRandom, randomUse } from '../random.ts';
 import { type AugmentOptions, checkAugment } from '../transforms/augment.ts';
-import { announcedBatches } from './announced.ts';
-import { maxDraws, replacementDraw } from './replacement.ts';
+import { prefetchQueue } from './prefetch-queue.ts';
 
 export interface LoaderOptions {
   /** Every image leaves with exactly this height, width and number of channels. */
@@ -68,10 +68,20 @@ export function imageLoader(
   const { decodeTimeoutMs = 60_000 } = options;
   validateOptions(options);
   const { decoderEntry: entry } = dependencies;
-  const keepsImages = mayBeKept(dataset, shape);
+  const cachesImages = fitsInCache(dataset, shape);
   const { files, hash } = activePlugins();
   const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
-  const common = { shape, seed, resize, augment, ...custom, processes, threads, keepsImages, decodeTimeoutMs };
+  const common = {
+    shape,
+    seed,
+    resize,
+    augment,
+    ...custom,
+    processes,
+    threads,
+    keepsImages: cachesImages,
+    decodeTimeoutMs,
+  };
   const pool = decoderPool(entry === undefined ? common : { ...common, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
   const corrupt = new Set<number>();
@@ -93,9 +103,9 @@ export function imageLoader(
         while (corrupt.has(items[slot] as number)) {
           items[slot] = replace(requested[slot] as number, position, slot, numDraws);
         }
-        const place = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
+        const key = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
         const itemIndex = items[slot] as number;
-        jobs.push({ slot, place, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
+        jobs.push({ slot, position: key, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
       }
       const failed = await pool.decode(jobs.some(isRemote) ? await Promise.all(jobs.map(withRecord)) : jobs, images);
       for (const { slot, reason } of failed) markCorrupt(items[slot] as number, reason);
@@ -106,11 +116,11 @@ export function imageLoader(
 
   function replace(itemIndex: number, position: LoadRequest['augment'], slot: number, numDraws: Int32Array): number {
     const attempt = numDraws[slot] as number;
-    if (attempt >= maxDraws) throw new TooManyBrokenImagesError(maxBroken, skipped);
+    if (attempt >= MAX_REPLACEMENT_DRAWS) throw new TooManyBrokenImagesError(maxBroken, skipped);
     numDraws[slot] = attempt + 1;
     byClass ??= indexByClass(dataset);
-    const place = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
-    return replacementDraw(byClass, itemAt(itemIndex).classIndex, seed, place, attempt);
+    const key = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
+    return drawReplacement(byClass, itemAt(itemIndex).classIndex, seed, key, attempt);
   }
 
   function markCorrupt(itemIndex: number, reason: string): void {
@@ -120,13 +130,13 @@ export function imageLoader(
     if (skipped.length > maxBroken) throw new TooManyBrokenImagesError(maxBroken, skipped);
   }
 
-  const queue = announcedBatches(prefetch, decodeBatch);
+  const queue = prefetchQueue(prefetch, decodeBatch);
   return {
     skipped,
     get processIds() {
       return pool.processIds;
     },
-    prefetch: (request) => queue.announce(request),
+    prefetch: (request) => queue.enqueue(request),
     load: (request) => queue.take(request),
     async [Symbol.asyncDispose]() {
       isClosed = true;
@@ -149,8 +159,8 @@ async function withRecord(job: PoolJob): Promise<PoolJob> {
 function validateOptions(options: LoaderOptions): void {
   const { shape, seed, augment, processes, threads, prefetch, maxBroken, decodeTimeoutMs } = options;
   const check = checkOptions();
-  check.whole('shape.height', shape.height, 1, 16384);
-  check.whole('shape.width', shape.width, 1, 16384);
+  check.integer('shape.height', shape.height, 1, 16384);
+  check.integer('shape.width', shape.width, 1, 16384);
   check.that(
     shape.channels === 1 || shape.channels === 3,
     `shape.channels must be 1 or 3, got ${shape.channels as number}`,
@@ -160,12 +170,36 @@ function validateOptions(options: LoaderOptions): void {
     cropFraction >= 0.5 && cropFraction <= 1,
     `resize.cropFraction must lie between 0.5 and 1, got ${cropFraction}`,
   );
-  check.whole('seed', seed, 0);
-  check.whole('processes', processes ?? 1, 1, 256);
-  check.whole('threads', threads ?? 4, 1, 256);
-  check.whole('prefetch', prefetch ?? 4, 0);
-  check.whole('maxBroken', maxBroken ?? 100, 0);
-  check.whole('decodeTimeoutMs', decodeTimeoutMs ?? 60_000, 1, 2 ** 31 - 1);
-  check.done();
+  check.integer('seed', seed, 0);
+  check.integer('processes', processes ?? 1, 1, 256);
+  check.integer('threads', threads ?? 4, 1, 256);
+  check.integer('prefetch', prefetch ?? 4, 0);
+  check.integer('maxBroken', maxBroken ?? 100, 0);
+  check.integer('decodeTimeoutMs', decodeTimeoutMs ?? 60_000, 1, 2 ** 31 - 1);
+  check.throwIfInvalid();
   checkAugment(augment ?? {}, shape);
+}
+
+/** The first draws come from the corrupt image's class, so that a P×K batch keeps its positives. */
+const DRAWS_FROM_SAME_CLASS = 16;
+/** Even if half the data set is corrupt, this many draws all fail for only 1 in 2^48 positions. */
+const MAX_REPLACEMENT_DRAWS = 64;
+
+/**
+ * Draws a candidate to replace a corrupt image. The loader takes the first intact one, so the replacement depends on
+ * the seed, the position and the files, and not on which corrupt images were found earlier.
+ *
+ * @param position The epoch, step, micro-batch and index in it. For evaluation it is the item index alone.
+ * @param attempt The number of earlier draws for this position.
+ */
+function drawReplacement(
+  byClass: ClassIndex,
+  itemClass: number,
+  seed: number,
+  position: readonly number[],
+  attempt: number,
+): number {
+  const sameClass = itemsOfClass(byClass, itemClass);
+  const pool = attempt < DRAWS_FROM_SAME_CLASS && sameClass.length > 1 ? sameClass : byClass.items;
+  return pool[keyedRandom(seed, randomUse.replacement, ...position, attempt).below(pool.length)] as number;
 }

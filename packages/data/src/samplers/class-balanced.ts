@@ -3,7 +3,7 @@ import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { TooFewImagesError } from '../errors.ts';
 import { keyedRandom, randomUse, shuffle } from '../random.ts';
 import { classOrder } from './class-order.ts';
-import { checkBatch, type PlannedSampler, plannedSampler, remembered, type ShuffledPlan } from './plan.ts';
+import { checkBatch, type PlannedSampler, plannedSampler, memoizeEpochs, type ShuffledPlan } from './plan.ts';
 
 /**
  * Creates a sampler that draws all classes equally often, for long-tailed data. It cycles through random permutations
@@ -28,7 +28,7 @@ export function classBalancedSampler(
     .map((_, index) => index)
     .filter((index) => itemsOfClass(byClass, index).length > 0);
   const numPositions = stepsPerEpoch * globalBatch;
-  const orderOf = remembered((epoch) =>
+  const orderOf = memoizeEpochs((epoch) =>
     classOrder(nonEmptyClasses.length, 1, numPositions, keyedRandom(seed, randomUse.classOrder, epoch)),
   );
   // Each class's latest order is cached, so that a large class is shuffled once for each pass over it, and not for each

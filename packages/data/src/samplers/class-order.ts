@@ -1,4 +1,4 @@
-import { countUp, type RandomStream, shuffle } from '../random.ts';
+import { arange, type RandomStream, shuffle } from '../random.ts';
 
 /**
  * Chooses P classes for each step of an epoch, by concatenating random permutations (cycles) of all C classes. The
@@ -18,7 +18,7 @@ export function classOrder(
 ): Int32Array {
   const order = new Int32Array(numSteps * classesPerBatch);
   for (let start = 0; start < order.length; start += numClasses) {
-    const cycle = shuffle(countUp(numClasses), random);
+    const cycle = shuffle(arange(numClasses), random);
     const numCarriedOver = start % classesPerBatch; // The previous cycle has filled this many slots of the current batch.
     if (numCarriedOver > 0)
       swapOutExcluded(cycle, order.subarray(start - numCarriedOver, start), classesPerBatch - numCarriedOver);
@@ -62,12 +62,12 @@ export function proportionalOrder(
   const visits = new Int32Array(classes.length);
   let steps: Int32Array = new Int32Array(0);
   let numFilled = 0;
-  for (const classIndex of shuffle(countUp(numVisits.length), random)) {
+  for (const classIndex of shuffle(arange(numVisits.length), random)) {
     const count = Math.min(numVisits[classIndex] as number, numSteps);
     for (let visit = 0; visit < count && numFilled < classes.length; visit++, numFilled++) {
       if (numFilled % numSteps === 0) {
         const excluded = steps.subarray(steps.length - visit);
-        steps = shuffle(countUp(numSteps), random);
+        steps = shuffle(arange(numSteps), random);
         swapOutExcluded(steps, excluded, count - visit);
       }
       const slot = (steps[numFilled % numSteps] as number) * classesPerBatch + Math.floor(numFilled / numSteps);

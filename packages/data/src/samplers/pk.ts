@@ -4,7 +4,7 @@ import { OneImagePerClassError, TooFewClassesError } from '../errors.ts';
 import { keyedRandom, randomUse, shuffle } from '../random.ts';
 import { acrossSources, sourcesOf } from './across-sources.ts';
 import { classOrder, maxSteps, proportionalOrder, type Visits } from './class-order.ts';
-import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, remembered } from './plan.ts';
+import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEpochs } from './plan.ts';
 
 /**
  * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level
@@ -39,7 +39,7 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
       ? usable.map((c) => visitsPerRound(itemsOfClass(byClass, c).length, imagesPerClass))
       : null;
   const stepsPerEpoch = numVisits === null ? defaultSteps : maxSteps(numVisits, classesPerBatch);
-  const orderOf = remembered((epoch): Visits => {
+  const orderOf = memoizeEpochs((epoch): Visits => {
     const random = keyedRandom(seed, randomUse.classOrder, epoch);
     if (numVisits !== null) return proportionalOrder(numVisits, classesPerBatch, stepsPerEpoch, random);
     const classes = classOrder(usable.length, classesPerBatch, stepsPerEpoch, random);

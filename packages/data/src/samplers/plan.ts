@@ -85,14 +85,14 @@ export function checkBatch(
   shardSize: number,
 ): void {
   const check = checkOptions();
-  check.whole('seed', seed, 0);
-  for (const [name, value] of Object.entries(numbers)) check.whole(name, value, 1);
-  check.done();
+  check.integer('seed', seed, 0);
+  for (const [name, value] of Object.entries(numbers)) check.integer(name, value, 1);
+  check.throwIfInvalid();
   if (globalBatch % shardSize !== 0) throw new BatchNotDivisibleError(globalBatch, shardSize);
 }
 
 /** Memoizes the last two epochs, because prefetching reaches into the next epoch before the current one ends. */
-export function remembered<T>(compute: (epoch: number) => T): (epoch: number) => T {
+export function memoizeEpochs<T>(compute: (epoch: number) => T): (epoch: number) => T {
   const recent: { epoch: number; value: T }[] = [];
   return (epoch) => {
     const cached = recent.find((entry) => entry.epoch === epoch);

@@ -1,7 +1,7 @@
 import type { Dataset } from '../contract.ts';
 import { TooFewImagesError } from '../errors.ts';
-import { countUp, keyedRandom, randomUse, shuffle } from '../random.ts';
-import { checkBatch, type PlannedSampler, plannedSampler, remembered, type ShuffledPlan } from './plan.ts';
+import { arange, keyedRandom, randomUse, shuffle } from '../random.ts';
+import { checkBatch, type PlannedSampler, plannedSampler, memoizeEpochs, type ShuffledPlan } from './plan.ts';
 
 /**
  * Creates a sampler that shuffles all images in each epoch, with a permutation that depends on the seed and the epoch.
@@ -17,7 +17,7 @@ export function shuffledSampler(dataset: Pick<Dataset, 'name' | 'items'>, plan: 
   const numItems = dataset.items.length;
   const stepsPerEpoch = Math.floor(numItems / globalBatch);
   if (stepsPerEpoch === 0) throw new TooFewImagesError(dataset.name, globalBatch, numItems);
-  const orderOf = remembered((epoch) => shuffle(countUp(numItems), keyedRandom(seed, randomUse.epochOrder, epoch)));
+  const orderOf = memoizeEpochs((epoch) => shuffle(arange(numItems), keyedRandom(seed, randomUse.epochOrder, epoch)));
   const numDropped = numItems - stepsPerEpoch * globalBatch;
   const notes = [
     `shuffled: an epoch has ${stepsPerEpoch} steps of ${globalBatch} images; each epoch drops a different ${numDropped} of the ${numItems} images`,

@@ -77,29 +77,29 @@ export function checkAugment(
         `augment.colorJitter.${name} must lie between 0 and ${max}, got ${strength}`,
       );
     }
-    check.share('augment.colorJitter.probability', colorJitter.probability ?? 1);
+    check.fraction('augment.colorJitter.probability', colorJitter.probability ?? 1);
   }
   if (warpOptions !== undefined) {
     const { degrees, scale, fill = 0 } = warpOptions;
     check.that(degrees >= 0 && degrees <= 180, `augment.warp.degrees must lie between 0 and 180, got ${degrees}`);
     check.that(scale >= 0 && scale <= 0.9, `augment.warp.scale must lie between 0 and 0.9, got ${scale}`);
-    check.whole('augment.warp.fill', fill, 0, 255);
+    check.integer('augment.warp.fill', fill, 0, 255);
   }
   if (padCrop !== undefined) {
-    check.whole('augment.padCrop.pixels', padCrop.pixels, 0, Math.min(height, width));
-    check.whole('augment.padCrop.fill', padCrop.fill ?? 0, 0, 255);
+    check.integer('augment.padCrop.pixels', padCrop.pixels, 0, Math.min(height, width));
+    check.integer('augment.padCrop.fill', padCrop.fill ?? 0, 0, 255);
   }
-  check.share('augment.flip', flip ?? 0);
-  check.share('augment.grey', grey ?? 0);
+  check.fraction('augment.flip', flip ?? 0);
+  check.fraction('augment.grey', grey ?? 0);
   if (erase !== undefined) {
     const { minArea = 0.02, maxArea = 0.4, minAspect = 0.3, fill } = erase;
-    check.share('augment.erase.share', erase.share);
+    check.fraction('augment.erase.share', erase.share);
     check.that(minArea > 0 && minArea <= maxArea && maxArea < 1, 'augment.erase needs 0 < minArea ≤ maxArea < 1');
     check.that(minAspect > 0 && minAspect <= 1, `augment.erase.minAspect must lie in (0, 1], got ${minAspect}`);
     check.that(fill === undefined || fill.length === channels, `augment.erase.fill needs ${channels} values`);
-    for (const value of fill ?? []) check.whole('augment.erase.fill', value, 0, 255);
+    for (const value of fill ?? []) check.integer('augment.erase.fill', value, 0, 255);
   }
-  check.done();
+  check.throwIfInvalid();
 }
 
 /** Returns the random resized crop of a position, if there is one. The reader applies it, before `augmentImage`. */

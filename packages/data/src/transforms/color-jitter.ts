@@ -1,5 +1,5 @@
 import { luma } from '@circlet/pixels';
-import { countUp, type RandomStream, shuffle } from '../random.ts';
+import { arange, type RandomStream, shuffle } from '../random.ts';
 
 /** The arguments of torchvision's `ColorJitter`. An adjustment that is 0 or left out is skipped. */
 export interface ColorJitterOptions {
@@ -25,7 +25,7 @@ export function jitterColors(
   random: RandomStream,
 ): void {
   if (random.unit() >= (options.probability ?? 1)) return;
-  for (const index of shuffle(countUp(COLOR_ADJUSTMENTS.length), random)) {
+  for (const index of shuffle(arange(COLOR_ADJUSTMENTS.length), random)) {
     const adjustment = COLOR_ADJUSTMENTS[index] as ColorAdjustment;
     const strength = options[adjustment] ?? 0;
     if (strength === 0) continue;

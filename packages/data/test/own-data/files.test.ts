@@ -39,7 +39,7 @@ describe('the files of a folder', () => {
     expect(dataset.caveats).toContainEqual(naming(5, 'a/1.heic', 'a/5.CR2'));
   });
 
-  it('are neither classes nor errors if they are litter, annotations or dangling links', async () => {
+  it('are skipped without an error if they are system files, annotations or dangling links', async () => {
     const folders = [
       '@eaDir',
       'a/@eaDir/1.png',
@@ -91,7 +91,7 @@ describe('reader version 1', () => {
     expect(skipCounts(dataset)).toEqual({ newerReader: 1, table: 1 });
   });
 
-  it('stays with a prepared set', async () => {
+  it('is remembered by a prepared set', async () => {
     await using folder = await tree([], { 'set/a/1.pgm': flatGrey(1), 'begun/preparing.json': '{}' });
     const dataset = await openDataset(join(folder.path, 'set'));
     await prepareDataset(await openDataset(join(folder.path, 'set'), { readerVersion: 1 }), {
@@ -126,7 +126,7 @@ describe('an archive of class folders', () => {
     ['set.zip', zip(entries)],
     ['without-utf8-flag.zip', zip(entries.map((entry) => ({ ...entry, flags: 0 })))],
     ['backslashes.zip', zip(entries.map(({ name, data }) => ({ name: name.replaceAll('/', '\\'), data })))],
-  ])('is read as its folder is: %s', async (name, contents) => {
+  ])('is read like the unpacked folder: %s', async (name, contents) => {
     await using folder = await tree([], { [name]: contents });
     const dataset = await openDataset(join(folder.path, name), { cacheDir: join(folder.path, 'cache') });
     expect(labelsOf(dataset)).toEqual(expected);
@@ -145,7 +145,7 @@ describe('an archive of class folders', () => {
     expect(await greysOf(await openDataset(join(folder.path, 'set.tar')))).toEqual([9, 9]);
   });
 
-  it('is refused if its gzip stream is cut off, and leaves no copy', async () => {
+  it('is rejected if its gzip stream is truncated, and leaves no cached copy', async () => {
     await using folder = await tree([], { 'set.tgz': gzipSync(withSidecar).subarray(0, -20) });
     const cacheDir = join(folder.path, 'cache');
     await expect(openDataset(join(folder.path, 'set.tgz'), { cacheDir })).rejects.toThrow(

@@ -24,21 +24,21 @@ async function open(
 const partsOf = ({ items }: ImageDataset): unknown[] => items.map(({ part }) => part);
 const numTrained = (dataset: ImageDataset): number => countTrainedClasses(splitByParts(dataset) as DatasetSplit);
 
-describe('what a table leaves out', () => {
+describe('the files that a table omits', () => {
   const paths = ['a/1.png', 'a/2.png', 'b/deep/1.png', 'b/2.heic', 'notes.md', '@eaDir/1.png'];
   const tables = { 'metadata.csv': 'path,label\na/1.png,a', 'test.csv': 'path,other\nb/deep/1.png,b' };
 
-  it('is reported in full for a folder', async () => {
+  it('are all reported for a folder', async () => {
     const expected = { notListed: 2, table: 1, unsupportedImage: 1, notAnImage: 1, litterFolder: 1 };
     expect(skipCounts(await open(paths, tables))).toEqual(expected);
   });
 
-  it('is reported for the images and tables below a table that is given directly', async () => {
+  it('are reported for the images and tables below a table that is given directly', async () => {
     const dataset = await open(paths, tables, {}, 'metadata.csv');
     expect(skipCounts(dataset)).toEqual({ notListed: 2, table: 1, unsupportedImage: 1 });
   });
 
-  it('is counted once where the class folders were tried too, or the images have a root of their own', async () => {
+  it('are counted once if class folders were tried too, or the images have a separate root', async () => {
     await using folder = await tree(['im/a/1.png', 'im/b/2.png', 'notes.md'], {
       't.csv': 'path,label\n1.png,a\n2.png,b',
     });
@@ -138,7 +138,7 @@ describe.each([
 });
 
 describe('reader version 1', () => {
-  it('refuses a layout, and tells embed and prepare what to do', async () => {
+  it('rejects a layout, with the remedy for embed and prepare', async () => {
     await expect(open(['train/a/1.png'], {}, { readerVersion: 1, layout: 'splits' })).rejects.toThrow(
       failure('CIRCLET_DATA_OPTIONS', 'embed', 'prepare'),
     );

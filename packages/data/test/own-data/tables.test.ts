@@ -149,7 +149,7 @@ describe('a table', () => {
     await expect(open(contents)).rejects.toThrow(failure('CIRCLET_DATA_TABLE', 6));
   });
 
-  it('leads out of its folder only if that is allowed', async () => {
+  it('may point outside its folder only if that is allowed', async () => {
     await using folder = await tree(IMAGES);
     const path = await folder.write('lists/labels.csv', CLEAN.replaceAll('images', join(folder.path, 'images')));
     await expect(openDataset(path)).rejects.toThrow(failure('CIRCLET_DATA_TABLE', '--image-root', '--outside-links'));
@@ -262,7 +262,7 @@ describe('a list of pairs by path', () => {
     expect(parsePathPairs('pairs.txt', text)).toMatchObject(pairs);
   });
 
-  it("is told from LFW's list, and refuses a line without an answer", () => {
+  it("is distinguished from LFW's list, and rejects a line without an answer", () => {
     expect(parsePathPairs('pairs.txt', '2 1\nAda 1 2\n')).toBeNull();
     expect(() => parsePathPairs('pairs.txt', 'a.png b.png 1\n\na.png c.png\n')).toThrow(
       failure('CIRCLET_DATA_TABLE', 3),

@@ -8,12 +8,12 @@ import { exampleOf, feature, record } from './tf-record.ts';
 
 type Files = Readonly<Record<string, string | Uint8Array>>;
 
-/** A small data set, as it is distributed. */
+/** This is a small data set in its published layout. */
 export interface Sample {
   readonly kind: DatasetKind;
-  /** Each of them is read. */
+  /** The reader opens every one of these files. */
   readonly files: Files;
-  /** What is opened; default: the folder. */
+  /** This is the path to open. The default is the folder. */
   readonly path?: string;
 }
 

@@ -37,8 +37,8 @@ export async function openIjb(path: string, options: LinkOptions): Promise<Image
  */
 function listsOf(folder: DataFolder): DatasetList[] {
   try {
-    const names = readdirSync(folder.at('meta')).map((file) => `meta/${file}`);
-    return names.map((name) => ({ name, path: folder.at(name) })).filter(({ name }) => IJB_LIST.test(name));
+    const names = readdirSync(folder.pathOf('meta')).map((file) => `meta/${file}`);
+    return names.map((name) => ({ name, path: folder.pathOf(name) })).filter(({ name }) => IJB_LIST.test(name));
   } catch (error) {
     throw asDataError(folder.path, error);
   }

@@ -19,8 +19,8 @@ export async function openMegaface(path: string, options: LinkOptions): Promise<
     const noises = `${collection}_noises.txt`;
     const images = await readMegafaceList(
       collection,
-      data.at(`${collection}_lst`),
-      data.has(noises) ? data.at(noises) : null,
+      data.pathOf(`${collection}_lst`),
+      data.has(noises) ? data.pathOf(noises) : null,
     );
     const folder = `${collection}_images/`;
     if (!data.has(folder)) return images;

@@ -35,9 +35,9 @@ export interface ShardAccess {
 export function openPrepared(path: string, options: LinkOptions, remote?: ShardAccess): ImageDataset {
   const folder = dataFolder(path, options);
   const root = folder.path;
-  [MANIFEST, INDEX, CLASSES, PAIRS].forEach(folder.at);
+  [MANIFEST, INDEX, CLASSES, PAIRS].forEach(folder.pathOf);
   const manifest = readManifest(root);
-  const shards = remote ?? localShards(path, new Map(manifest.shards.map(({ file }) => [file, folder.at(file)])));
+  const shards = remote ?? localShards(path, new Map(manifest.shards.map(({ file }) => [file, folder.pathOf(file)])));
   const entries = readVerified(root, INDEX, manifest.sha256.index);
   const table = entryTable(entries);
   if (manifest.images === 0) throw new NoImagesError(shards.source, 'an empty prepared set');
@@ -54,7 +54,7 @@ export function openPrepared(path: string, options: LinkOptions, remote?: ShardA
   });
   const pairs = manifest.pairs === 0 ? null : pairsOf(root, manifest);
   const lists = (manifest.lists ?? []).map(({ file, sha256 }) => {
-    const list = { name: file, path: folder.at(file) };
+    const list = { name: file, path: folder.pathOf(file) };
     readVerified(root, file, sha256);
     return list;
   });

@@ -6,7 +6,7 @@ import { DataStorageError } from '../../errors.ts';
 import { IJB_LIST } from '../faces/ijb-lists.ts';
 import { CLASSES, INDEX, MANIFEST, PAIRS } from './manifest.ts';
 import { openPrepared } from './open-prepared.ts';
-import { isWhole } from './record.ts';
+import { isIntactRecord } from './record.ts';
 
 /**
  * Opens a prepared set at an `s3://` URL. Its index is downloaded, and records are read by ranges through the local cache.
@@ -42,7 +42,7 @@ export async function openRemotePrepared(url: string): Promise<ImageDataset> {
       },
       locate: (file, offset, bytes) => ({
         ...{ kind: 'prepared', path: `${url}/${file}`, offset, bytes },
-        fetch: () => folder.read(file, offset, bytes, isWhole).catch(fail),
+        fetch: () => folder.read(file, offset, bytes, isIntactRecord).catch(fail),
       }),
     },
   );

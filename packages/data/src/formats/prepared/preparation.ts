@@ -23,7 +23,7 @@ import {
   type PreparedList,
   readManifest,
 } from './manifest.ts';
-import { brokenSoFar, recordsSoFar } from './progress-so-far.ts';
+import { recoverCorruptLog, recoverShards } from './recover.ts';
 import { maybeRecordHeader, type RecordHeader } from './record.ts';
 import { shardWriter } from './shard-writer.ts';
 
@@ -36,10 +36,10 @@ export interface Preparation extends AsyncDisposable {
   /** This is the manifest if the set was already complete, and null otherwise. */
   readonly finished: Manifest | null;
   /** This is the index of the first item that has not been processed. */
-  readonly nextPlace: number;
+  readonly nextItemIndex: number;
   readonly numBroken: number;
   readonly numDuplicates: number;
-  addBroken(itemIndex: number, id: string, reason: string): Promise<void>;
+  addCorrupt(itemIndex: number, id: string, reason: string): Promise<void>;
   addRecord(record: Buffer): Promise<void>;
   finish(): Promise<Manifest>;
 }
@@ -105,10 +105,10 @@ function finishedPreparation(folder: string, settings: Settings): Preparation {
   const reject = (): Promise<never> => Promise.reject(new PrepareError(folder, 'it is prepared already'));
   return {
     finished: manifest,
-    nextPlace: 0,
+    nextItemIndex: 0,
     numBroken: manifest.broken,
     numDuplicates: manifest.duplicates,
-    addBroken: reject,
+    addCorrupt: reject,
     addRecord: reject,
     finish: () => Promise.resolve(manifest),
     [Symbol.asyncDispose]: () => Promise.resolve(),
@@ -168,7 +168,7 @@ async function unfinishedPreparation(
   };
 
   let lastItemIndex = -1;
-  const recovered = await recordsSoFar(folder, async (record, shard) => {
+  const recovered = await recoverShards(folder, async (record, shard) => {
     const { place: itemIndex, classIndex, bytes, offset } = record;
     if (itemIndex <= lastItemIndex || dataset.items.at(itemIndex)?.classIndex !== classIndex) {
       throw new PrepareError(folder, `record ${numImages + 1} there is not of the next image of this source`);
@@ -176,7 +176,7 @@ async function unfinishedPreparation(
     lastItemIndex = itemIndex;
     await register(record, bytes, shard, offset);
   });
-  const brokenLines = await brokenSoFar(join(folder, CORRUPT_LOG), recovered.nextPlace);
+  const brokenLines = await recoverCorruptLog(join(folder, CORRUPT_LOG), recovered.nextItemIndex);
   numBroken = brokenLines.length;
   await writeFile(join(folder, CORRUPT_LOG), brokenLines.map((line) => `${line}\n`).join(''));
   const broken = await open(join(folder, CORRUPT_LOG), 'a');
@@ -190,14 +190,14 @@ async function unfinishedPreparation(
   };
   return {
     finished: null,
-    nextPlace: recovered.nextPlace,
+    nextItemIndex: recovered.nextItemIndex,
     get numBroken() {
       return numBroken;
     },
     get numDuplicates() {
       return numDuplicates;
     },
-    addBroken: (itemIndex, id, reason) =>
+    addCorrupt: (itemIndex, id, reason) =>
       guarded(async () => {
         numBroken++;
         await broken.writeFile(`${JSON.stringify({ place: itemIndex, image: id, reason })}\n`);

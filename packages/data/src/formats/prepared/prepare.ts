@@ -29,7 +29,7 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   if (preparation.finished !== null) return preparation.finished;
   using reader = imageReader(resize);
   const numItems = dataset.items.length;
-  const numBefore = preparation.nextPlace;
+  const numBefore = preparation.nextItemIndex;
   const reportProgress = (numDone: number): void => {
     const { numBroken, numDuplicates } = preparation;
     onProgress({ numDone, numItems, numBroken, numDuplicates, numBefore });
@@ -123,7 +123,7 @@ async function writeBatch(
   // Corrupt images are logged first, because a resume takes a written record to mean that all earlier items are done.
   for (const [position, image] of images.entries()) {
     const itemIndex = itemIndices[position] as number;
-    if (image instanceof Error) await preparation.addBroken(itemIndex, itemAt(itemIndex).id, image.message);
+    if (image instanceof Error) await preparation.addCorrupt(itemIndex, itemAt(itemIndex).id, image.message);
   }
   for (const [position, image] of images.entries()) {
     if (image instanceof Error) continue;
@@ -135,17 +135,17 @@ async function writeBatch(
 
 function validateOptions(dataset: ImageDataset, { folder, pixels, shardBytes, atOnce }: PrepareOptions): void {
   const check = checkOptions();
-  check.whole('shardBytes', shardBytes ?? 2 ** 30, 1, 2 ** 40);
-  check.whole('atOnce', atOnce ?? 8, 1, 256);
+  check.integer('shardBytes', shardBytes ?? 2 ** 30, 1, 2 ** 40);
+  check.integer('atOnce', atOnce ?? 8, 1, 256);
   if (pixels !== undefined) {
-    check.whole('pixels.height', pixels.height, 1, 16384);
-    check.whole('pixels.width', pixels.width, 1, 16384);
+    check.integer('pixels.height', pixels.height, 1, 16384);
+    check.integer('pixels.width', pixels.width, 1, 16384);
     check.that(
       pixels.channels === 1 || pixels.channels === 3,
       `pixels.channels must be 1 or 3, got ${pixels.channels as number}`,
     );
   }
-  check.done();
+  check.throwIfInvalid();
   if (dataset.sources.length >= NO_SOURCE)
     throw new PrepareError(folder, `it has ${dataset.sources.length} sources, at most ${NO_SOURCE - 1} are kept`);
 }

@@ -101,7 +101,7 @@ export function numberOfPart(part: Part | undefined): number {
 }
 
 /** Returns whether the bytes are one complete record with a matching checksum. */
-export function isWhole(record: Buffer): boolean {
+export function isIntactRecord(record: Buffer): boolean {
   const header = maybeRecordHeader(record);
   return (
     header !== null && recordBytes(header) === record.length && crc32(record.subarray(8)) === record.readUInt32LE(4)
@@ -111,7 +111,7 @@ export function isWhole(record: Buffer): boolean {
 /** Extracts a record's image. @throws Error if the record is damaged */
 export function preparedImage(record: Buffer): StoredImage {
   const header = maybeRecordHeader(record);
-  if (header === null || !isWhole(record)) throw new Error('damaged in the prepared set (checksum)');
+  if (header === null || !isIntactRecord(record)) throw new Error('damaged in the prepared set (checksum)');
   const begin = RECORD_HEADER_BYTES + header.nameBytes;
   const bytes = record.subarray(begin, begin + header.imageBytes);
   if (!header.isPixels) return { kind: 'encoded', bytes };

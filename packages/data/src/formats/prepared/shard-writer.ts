@@ -2,7 +2,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PreparedShard } from './manifest.ts';
 
-export interface ShardPlace {
+export interface RecordLocation {
   readonly shard: number;
   readonly offset: number;
 }
@@ -11,7 +11,7 @@ export interface ShardPlace {
  * This appends records to shard files of about equal size. A full shard is flushed to disk before the next one starts.
  */
 export interface ShardWriter extends AsyncDisposable {
-  append(record: Buffer): Promise<ShardPlace>;
+  append(record: Buffer): Promise<RecordLocation>;
   /** Flushes the last shard, and returns the list of all shards. */
   finish(): Promise<readonly PreparedShard[]>;
 }

@@ -1,6 +1,6 @@
 import { openWindow } from '../../core/window.ts';
 import { MAX_IMAGE_BYTES, MAX_PREPARED_NAME_BYTES } from '../../limits.ts';
-import { isWhole, maybeRecordHeader, RECORD_HEADER_BYTES, recordBytes, type RecordHeader } from './record.ts';
+import { isIntactRecord, maybeRecordHeader, RECORD_HEADER_BYTES, recordBytes, type RecordHeader } from './record.ts';
 
 export interface WalkedRecord extends RecordHeader {
   readonly offset: number;
@@ -14,7 +14,7 @@ export interface WalkOptions {
   /** The scan yields the records that start before this offset. Default: the end of the file. */
   readonly to?: number;
   /** Whether checksums are verified. By default only headers are read, and a damaged header ends the scan. */
-  readonly isChecked?: boolean;
+  readonly verifyChecksums?: boolean;
 }
 
 /**
@@ -23,14 +23,14 @@ export interface WalkOptions {
  */
 export async function* walkShard(path: string, options: WalkOptions = {}): AsyncGenerator<WalkedRecord> {
   await using file = await openWindow(path);
-  const { from = 0, to = file.bytes, isChecked = false } = options;
+  const { from = 0, to = file.bytes, verifyChecksums: isChecked = false } = options;
   const maybeRecordAt = async (offset: number, verifiesChecksum: boolean): Promise<WalkedRecord | null> => {
-    const header = maybeRecordHeader(await file.look(offset, RECORD_HEADER_BYTES));
+    const header = maybeRecordHeader(await file.read(offset, RECORD_HEADER_BYTES));
     if (header === null || header.imageBytes > MAX_IMAGE_BYTES || header.nameBytes > MAX_PREPARED_NAME_BYTES)
       return null;
     const bytes = recordBytes(header);
     if (offset + bytes > file.bytes) return null;
-    return verifiesChecksum && !isWhole(await file.look(offset, bytes)) ? null : { ...header, offset, bytes };
+    return verifiesChecksum && !isIntactRecord(await file.read(offset, bytes)) ? null : { ...header, offset, bytes };
   };
   let offset = Math.ceil(from / 8) * 8;
   if (from > 0) {

@@ -1,3 +1,5 @@
+import { MAX_IMAGE_BYTES } from '../../limits.ts';
+
 /**
  * In MXNet's RecordIO, a record consists of chunks. Each has a magic number, a word with its flag and length, and data
  * padded to four bytes. Source: dmlc/dmlc-core include/dmlc/recordio.h.
@@ -35,7 +37,7 @@ export function paddedBytes(bytes: number): number {
  * Throws unless a chunk's flag is valid here. A record is either one WHOLE chunk, or FIRST, any number of MIDDLE, and
  * LAST.
  */
-export function mustFollow(flag: number, isWithinRecord: boolean): void {
+export function assertChunkOrder(flag: number, isWithinRecord: boolean): void {
   const isStart = flag === CHUNK.WHOLE || flag === CHUNK.FIRST;
   if (isStart && isWithinRecord) throw new Error('a record begins before the last part of the one before it');
   if (!isStart && !isWithinRecord) throw new Error('a record is missing its first part');
@@ -51,4 +53,26 @@ export function joinParts(parts: readonly Buffer[]): Buffer {
   return parts.length === 1
     ? (parts[0] as Buffer)
     : Buffer.concat(parts.flatMap((part, i) => (i === 0 ? [part] : [magic, part])));
+}
+
+/**
+ * Reads the RecordIO record at an offset, and joins its chunks.
+ *
+ * @param read Reads exactly `bytes` bytes at an offset, or throws.
+ * @throws Error if no complete record starts there
+ */
+export function readRecord(read: (offset: number, bytes: number) => Buffer, offset: number): Buffer {
+  const parts: Buffer[] = [];
+  let position = offset;
+  let total = 0;
+  for (;;) {
+    const { flag, bytes } = chunkHeader(read(position, CHUNK_HEADER_BYTES));
+    assertChunkOrder(flag, parts.length > 0);
+    // Joining the chunks adds a magic number of four bytes.
+    total += bytes + 4;
+    if (total > MAX_IMAGE_BYTES) throw new Error(`a record of more than ${MAX_IMAGE_BYTES} bytes`);
+    parts.push(read(position + CHUNK_HEADER_BYTES, bytes));
+    if (flag === CHUNK.WHOLE || flag === CHUNK.LAST) return joinParts(parts);
+    position += CHUNK_HEADER_BYTES + paddedBytes(bytes);
+  }
 }

@@ -1,5 +1,6 @@
+import { column } from '../../core/columns.ts';
+import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
-import { readIdx } from './idx.ts';
 
 /** This looks up the keys of a RecordIO file's records, which must be asked for in file order. */
 export interface KeysInFileOrder {
@@ -7,9 +8,9 @@ export interface KeysInFileOrder {
    * Returns a record's key, or null if the index lacks it. @throws FormatError if the index has an offset between
    * records
    */
-  of(offset: number): number | null;
+  keyOf(offset: number): number | null;
   /** @throws FormatError if the index has offsets beyond the last record */
-  mustBeDone(): void;
+  assertExhausted(): void;
 }
 
 /** @throws FormatError, DataMissingError */
@@ -23,14 +24,14 @@ export async function keysInFileOrder(path: string): Promise<KeysInFileOrder> {
     throw new FormatError(path, 'the index of its RecordIO file', `no record begins at byte ${offsetAt(next)}`);
   };
   return {
-    of(offset) {
+    keyOf(offset) {
       if (next >= keys.length || offsetAt(next) > offset) return null;
       assertMatch(offsetAt(next) === offset);
       const key = keys[order?.[next] ?? next] as number;
       next++;
       return key;
     },
-    mustBeDone: () => assertMatch(next >= keys.length),
+    assertExhausted: () => assertMatch(next >= keys.length),
   };
 }
 
@@ -40,4 +41,35 @@ function argsort(offsets: Float64Array): Int32Array | null {
   for (let i = 1; i < offsets.length && isSorted; i++) isSorted = (offsets[i - 1] as number) <= (offsets[i] as number);
   if (isSorted) return null;
   return Int32Array.from(offsets.keys()).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
+}
+
+/** A RecordIO file's index maps keys to byte offsets, in the order of its lines. */
+interface RecordIndex {
+  readonly keys: Float64Array;
+  readonly offsets: Float64Array;
+}
+
+/**
+ * Reads an .idx file: `key TAB offset` on each line, in the order of writing.
+ * @throws FormatError, DataMissingError
+ */
+async function readIdx(path: string): Promise<RecordIndex> {
+  const keys = column((length) => new Float64Array(length));
+  const offsets = column((length) => new Float64Array(length));
+  for await (const { text, number } of textLines(path, 'a RecordIO index')) {
+    const tab = text.indexOf('\t');
+    const [key, offset] = [parseCount(text.slice(0, tab)), parseCount(text.slice(tab + 1))];
+    if (tab < 0 || key === null || offset === null) {
+      throw new FormatError(path, 'a RecordIO index', `line ${number}: expected 'key TAB offset', got '${text}'`);
+    }
+    keys.push(key);
+    offsets.push(offset);
+  }
+  return { keys: keys.values(), offsets: offsets.values() };
+}
+
+function parseCount(text: string): number | null {
+  const trimmed = text.trim();
+  const value = Number(trimmed);
+  return /^\d{1,16}$/.test(trimmed) && Number.isSafeInteger(value) ? value : null;
 }

@@ -1,17 +1,16 @@
 import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { basename, dirname, resolve } from 'node:path';
+import { basename, dirname, extname, join, resolve } from 'node:path';
 import { column } from '../../core/columns.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
 import { classOfFloat, numberClasses } from '../../core/number-classes.ts';
+import { textLines } from '../../core/text-lines.ts';
 import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
 import { asDataError } from '../folder.ts';
-import { type ClassRange, countWrongRanges } from './class-ranges.ts';
 import { keysInFileOrder } from './keys.ts';
-import { readProperty } from './property.ts';
 import { type WalkedRecord, walkRecords } from './walk.ts';
 
 /**
@@ -39,7 +38,7 @@ export async function openRecordIO(path: string, options: LinkOptions & Progress
     const idx = idxPathOf(rec);
     const keyAt = existsSync(idx) ? await keysInFileOrder(idx) : null;
     const addRecord = (record: WalkedRecord): void => {
-      const key = keyAt === null ? record.offset : keyAt.of(record.offset);
+      const key = keyAt === null ? record.offset : keyAt.keyOf(record.offset);
       if (key === null) {
         numUnindexed++;
         return;
@@ -66,7 +65,7 @@ export async function openRecordIO(path: string, options: LinkOptions & Progress
       const last = records.at(-1);
       if (last !== undefined) reportProgress(file, last.offset + last.imageBytes);
     }
-    keyAt?.mustBeDone();
+    keyAt?.assertExhausted();
   }
   const name = basename(path);
   if (offsets.values().length === 0) throw new NoImagesError(path, `${numWithoutImage} records without an image`);
@@ -113,9 +112,65 @@ async function recordFiles(path: string, options: LinkOptions): Promise<string[]
     const names = isFile ? [basename(path)] : (await readdir(path)).filter((file) => /\.rec$/i.test(file)).sort();
     if (names.length === 0) throw new FormatError(path, 'a folder with RecordIO files', 'no file in it ends with .rec');
     // These files are read too if they exist, so their links are checked here.
-    [...names.map(idxPathOf), 'property'].forEach(folder.at);
-    return isFile ? [resolve(path)] : names.map(folder.at);
+    [...names.map(idxPathOf), 'property'].forEach(folder.pathOf);
+    return isFile ? [resolve(path)] : names.map(folder.pathOf);
   } catch (error) {
     throw asDataError(path, error);
   }
+}
+
+/** One of InsightFace's class records says that a class has the keys from `first` up to, but excluding, `end`. */
+interface ClassRange {
+  readonly first: number;
+  readonly end: number;
+}
+
+/** The ranges are stored as float32 labels, which hold integers exactly up to this value. */
+const MAX_EXACT_FLOAT32 = 2 ** 24;
+
+/**
+ * Counts the ranges that do not hold exactly the images of one class. Ranges beyond 2^24 are inexact and are skipped.
+ * @param keys The key of each image. Unless they ascend, nothing is compared and the result is 0.
+ */
+function countWrongRanges(ranges: readonly ClassRange[], keys: Float64Array, labels: Int32Array): number {
+  for (let i = 1; i < keys.length; i++) if ((keys[i - 1] as number) >= (keys[i] as number)) return 0;
+  return ranges.filter(({ first, end }) => {
+    if (!(end <= MAX_EXACT_FLOAT32)) return false;
+    const [from, to] = [lowerBound(keys, first), lowerBound(keys, end)];
+    const isComplete = to - from === end - first;
+    return (
+      !isComplete ||
+      labels.subarray(from, to).some((label) => label !== labels[from]) ||
+      labels[from - 1] === labels[from] ||
+      labels[to] === labels[from]
+    );
+  }).length;
+}
+
+/** Returns the index of the first key that is at least `key`. */
+function lowerBound(keys: Float64Array, key: number): number {
+  let [low, high] = [0, keys.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((keys[middle] as number) < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/**
+ * Compares the number of classes with InsightFace's `property` file, whose first line is `classes,height,width`. If
+ * they disagree, the records count.
+ *
+ * @returns Warnings for the user.
+ */
+async function readProperty(path: string, numClasses: number): Promise<string[]> {
+  const property = join(extname(path) === '.rec' ? dirname(path) : path, 'property');
+  if (!existsSync(property)) return [];
+  for await (const { text } of textLines(property, 'a property file')) {
+    const declared = /^\s*(\d+)\s*,/.exec(text)?.[1];
+    if (declared === undefined) return ['property: its first line is not classes,height,width and is ignored'];
+    return Number(declared) === numClasses ? [] : [`property says ${declared} classes, the records have ${numClasses}`];
+  }
+  return [];
 }

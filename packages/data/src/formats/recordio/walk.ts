@@ -6,7 +6,7 @@ import {
   type ChunkHeader,
   chunkHeader,
   joinParts,
-  mustFollow,
+  assertChunkOrder,
   paddedBytes,
 } from './framing.ts';
 import { IMAGE_HEADER_BYTES, type ImageRecord, imageRecord } from './image-record.ts';
@@ -36,10 +36,10 @@ export async function* walkRecords(path: string): AsyncGenerator<readonly Walked
     let recordBytes = 0;
     for (let isWithin = false; ;) {
       try {
-        const buffered = file.look(offset, CHUNK_HEADER_BYTES + HEAD_BYTES);
+        const buffered = file.read(offset, CHUNK_HEADER_BYTES + HEAD_BYTES);
         const bytes = buffered instanceof Buffer ? buffered : await buffered;
         const chunk = chunkHeader(bytes);
-        mustFollow(chunk.flag, isWithin);
+        assertChunkOrder(chunk.flag, isWithin);
         const end = offset + CHUNK_HEADER_BYTES + paddedBytes(chunk.bytes);
         if (end > file.bytes) throw new Error(`it ends within a chunk of ${chunk.bytes} bytes`);
         // A header that contains the magic number is split over several chunks, so they are joined.

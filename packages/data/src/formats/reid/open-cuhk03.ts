@@ -31,7 +31,7 @@ export function openCuhk03(path: string, options: LinkOptions): ImageDataset {
     const found = existsSync(join(root, 'images_labeled')) ? 'it holds several' : `it is called ${basename(root)}`;
     throw new FormatError(path, FORMAT, `name its folder images_labeled or images_detected, ${found}`);
   }
-  const file = dataFolder(dirname(root), options).at(`cuhk03_new_protocol_config_${boxes}.mat`);
+  const file = dataFolder(dirname(root), options).pathOf(`cuhk03_new_protocol_config_${boxes}.mat`);
   const split = readMat(file);
   const names = split.get('filelist');
   const labels = split.get('labels');

@@ -35,7 +35,7 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
   const skipLog = new SkipLog();
   const trained = new Set<number>();
   for (const [folder, part] of Object.entries(MARKET_FOLDERS)) {
-    for (const fileName of filesOf(path, data.at(folder), folder)) {
+    for (const fileName of filesOf(path, data.pathOf(folder), folder)) {
       const reason = reasonToSkip(fileName, readerVersion);
       if (reason !== null) {
         skipLog.add(reason, `${folder}/${fileName}`);

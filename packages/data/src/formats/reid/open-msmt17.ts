@@ -36,7 +36,7 @@ export async function openMsmt17(path: string, options: LinkOptions): Promise<Im
   const images: ListedImage[] = [];
   const caveats: string[] = [];
   for (const [name, part] of Object.entries(MSMT17_LISTS)) {
-    const list = data.at(name);
+    const list = data.pathOf(name);
     const folder = folderOf(part);
     const numBefore = images.length;
     for await (const { text, number } of textLines(list, FORMAT)) {

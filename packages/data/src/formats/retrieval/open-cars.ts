@@ -38,7 +38,7 @@ export function openCars(path: string, options: LinkOptions): ImageDataset {
       'it has neither cars_annos.mat nor devkit/cars_train_annos.mat and cars_test_annos_withlabels.mat',
     );
   }
-  const images = layout.flatMap(([annotations, images]) => readAnnotations(folder.at(annotations), images));
+  const images = layout.flatMap(([annotations, images]) => readAnnotations(folder.pathOf(annotations), images));
   return listedDataset({
     path,
     name: basename(folder.path),

@@ -21,11 +21,11 @@ const NUM_TRAIN_CLASSES = 100;
 export async function openCub(path: string, options: LinkOptions): Promise<ImageDataset> {
   const folder = dataFolder(path, options);
   const classOf = new Map<string, number>();
-  for await (const [id, label] of readTwoColumns(folder.at('image_class_labels.txt'), /^(\d+)\s+(\d{1,9})\s*$/)) {
+  for await (const [id, label] of readTwoColumns(folder.pathOf('image_class_labels.txt'), /^(\d+)\s+(\d{1,9})\s*$/)) {
     classOf.set(id, Number(label));
   }
   const images: ListedImage[] = [];
-  for await (const [id, file] of readTwoColumns(folder.at('images.txt'), /^(\d+)\s+(\S.*?)\s*$/)) {
+  for await (const [id, file] of readTwoColumns(folder.pathOf('images.txt'), /^(\d+)\s+(\S.*?)\s*$/)) {
     const label = classOf.get(id);
     if (label === undefined) throw new FormatError(path, FORMAT, `image ${id} has no line in image_class_labels.txt`);
     const className = file.slice(0, Math.max(0, file.indexOf('/'))) || String(label).padStart(3, '0');

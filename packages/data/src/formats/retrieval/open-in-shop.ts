@@ -24,7 +24,7 @@ const PARTS: Readonly<Record<string, Part>> = { train: 'train', query: 'query', 
  */
 export async function openInShop(path: string, options: LinkOptions): Promise<ImageDataset> {
   const folder = dataFolder(path, options);
-  const list = folder.at(LIST_PATHS.find(folder.has) ?? IN_SHOP_LIST);
+  const list = folder.pathOf(LIST_PATHS.find(folder.has) ?? IN_SHOP_LIST);
   const prefix = folder.has('Img') ? 'Img/' : '';
   const images: ListedImage[] = [];
   let numDeclared = 0;

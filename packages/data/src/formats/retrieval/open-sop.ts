@@ -23,7 +23,7 @@ export async function openStanfordProducts(path: string, options: LinkOptions): 
   const images: ListedImage[] = [];
   const caveats: string[] = [];
   for (const [name, part] of Object.entries(LISTS)) {
-    const list = folder.at(name);
+    const list = folder.pathOf(name);
     const numBefore = images.length;
     for await (const { text, number } of textLines(list, FORMAT)) {
       if (number === 1 && /^image_id\s/.test(text)) continue;

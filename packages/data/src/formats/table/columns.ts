@@ -65,7 +65,7 @@ const FALLBACK_NAMES = {
 /** The columns of a table by role. */
 export interface Columns {
   /** The index of each role's column. */
-  readonly of: ReadonlyMap<string, number>;
+  readonly byRole: ReadonlyMap<string, number>;
   /** Other columns that could be the label. The table is ambiguous unless they group the rows in the same way. */
   readonly rivalLabels: readonly number[];
   /** Whether the label column's name, such as `name` or `id`, could mean something else. */
@@ -98,7 +98,7 @@ export function columnNamesOf(names: ColumnNames | string = {}): ColumnNames {
 
 /** Counts how many of the two required columns a header has. */
 export function countRequired(header: readonly string[], names: ColumnNames): number {
-  const { of: byRole } = matchColumns(header, names);
+  const { byRole } = matchColumns(header, names);
   return Number(byRole.has('path')) + Number(byRole.has('label'));
 }
 
@@ -124,10 +124,10 @@ export function findColumns(
   const columns = matchColumns(header, names);
   const available = header.length === 0 ? 'It is empty' : `Its columns are: ${header.slice(0, 30).join(', ')}`;
   for (const [role, name] of Object.entries(names)) {
-    if (name === '' || columns.of.has(roleOf(role))) continue;
+    if (name === '' || columns.byRole.has(roleOf(role))) continue;
     throw new DataTableError(path, `It has no column "${name}". ${available}. Correct --columns=${role}=NAME.`);
   }
-  const missing = required.filter((role) => !columns.of.has(role));
+  const missing = required.filter((role) => !columns.byRole.has(role));
   if (missing.length > 0) {
     const flag = `--columns=${missing.map((role) => `${role}=NAME`).join(',')}`;
     throw new DataTableError(path, `No ${missing.join(' or ')} column was recognized. ${available}. Use ${flag}.`);
@@ -174,7 +174,7 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   const keyOfRole = (role: string): string | undefined => keys[byRole.get(role) ?? -1];
   const isPlainLabel = /^labels?$/.test(keyOfRole('label') ?? '');
   return {
-    of: byRole,
+    byRole,
     rivalLabels: [...otherLabels, ...fallbackLabels].filter(
       (index) => !isPlainLabel || keys[index] === keyOfRole('label'),
     ),

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { buildIndex, type FoundFile, type IndexOptions, type Listing } from '../../core/build-index.ts';
 import { dataFolder } from '../../core/data-folder.ts';
-import { fileNameOf, isLitter, isTableName, parentOf } from '../../core/file-names.ts';
+import { fileNameOf, isSystemFile, isTableName, parentOf } from '../../core/file-names.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import {
@@ -91,7 +91,7 @@ async function findTables(
   const candidates = files
     .map(({ path }) => path)
     .filter((path) => isTableName(path) && path.split('/').length <= MAX_TABLE_DEPTH + 1)
-    .filter((path) => !isLitter(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
+    .filter((path) => !isSystemFile(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
     .sort();
   const names = candidates.length > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
   const [labeled, unlabeled]: [string[], string[]] = [[], []];
@@ -99,7 +99,7 @@ async function findTables(
   const folder = dataFolder(root, options);
   for (const name of names) {
     try {
-      const { header } = await openLabelTable(folder.at(name), columns);
+      const { header } = await openLabelTable(folder.pathOf(name), columns);
       if (hasCertainLabel(header, columns)) certain.add(name);
       const numRequired = countRequired(header, columns);
       if (numRequired > 0) (numRequired === 2 ? labeled : unlabeled).push(name);

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { isAbsolute, join, posix, relative } from 'node:path';
 import type { Part } from '../../contract.ts';
 import type { FileFinder } from '../../core/file-finder.ts';
-import { isImageName, isLitter, systemPath } from '../../core/file-names.ts';
+import { isImageName, isSystemFile, systemPath } from '../../core/file-names.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { parseSplitName } from '../../core/split-names.ts';
 import { DataTableError } from '../../errors.ts';
@@ -14,7 +14,7 @@ export interface ImageSearch {
   /** The absolute path of the folder that holds all images. */
   readonly root: string;
   /** The table's own folder below the root, or ''. */
-  readonly home: string;
+  readonly tableFolder: string;
   readonly finder: FileFinder;
   readonly outsideLinks: boolean;
 }
@@ -77,7 +77,7 @@ function cleanPath(written: string, root: string): string {
 }
 
 /** Like a link, a table leads out of its folder only if the user allows it. */
-function outsidePath(row: TableRow, { table, root, home: tableFolder, outsideLinks }: ImageSearch): string | null {
+function outsidePath(row: TableRow, { table, root, tableFolder, outsideLinks }: ImageSearch): string | null {
   const path = cleanPath(row.path, root);
   if (!isAbsolute(path) && !path.startsWith('../')) return null;
   const target = isAbsolute(path) ? path : join(root, tableFolder, path);
@@ -98,7 +98,7 @@ function applyRule(rule: PathRule, row: TableRow, root: string, finder: FileFind
   return finder.find(all.filter((part) => part !== '').join('/'));
 }
 
-function chooseRule(rows: readonly TableRow[], { table, root, home: tableFolder, finder }: ImageSearch): PathRule {
+function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finder }: ImageSearch): PathRule {
   const stride = Math.ceil(rows.length / SAMPLE_SIZE);
   const sample = rows.filter((_, index) => index % stride === 0);
   const countFound = (rule: PathRule): number =>
@@ -135,7 +135,7 @@ function chooseRule(rows: readonly TableRow[], { table, root, home: tableFolder,
 
 function subfolders(root: string, folder: string, finder: FileFinder): string[] {
   const names = [...finder.list(folder)].filter(
-    (name) => !isImageName(name, READER_VERSION) && !isLitter(name, READER_VERSION),
+    (name) => !isImageName(name, READER_VERSION) && !isSystemFile(name, READER_VERSION),
   );
   if (names.length > MAX_BASE_ENTRIES) return [];
   return names.map((name) => posix.join(folder, name)).filter((path) => isFolder(root, path));

@@ -9,7 +9,7 @@ import { isUnsupportedImageName, parentOf, printablePath } from '../../core/file
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { patternReader } from '../../core/name-labels.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
-import { isWholeTrainingSet, parseSplitName, partOfName, settleParts } from '../../core/split-names.ts';
+import { isFullTrainingSet, parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
 import { DataTableError, NoImagesError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 import { type ColumnNames, columnNamesOf } from './columns.ts';
@@ -69,7 +69,7 @@ export async function openTables(
     const files = locateRows(rows, {
       table,
       root,
-      home: tableFolder.startsWith('..') ? '' : tableFolder,
+      tableFolder: tableFolder.startsWith('..') ? '' : tableFolder,
       finder,
       outsideLinks,
     });
@@ -79,7 +79,7 @@ export async function openTables(
   if (columns['split'] !== '' && !hasSplitColumn && partsOf(located).size < 2)
     caveats.push(...takePartsFromFolders(located));
   caveats.push(...mergeFloatLabels(located));
-  const resolveSplit = settleParts(partsOf(located));
+  const resolveSplit = resolveSplitRoles(partsOf(located));
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const images = withoutRepeats(located, skipLog).map(({ row, file, id }): ListedImage => {
     const { label, part, box, landmarks } = row;
@@ -132,7 +132,7 @@ export function partOfTable(path: string): Part | undefined {
 function takePartsFromFolders(located: readonly LocatedRow[]): string[] {
   const partOfFolder = new Map<string, Part | undefined>();
   for (const folder of new Set(located.map(({ file }) => parentOf(file)))) {
-    const [part] = folder.split('/').flatMap((name) => (isWholeTrainingSet(name) ? 'train' : (partOfName(name) ?? [])));
+    const [part] = folder.split('/').flatMap((name) => (isFullTrainingSet(name) ? 'train' : (partOfName(name) ?? [])));
     partOfFolder.set(folder, part);
   }
   const outside = located.find(({ file }) => partOfFolder.get(parentOf(file)) === undefined);

@@ -65,7 +65,7 @@ export async function readRows(
 ): Promise<TableRows> {
   const { path, header } = table;
   const columns = findColumns(path, header, names, isLabelOptional ? ['path'] : ['path', 'label']);
-  const { of: byRole, rivalLabels } = columns;
+  const { byRole, rivalLabels } = columns;
   const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
   const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
   const rows: TableRow[] = [];
@@ -179,7 +179,7 @@ function assertConsistentQueryRoles(path: string, rows: readonly TableRow[]): vo
   );
 }
 
-function boxRolesOf(path: string, { of: byRole }: Columns): readonly string[] {
+function boxRolesOf(path: string, { byRole }: Columns): readonly string[] {
   const forms = [['xyxy'], ['xywh'], ['x1', 'y1', 'x2', 'y2'], ['x1', 'y1', 'width', 'height']];
   const roles = forms.find((form) => form.every((role) => byRole.has(role)));
   if (roles !== undefined || !byRole.has('box')) return roles ?? [];
@@ -190,7 +190,7 @@ function boxRolesOf(path: string, { of: byRole }: Columns): readonly string[] {
   );
 }
 
-function landmarkRolesOf(path: string, { of: byRole }: Columns): readonly string[] {
+function landmarkRolesOf(path: string, { byRole }: Columns): readonly string[] {
   if (byRole.has('landmarks')) return ['landmarks'];
   const missing = LANDMARK_ROLES.filter((role) => !byRole.has(role));
   if (missing.length === 0) return LANDMARK_ROLES;

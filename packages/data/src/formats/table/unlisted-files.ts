@@ -1,7 +1,7 @@
 import { type Dirent, readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { addFolder, type FoundFile, reasonToSkip } from '../../core/build-index.ts';
-import { isLitter, nameOfBytes, parentOf, printablePath, systemPath } from '../../core/file-names.ts';
+import { isSystemFile, nameOfBytes, parentOf, printablePath, systemPath } from '../../core/file-names.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import type { SkipLog } from '../../core/skipped-files.ts';
 
@@ -28,7 +28,7 @@ export function logUnusedImages(root: string, used: readonly string[], skipLog: 
       const name = nameOfBytes(entry.name);
       const path = posix.join(folder, name);
       if (usedPaths.has(path)) continue;
-      if (usedFolders.has(path) || (entry.isDirectory() && !isLitter(name, READER_VERSION))) {
+      if (usedFolders.has(path) || (entry.isDirectory() && !isSystemFile(name, READER_VERSION))) {
         visit(path);
         continue;
       }

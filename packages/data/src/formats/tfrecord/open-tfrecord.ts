@@ -79,7 +79,7 @@ function recordFiles(path: string, options: LinkOptions): string[] {
     const names = readdirSync(path).filter((name) => /tfrecord|-\d{5}-of-\d{5}/i.test(name));
     if (names.length === 0)
       throw new FormatError(path, 'a folder of TFRecord files', 'no file in it has tfrecord in its name');
-    return names.sort().map(dataFolder(path, options).at);
+    return names.sort().map(dataFolder(path, options).pathOf);
   } catch (error) {
     throw asDataError(path, error);
   }
@@ -103,7 +103,7 @@ async function* examplesOf(path: string): AsyncGenerator<FoundImage> {
   const formatError = (offset: number, reason: string, fault?: FormatFault): FormatError =>
     new FormatError(path, FORMAT, `at byte ${offset}: ${reason}`, fault && { fault });
   for (let offset = 0; offset < file.bytes;) {
-    const header = Buffer.from(await file.look(offset, HEADER_BYTES));
+    const header = Buffer.from(await file.read(offset, HEADER_BYTES));
     if (header.length < HEADER_BYTES) throw formatError(offset, 'it ends within the header of a record', 'truncated');
     if (header.readUInt32LE(8) !== maskedCrc32c(header.subarray(0, 8))) {
       // These are the signatures of gzip and zlib.
@@ -124,7 +124,7 @@ async function* examplesOf(path: string): AsyncGenerator<FoundImage> {
         'truncated',
       );
     }
-    const record = await file.look(offset + HEADER_BYTES, length + 4);
+    const record = await file.read(offset + HEADER_BYTES, length + 4);
     const data = record.subarray(0, length);
     if (record.readUInt32LE(length) !== maskedCrc32c(data))
       throw formatError(offset, 'a record has a wrong checksum', 'data-checksum');

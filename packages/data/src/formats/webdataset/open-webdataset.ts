@@ -1,11 +1,10 @@
 import { basename } from 'node:path';
-import { column } from '../../core/columns.ts';
+import { column, textColumn } from '../../core/columns.ts';
 import type { LinkOptions } from '../../core/data-folder.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
 import { labelledClasses } from '../../core/labels.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
-import { textColumn } from '../../core/text-column.ts';
 import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
 import { type FileWindow, openWindow } from '../../core/window.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
@@ -141,7 +140,7 @@ function splitMemberName(name: string): { readonly key: string; readonly field: 
 
 async function readLabel(file: FileWindow, { name, offset, bytes }: TarMember, field: string): Promise<string | null> {
   if (bytes > MAX_MEMBER_BYTES) throw new Error(`${name} has ${bytes} bytes, expected at most ${MAX_MEMBER_BYTES}`);
-  const text = Buffer.from(await file.look(offset, bytes))
+  const text = Buffer.from(await file.read(offset, bytes))
     .toString('utf8')
     .trim();
   if (field === 'cls') return text;

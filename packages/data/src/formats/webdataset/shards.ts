@@ -33,7 +33,7 @@ function expandPath(path: string, options: LinkOptions): string[] {
     const folder = dataFolder(dirname(prefix + first), options);
     return Array.from({ length: count }, (_, i) => {
       const shard = resolve(`${prefix}${String(Number(first) + i).padStart(first.length, '0')}${suffix}`);
-      return folder.at(relative(folder.path, shard));
+      return folder.pathOf(relative(folder.path, shard));
     });
   }
   try {
@@ -41,7 +41,7 @@ function expandPath(path: string, options: LinkOptions): string[] {
     const names = readdirSync(path).filter((name) => /\.(tar|tgz|tar\.\w+)$/i.test(name));
     if (names.length === 0)
       throw new FormatError(path, 'a folder of WebDataset shards', 'no file in it ends with .tar');
-    return names.sort().map(dataFolder(path, options).at);
+    return names.sort().map(dataFolder(path, options).pathOf);
   } catch (error) {
     throw asDataError(path, error);
   }

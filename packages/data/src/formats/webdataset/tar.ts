@@ -33,7 +33,7 @@ export async function* tarMembers(
   let longLink: string | null = null;
   let pax = new Map<string, string>();
   for (let headerOffset = 0; headerOffset < file.bytes;) {
-    const header = Buffer.from(await file.look(headerOffset, BLOCK));
+    const header = Buffer.from(await file.read(headerOffset, BLOCK));
     if (header.length < BLOCK) throw new Error(`at byte ${headerOffset}: it ends within a header`);
     if (header.every((byte) => byte === 0)) return;
     assertChecksum(header, headerOffset);
@@ -45,7 +45,7 @@ export async function* tarMembers(
     }
     if (type === 'L' || type === 'K' || type === 'x' || type === 'g') {
       if (bytes > MAX_MEMBER_BYTES) throw new Error(`at byte ${headerOffset}: a header of ${bytes} bytes`);
-      const data = Buffer.from(await file.look(offset, bytes));
+      const data = Buffer.from(await file.read(offset, bytes));
       if (type === 'L') longName = textOf(data, decode);
       if (type === 'K') longLink = textOf(data, decode);
       if (type === 'x') pax = parsePaxHeader(data, headerOffset, decode);

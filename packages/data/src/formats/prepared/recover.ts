@@ -5,47 +5,47 @@ import type { PreparedShard } from './manifest.ts';
 import { shardFile } from './shard-writer.ts';
 import { type WalkedRecord, walkShard } from './walk-shard.ts';
 
-export interface SoFar {
+export interface RecoveredShards {
   readonly shards: readonly PreparedShard[];
   /** This is the index of the first item that has not been processed. */
-  readonly nextPlace: number;
+  readonly nextItemIndex: number;
 }
 
 /**
  * Scans the shards of an interrupted preparation, and truncates an incomplete last record.
  * @param onRecord Receives each complete record, in order.
  */
-export async function recordsSoFar(
+export async function recoverShards(
   folder: string,
   onRecord: (record: WalkedRecord, shard: number) => Promise<void>,
-): Promise<SoFar> {
+): Promise<RecoveredShards> {
   const shards: PreparedShard[] = [];
-  let nextPlace = 0;
+  let nextItemIndex = 0;
   for (let shard = 0; existsSync(join(folder, shardFile(shard))); shard++) {
     const file = shardFile(shard);
     const path = join(folder, file);
     // Only the last shard needs its checksums verified, because each shard is flushed before the next one starts.
     const isLast = !existsSync(join(folder, shardFile(shard + 1)));
     let [bytes, images] = [0, 0];
-    for await (const record of walkShard(path, { isChecked: isLast })) {
+    for await (const record of walkShard(path, { verifyChecksums: isLast })) {
       await onRecord(record, shard);
       bytes = record.offset + record.bytes;
-      nextPlace = record.place + 1;
+      nextItemIndex = record.place + 1;
       images++;
     }
     if ((await stat(path)).size > bytes) await truncate(path, bytes);
     shards.push({ file, bytes, images });
   }
-  return { shards, nextPlace };
+  return { shards, nextItemIndex };
 }
 
 /** Returns the lines of the log of corrupt images that concern items before the resume point. */
-export async function brokenSoFar(path: string, nextPlace: number): Promise<string[]> {
+export async function recoverCorruptLog(path: string, nextItemIndex: number): Promise<string[]> {
   if (!existsSync(path)) return [];
   const lines = (await readFile(path, 'utf8')).split('\n');
   return lines.filter((line) => {
     try {
-      return (JSON.parse(line) as { place: number }).place < nextPlace;
+      return (JSON.parse(line) as { place: number }).place < nextItemIndex;
     } catch {
       return false; // The last line may be truncated.
     }

@@ -4,8 +4,8 @@ import { type ImageBatch, type LoadRequest } from '../contract.ts';
  * This queue holds the batches that will be loaded next. The first few are being decoded or are ready, and the rest
  * wait.
  */
-export interface AnnouncedBatches {
-  announce(request: LoadRequest): void;
+export interface PrefetchQueue {
+  enqueue(request: LoadRequest): void;
   /** Returns a queued batch, or starts decoding it now if it was not queued. */
   take(request: LoadRequest): Promise<ImageBatch>;
 }
@@ -17,10 +17,7 @@ interface QueuedBatch {
 }
 
 /** Creates a queue that decodes up to `maxAhead` batches ahead with `start`. That limit bounds the memory. */
-export function announcedBatches(
-  maxAhead: number,
-  start: (request: LoadRequest) => Promise<ImageBatch>,
-): AnnouncedBatches {
+export function prefetchQueue(maxAhead: number, start: (request: LoadRequest) => Promise<ImageBatch>): PrefetchQueue {
   const queue: QueuedBatch[] = [];
 
   function startAhead(): void {
@@ -33,7 +30,7 @@ export function announcedBatches(
   }
 
   return {
-    announce(request) {
+    enqueue(request) {
       const key = keyOf(request);
       if (queue.some((queued) => queued.key === key)) return;
       queue.push({ key, request: { ...request, items: request.items.slice() }, batch: null });

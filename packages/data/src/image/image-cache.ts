@@ -5,25 +5,25 @@ import type { ImageDataset, ImageLocation } from '../core/image-dataset.ts';
 const MAX_CACHE_BYTES = 128 * 2 ** 20;
 
 /** This caches decoded and resized images by their location, before rotation and augmentation. */
-export interface KeptImages {
+export interface ImageCache {
   /** Returns a copy, because augmentation changes images in place. */
-  find(location: ImageLocation): Uint8Array | null;
-  keep(location: ImageLocation, values: Uint8Array): void;
+  get(location: ImageLocation): Uint8Array | null;
+  set(location: ImageLocation, values: Uint8Array): void;
 }
 
 /**
  * Returns whether a whole data set fits in the cache, so that it is decoded only once. Caching part of a larger one
  * would help little, because an epoch reads every image before it repeats any.
  */
-export function mayBeKept({ items }: ImageDataset, { height, width, channels }: ImageShape): boolean {
+export function fitsInCache({ items }: ImageDataset, { height, width, channels }: ImageShape): boolean {
   return items.length * height * width * channels <= MAX_CACHE_BYTES;
 }
 
-export function keptImages(): KeptImages {
+export function imageCache(): ImageCache {
   const images = new Map<string, Uint8Array>();
   return {
-    find: (location) => images.get(cacheKey(location))?.slice() ?? null,
-    keep: (location, values) => void images.set(cacheKey(location), values.slice()),
+    get: (location) => images.get(cacheKey(location))?.slice() ?? null,
+    set: (location, values) => void images.set(cacheKey(location), values.slice()),
   };
 }
 
