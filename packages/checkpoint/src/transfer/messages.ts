@@ -1,5 +1,5 @@
 /**
- * What a worker can ask of the run folder on the coordinator's host. A request never carries a path: it names a step and one of a few
+ * A worker can request these operations on the run folder on the coordinator's host. A request never carries a path: it names a step and one of a few
  * file names, and the coordinator builds the path. Every request may be repeated, as it is after a lost connection.
  */
 export type FileOperation =

@@ -36,7 +36,7 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
     async decode(bytes, name, decoding = 'viewer') {
       const pixels = new Uint8Array(height * width * channels);
       const location = { kind: 'memory', path: name, contents: bytes, decoding } as const;
-      const job = { location, place: null, item: { id: name, classIndex: 0 }, slot: 0 };
+      const job = { location, position: null, item: { id: name, classIndex: 0 }, slot: 0 };
       const [broken] = await pool.decode([job], pixels).catch((error: unknown) => {
         if (error instanceof DecoderCrashedError) return [{ reason: 'it crashes or stalls the decoder' }];
         throw error;

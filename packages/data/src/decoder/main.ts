@@ -75,14 +75,14 @@ async function decodeAll(
   const runJobs = async (): Promise<void> => {
     while (next < jobs.length) {
       const jobIndex = next++;
-      const { location, position: place } = jobs[jobIndex] as DecodeJob;
+      const { location, position } = jobs[jobIndex] as DecodeJob;
       try {
-        const isTransformed = place !== null && transforms.length > 0;
+        const isTransformed = position !== null && transforms.length > 0;
         if (isTransformed || location.kind === 'plugin') await (pluginsLoaded ??= loadPlugins(settings));
-        const crop = place === null ? undefined : trainingCrop(augment, [seed, ...place]);
+        const crop = position === null ? undefined : trainingCrop(augment, [seed, ...position]);
         const values = await reader.read(location, shape, crop);
-        if (place !== null) augmentImage(values, shape, augment, [seed, ...place]);
-        if (isTransformed) await applyTransforms(values, shape, transforms, [seed, ...place]);
+        if (position !== null) augmentImage(values, shape, augment, [seed, ...position]);
+        if (isTransformed) await applyTransforms(values, shape, transforms, [seed, ...position]);
         pixels.set(values, jobIndex * imageBytes);
       } catch (error) {
         // A corrupt image is an ordinary result here. The loader counts and replaces it.

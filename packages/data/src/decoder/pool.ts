@@ -129,7 +129,7 @@ class Pool implements DecoderPool {
       while (decoder.isReady && this.#queue.length > 0 && canAccept(decoder, this.#queue[0] as Task)) {
         const task = this.#queue.shift() as Task;
         decoder.inFlight.set(task.id, task);
-        const jobs = task.jobs.map(({ location, position: place }) => ({ location, place }));
+        const jobs = task.jobs.map(({ location, position }) => ({ location, position }));
         decoder.process.send({ kind: 'decode', task: task.id, jobs });
         this.#resetWatchdog(decoder);
       }
