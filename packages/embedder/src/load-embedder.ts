@@ -1,4 +1,5 @@
 import { type Threshold, thresholdFromMetadata } from '@circlet/common/threshold';
+import { numElements } from '@circlet/common/values';
 import { type GraphModel, loadGraphModel } from '@tensorflow/tfjs-converter';
 import { getBackend, type io, ready, type Tensor, tensor4d } from '@tensorflow/tfjs-core';
 import { EmbedderDisposedError, EmbedderModelError, EmbedderOutputError } from './errors.ts';
@@ -139,7 +140,7 @@ function assertWeightsComplete({ location, artifacts: { weightSpecs = [], weight
   if (!weightSpecs.every(isWeightSpec)) {
     throw new EmbedderModelError(location, 'weights without a name, a type and a shape', 'export it again');
   }
-  const expected = weightSpecs.reduce((sum, { shape }) => sum + 4 * shape.reduce((a, b) => a * b, 1), 0);
+  const expected = weightSpecs.reduce((sum, { shape }) => sum + 4 * numElements(shape), 0);
   const parts = weightData === undefined ? [] : Array.isArray(weightData) ? weightData : [weightData];
   const found = parts.reduce((sum, { byteLength }) => sum + byteLength, 0);
   if (found === expected) return;

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { escapeHtml } from '@circlet/common/format';
 import type { io } from '@tensorflow/tfjs-core';
 import { PageNotBuiltError, PageWriteError } from './errors.ts';
 
@@ -49,7 +50,7 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
   const side = (id: string, title: string): string =>
     read('side.html').replaceAll('{side}', id).replaceAll('{title}', title);
   const body = read('body.html')
-    .replace('{name}', () => escaped(name))
+    .replace('{name}', () => escapeHtml(name))
     .replace('{sides}', () => side('first', 'First image') + side('second', 'Second image'));
   const model = JSON.parse(readFileSync(join(folder, 'model.json'), 'utf8')) as io.ModelJSON;
   const { modelTopology, signature, userDefinedMetadata, weightsManifest } = model;
@@ -95,7 +96,7 @@ function head(name: string, style: string, program: string): string {
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <meta name="referrer" content="no-referrer">
-<title>Compare two images: ${escaped(name)}</title>
+<title>Compare two images: ${escapeHtml(name)}</title>
 <link rel="icon" href="data:,">
 <style>${style}</style>
 </head>
@@ -110,9 +111,4 @@ function data(attributes: string, text: string): string {
 
 function hashOf(text: string): string {
   return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
-}
-
-function escaped(text: string): string {
-  const names: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
-  return text.replaceAll(/[&<>"]/g, (character) => names[character] as string);
 }

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { messageOf } from '@circlet/common';
 import koffi, { type LibraryHandle } from 'koffi';
 import { RuntimeLoadError } from '../errors.ts';
 import { limitLog, type LogLevel } from './log-level.ts';
@@ -50,7 +51,7 @@ export function openLibrary(directory: string, logLevel: LogLevel): LoadedLibrar
     const allowTf32 = (isAllowed: boolean): boolean => setTf32Switch([frameworkLib, mainLib], isAllowed);
     return { api, directory, version: api.TF_Version(), allowTf32 };
   } catch (cause) {
-    throw new RuntimeLoadError(directory, cause instanceof Error ? cause.message : String(cause), { cause });
+    throw new RuntimeLoadError(directory, messageOf(cause), { cause });
   }
 }
 

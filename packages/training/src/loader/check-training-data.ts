@@ -7,7 +7,7 @@ const MAX_SAMPLED_STEPS = 200;
 /** A pair-level loss gets a warning if a smaller fraction of its anchors has a positive. */
 const MIN_ANCHOR_FRACTION = 0.1;
 
-/** What the checks found, short of an error. */
+/** This is the result of the checks when none of them has failed. */
 export interface CheckedData {
   readonly sampler: PlannedSampler;
   /** Its `unseen` is null if no metric can be computed on the held-out images. */
@@ -16,10 +16,10 @@ export interface CheckedData {
 }
 
 /**
- * Checks all that the index shows about a training, without decoding an image: whether batches can be drawn, whether the losses
- * find positives and negatives in them, and whether the held-out images can be evaluated.
+ * Checks from the index alone, without decoding an image, that batches can be drawn, that the losses find positives and
+ * negatives in them, and that the held-out images can be evaluated.
  *
- * @param createSampler Called once it is known that the data fills a batch.
+ * @param createSampler It is called only if the data fills a batch.
  * @throws TrainingDataError with all problems, if training cannot start or cannot learn
  */
 export function checkTrainingData(
@@ -27,8 +27,8 @@ export function checkTrainingData(
   split: DatasetSplit,
   createSampler: () => PlannedSampler,
 ): CheckedData {
-  const unscorable = split.unseen === null ? null : evaluationProblem(split.unseen);
-  const warnings = unscorable === null ? [] : [`the run will not be evaluated: ${unscorable}`];
+  const evaluationIssue = split.unseen === null ? null : evaluationProblem(split.unseen);
+  const warnings = evaluationIssue === null ? [] : [`the run will not be evaluated: ${evaluationIssue}`];
   const problems = batchProblems(recipe, split);
   if (problems.length > 0) throw new TrainingDataError(problems, warnings);
 
@@ -37,9 +37,9 @@ export function checkTrainingData(
   // A cross-batch memory finds positives in earlier batches.
   if (pairLoss !== undefined && typeof recipe.data.sampler === 'string' && memoryOf(recipe) === null) {
     const fraction = anchorFraction(split.train, sampler, recipe.batch.global);
-    const share = fraction === 0 ? 'no anchor has' : `only ${(100 * fraction).toFixed(1)}% of the anchors have`;
+    const howMany = fraction === 0 ? 'no anchor has' : `only ${(100 * fraction).toFixed(1)}% of the anchors have`;
     const text =
-      `${share} a positive (another image of its class) in the ${recipe.data.sampler} batches, which ${pairLoss.kind} needs. ` +
+      `${howMany} a positive (another image of its class) in the ${recipe.data.sampler} batches, which ${pairLoss.kind} needs. ` +
       positivesAdvice(split.train, recipe.batch.global);
     if (fraction === 0 && recipe.losses.every(isPairLevel)) {
       const code = 'CIRCLET_DATA_NO_POSITIVES';
@@ -47,7 +47,7 @@ export function checkTrainingData(
     }
     if (fraction < MIN_ANCHOR_FRACTION) warnings.push(text);
   }
-  return { sampler, split: unscorable === null ? split : { ...split, unseen: null }, warnings };
+  return { sampler, split: evaluationIssue === null ? split : { ...split, unseen: null }, warnings };
 }
 
 const CLASS_LEVEL_ADVICE =
@@ -57,8 +57,8 @@ function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: Datas
   const problems: DataProblem[] = [];
   const numImages = train.items.length;
   const numPaired = countPaired(classSizes(train));
-  const isCutByClass = unseen !== null && train.items.at(0)?.part === undefined;
-  const orAll = isCutByClass
+  const isSplitByClass = unseen !== null && train.items.at(0)?.part === undefined;
+  const orAll = isSplitByClass
     ? `, or also train the ${unseen.classes.length} held-out classes with --set=data.unseenEvery=0`
     : '';
   const tooFewClasses = (text: string): number => problems.push({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text });
@@ -121,7 +121,7 @@ function anchorFraction({ items }: ImageDataset, sampler: PlannedSampler, global
   return numAnchors / (MAX_SAMPLED_STEPS * globalBatch);
 }
 
-/** Says why `scoreUnseen` has no meaningful metric for these images; null if it has one. */
+/** Returns why these held-out images give no meaningful metric, or null if they do. */
 export function evaluationProblem(heldOut: ImageDataset): string | null {
   const { name, classes, items } = heldOut;
   if (classes.length < 2) return `${name} has one class, on which every model scores 100%. Add classes`;

@@ -2,11 +2,13 @@ import type { Loader } from '@circlet/data';
 import type { Trainer, TrainingBatch } from '../trainer.ts';
 
 /** Images are decoded and passed through the backbone in blocks of this size. */
-const BLOCK = 64;
+const BLOCK_SIZE = 64;
 /** One cache holds at most this many float32 values, 2 GiB. The features of further images are computed whenever they are needed. */
 const MAX_VALUES = 2 ** 29;
 
-/** The frozen backbone's features of a data set's images, each computed once. */
+/**
+ * This caches the frozen backbone's features of a data set's images, so that a linear probe computes each only once.
+ */
 export interface FeatureCache {
   /** Returns the batch that the loader would, with features in place of the pixels. */
   load(items: Int32Array): Promise<TrainingBatch>;
@@ -17,7 +19,7 @@ export interface FeatureCache {
 interface Entry {
   readonly features_D: Float32Array;
   readonly label: number;
-  /** The item itself, or the one that replaces a corrupt image. */
+  /** This is the requested item, or its replacement if the image is corrupt. */
   readonly item: number;
 }
 
@@ -32,12 +34,12 @@ export function featureCache(
     Int32Array.from(new Set(items)).filter((item) => !entries.has(item));
 
   async function* compute(items: Int32Array): AsyncGenerator<ReadonlyMap<number, Entry>> {
-    const decode = (begin: number) => loader.load({ items: items.slice(begin, begin + BLOCK), augment: null });
+    const decode = (begin: number) => loader.load({ items: items.slice(begin, begin + BLOCK_SIZE), augment: null });
     let decoding = null;
-    for (let begin = 0; begin < items.length; begin += BLOCK) {
+    for (let begin = 0; begin < items.length; begin += BLOCK_SIZE) {
       const batch = await (decoding ?? decode(begin));
       // The next block is decoded while the backbone runs. Its error is thrown when it is awaited, if it ever is.
-      decoding = begin + BLOCK < items.length ? decode(begin + BLOCK) : null;
+      decoding = begin + BLOCK_SIZE < items.length ? decode(begin + BLOCK_SIZE) : null;
       decoding?.catch(() => undefined);
       const features_BD = await extract(batch.images, batch.items.length);
       const block = new Map<number, Entry>();
@@ -45,7 +47,7 @@ export function featureCache(
         const features_D = features_BD.subarray(row * dimension, (row + 1) * dimension);
         block.set(items[begin + row] as number, { features_D, label: batch.labels[row] as number, item });
       });
-      if (!isFull()) block.forEach((entry, wanted) => entries.set(wanted, entry));
+      if (!isFull()) block.forEach((entry, requestedItem) => entries.set(requestedItem, entry));
       yield block;
     }
   }
@@ -53,7 +55,8 @@ export function featureCache(
   return {
     async load(items) {
       const computed = new Map<number, Entry>();
-      for await (const block of compute(missing(items))) block.forEach((entry, wanted) => computed.set(wanted, entry));
+      for await (const block of compute(missing(items)))
+        block.forEach((entry, requestedItem) => computed.set(requestedItem, entry));
       const rows = Array.from(items, (item) => (entries.get(item) ?? computed.get(item)) as Entry);
       const images = new Float32Array(rows.length * dimension);
       rows.forEach(({ features_D }, row) => images.set(features_D, row * dimension));

@@ -10,18 +10,18 @@ export interface FillOptions {
   readonly isStopped: () => boolean;
 }
 
-/** A part of the data, and those of its items whose features are computed ahead of time. */
-interface Wanted {
+/** This names a split, and those of its items whose features are computed ahead of time. */
+interface FillRequest {
   readonly images: ImageDataset;
   readonly loader: Pick<Loader, 'load'>;
   readonly items: Int32Array;
 }
 
-/** A linear probe's feature caches, one for each part of the data. They last through resizes. */
+/** A linear probe has one feature cache for each split. The caches survive changes of the world size. */
 export interface FeatureCaches {
   get(images: ImageDataset): FeatureCache | undefined;
   /** Creates the missing caches and fills them. From now on, all caches compute their features with `extract`. */
-  fill(wanted: readonly Wanted[], extract: Trainer['features'], options: FillOptions): Promise<void>;
+  fill(requests: readonly FillRequest[], extract: Trainer['features'], options: FillOptions): Promise<void>;
 }
 
 export function featureCaches(dimension: number): FeatureCaches {
@@ -30,9 +30,9 @@ export function featureCaches(dimension: number): FeatureCaches {
   let latest: Trainer['features'];
   return {
     get: (images) => caches.get(images),
-    async fill(wanted, extract, { signal, onShare, isStopped }) {
+    async fill(requests, extract, { signal, onShare, isStopped }) {
       latest = extract;
-      const work = wanted.map(({ images, loader, items }) => {
+      const work = requests.map(({ images, loader, items }) => {
         const cache = caches.get(images) ?? featureCache(loader, (pixels, count) => latest(pixels, count), dimension);
         caches.set(images, cache);
         return { cache, items };

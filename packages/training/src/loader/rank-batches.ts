@@ -4,16 +4,18 @@ import type { TrainingBatch } from '../trainer.ts';
 import type { FeatureCache } from './feature-cache.ts';
 import { type ReplacedImage, replacedImages } from './replaced-images.ts';
 
-/** Batches decoded ahead. */
+/** This many batches are prefetched. */
 export const AHEAD = 3;
 
-/** One rank's part of the global batches. */
+/**
+ * This loads one rank's micro-batches (shards) of each global batch, like a `DistributedSampler` with a `DataLoader`.
+ */
 export interface RankBatches {
-  /** Deals this rank the shards that it has from now on. What was decoded ahead of others is dropped. */
-  deal(own: RankShards): void;
-  /** This rank's shards at a position of the global order; those after it are announced to the decoders. */
+  /** Assigns this rank a new range of micro-batches, and drops what was prefetched for the old one. */
+  deal(shardRange: RankShards): void;
+  /** Returns this rank's micro-batches for a step of the global batch order, and prefetches the following steps. */
   batches(position: number): Promise<TrainingBatch[]>;
-  /** Broken images of the batches since the last call, each with what was trained in its place. */
+  /** Returns the corrupt images that were found since the last call, each with its replacement. */
   takeReplaced(): readonly ReplacedImage[];
   /** Returns the items that this rank trains from a position to the end of the run. */
   itemsFrom(position: number): Int32Array;
@@ -25,7 +27,7 @@ interface RankBatchesOptions {
   readonly globalBatch: number;
   readonly lastStep: number;
   readonly loader: ImageLoader;
-  /** The shards that further decoders work on, beyond {@link AHEAD} batches. */
+  /** This many micro-batches are prefetched beyond {@link AHEAD} batches, to keep additional decoder processes busy. */
   readonly extraShards: number;
   /** Returns the cache that takes the loader's place, once a linear probe has one. */
   readonly currentCache: () => FeatureCache | undefined;
@@ -33,46 +35,49 @@ interface RankBatchesOptions {
 
 export function rankBatches(options: RankBatchesOptions): RankBatches {
   const { train, sampler, globalBatch, lastStep, loader, extraShards, currentCache } = options;
-  let own: RankShards = { first: 0, count: 0 };
+  let shardRange: RankShards = { first: 0, count: 0 };
   const requests = (position: number) => {
-    const place = placeOfStep(sampler, position);
-    return Array.from({ length: own.count }, (_, index) => {
-      const shard = own.first + index;
-      return { items: sampler.shard(place.epoch, place.step, shard), augment: { ...place, shard } };
+    const epochAndStep = placeOfStep(sampler, position);
+    return Array.from({ length: shardRange.count }, (_, index) => {
+      const shard = shardRange.first + index;
+      return {
+        items: sampler.shard(epochAndStep.epoch, epochAndStep.step, shard),
+        augment: { ...epochAndStep, shard },
+      };
     });
   };
-  let announced = -1;
-  /** A step that is tried again has its batch at hand. */
+  let lastPrefetched = -1;
+  /** The last batch is kept, so that a retried step need not load it again. */
   let last: { readonly position: number; readonly batches: TrainingBatch[] } | null = null;
   let replaced: ReplacedImage[] = [];
   return {
     deal(shards) {
-      own = shards;
-      announced = -1;
+      shardRange = shards;
+      lastPrefetched = -1;
       last = null;
-      // Of abandoned steps.
+      // These replacements belong to abandoned steps.
       replaced = [];
     },
     async batches(position) {
       if (last?.position === position) return last.batches;
       const cache = currentCache();
-      const ahead = cache !== undefined ? 0 : AHEAD + Math.ceil(extraShards / Math.max(1, own.count));
-      for (let next = Math.max(position, announced + 1); next < Math.min(position + ahead, lastStep); next++) {
+      const ahead = cache !== undefined ? 0 : AHEAD + Math.ceil(extraShards / Math.max(1, shardRange.count));
+      for (let next = Math.max(position, lastPrefetched + 1); next < Math.min(position + ahead, lastStep); next++) {
         requests(next).forEach((request) => loader.prefetch(request));
-        announced = next;
+        lastPrefetched = next;
       }
-      const dealt = own;
-      const wanted = requests(position);
+      const rangeAtStart = shardRange;
+      const requested = requests(position);
       const loaded: TrainingBatch[] = [];
-      if (cache === undefined) loaded.push(...(await Promise.all(wanted.map((request) => loader.load(request)))));
+      if (cache === undefined) loaded.push(...(await Promise.all(requested.map((request) => loader.load(request)))));
       // The backbone runs one batch at a time.
-      else for (const { items } of wanted) loaded.push(await cache.load(items));
-      // Of a step that was abandoned meanwhile nothing stays.
-      if (dealt !== own) return loaded;
-      wanted.forEach(({ items, augment: { shard } }, index) => {
+      else for (const { items } of requested) loaded.push(await cache.load(items));
+      // The step was abandoned while it was loading, so nothing is recorded.
+      if (rangeAtStart !== shardRange) return loaded;
+      requested.forEach(({ items, augment: { shard } }, index) => {
         const first = position * globalBatch + shard * sampler.shardSize;
-        const got = loaded[index]?.items ?? items;
-        replaced.push(...replacedImages(first, items, got, train.items, loader.skipped));
+        const loadedItems = loaded[index]?.items ?? items;
+        replaced.push(...replacedImages(first, items, loadedItems, train.items, loader.skipped));
       });
       last = { position, batches: loaded };
       return loaded;

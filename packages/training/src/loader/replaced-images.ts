@@ -10,25 +10,23 @@ export interface ReplacedImage {
 }
 
 /**
- * Compares what a shard asked for with what it got.
+ * Finds the replaced images of a micro-batch, by comparing its planned items with the loaded ones.
  *
- * @param firstPosition of the shard, in the global order since the start of training
- * @param wanted [B] item indices that the plan has there
- * @param got [B] item indices that were decoded
- * @param skipped broken images so far, with the reason
+ * @param firstPosition The micro-batch's first position in the global sample order.
+ * @param skipped The corrupt images found so far, with their reasons.
  */
 export function replacedImages(
   firstPosition: number,
-  wanted: Int32Array,
-  got: Int32Array,
+  planned: Int32Array,
+  loaded: Int32Array,
   items: { at(index: number): Pick<Item, 'id'> | undefined },
   skipped: readonly { readonly id: string; readonly reason: string }[],
 ): ReplacedImage[] {
-  return [...wanted].flatMap((itemIndex, index) => {
-    const takenIndex = got[index] as number;
-    if (takenIndex === itemIndex) return [];
+  return [...planned].flatMap((itemIndex, index) => {
+    const loadedIndex = loaded[index] as number;
+    if (loadedIndex === itemIndex) return [];
     const image = (items.at(itemIndex) as Item).id;
-    const replacement = (items.at(takenIndex) as Item).id;
+    const replacement = (items.at(loadedIndex) as Item).id;
     const reason = skipped.find(({ id }) => id === image)?.reason ?? '';
     return [{ position: firstPosition + index, image, replacement, reason }];
   });

@@ -11,20 +11,20 @@ import { TrainingDataError } from '../errors.ts';
 import { type CheckedData, checkTrainingData, evaluationProblem } from './check-training-data.ts';
 
 export interface TrainingSplit extends CheckedData {
-  /** The training classes that `validation.classEvery` sets aside. */
+  /** These are the training classes that `validation.classEvery` holds out. */
   readonly validation: ImageDataset | null;
 }
 
 /** Splits a data set as the recipe says, and plans the batches of its training part. @throws DataError, TrainingDataError */
 export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShards: number): TrainingSplit {
-  const { validation, ...upright } = withValidation(splitDataset(dataset, recipe.data), recipe.validation.classEvery);
-  const turned = recipe.data.quarterTurns ? { ...upright, train: withQuarterTurns(upright.train) } : upright;
+  const { validation, ...unrotated } = withValidation(splitDataset(dataset, recipe.data), recipe.validation.classEvery);
+  const split = recipe.data.quarterTurns ? { ...unrotated, train: withQuarterTurns(unrotated.train) } : unrotated;
   const { global } = recipe.batch;
   const { sampler: kind } = recipe.data;
   const shared = { seed: recipe.seed, shardSize: global / numShards };
-  const checked = checkTrainingData(recipe, turned, () =>
+  const checked = checkTrainingData(recipe, split, () =>
     createSampler(
-      turned.train,
+      split.train,
       typeof kind === 'string'
         ? { ...shared, kind, globalBatch: global }
         : {
@@ -40,7 +40,9 @@ export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShard
   return { ...checked, validation };
 }
 
-/** Sets every n-th training class aside for validation. @throws TrainingDataError if those classes cannot be evaluated */
+/**
+ * Holds out every n-th training class for validation. @throws TrainingDataError if those classes cannot be evaluated
+ */
 function withValidation(
   split: DatasetSplit,
   every: number | undefined,

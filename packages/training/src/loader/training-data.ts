@@ -18,7 +18,7 @@ import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
 import { splitForTraining } from './split-for-training.ts';
 
-/** Images that are evaluated. */
+/** This is a held-out split with a way to load its images. */
 export interface HeldOut {
   readonly dataset: ImageDataset;
   /** Returns what `Trainer.embed` takes: the pixels, or the cached features of a linear probe. */
@@ -31,39 +31,44 @@ interface CacheOptions extends FillOptions {
   readonly includesHeldOut: boolean;
 }
 
-/** The data of a run as this rank sees it. */
+/** This is one rank's access to the data of a run: its training batches, and the held-out splits. */
 export interface TrainingData extends RankBatches, AsyncDisposable {
   readonly split: DatasetSplit;
-  /** What the user should know before the first step, such as that the run cannot be evaluated. */
+  /** These are shown before the first step, for example if the run cannot be evaluated. */
   readonly warnings: readonly string[];
-  /** Of the whole data set: compared by the ranks before the first step. */
+  /** This is the full data set's fingerprint, which the ranks compare before the first step. */
   readonly fingerprint: string;
   readonly sampler: PlannedSampler;
   readonly shape: ImageShape;
   readonly totalSteps: number;
-  /** Evaluation images by position in the unseen set; broken ones are replaced, which `items` shows. */
+  /** Loads images of the held-out split by index. The result's `items` shows which corrupt ones were replaced. */
   evaluation(items: Int32Array): Promise<ImageBatch>;
-  /** The images whose metrics are reported; null if nothing is held out. */
+  /** The reported metrics are measured on these images. It is null if nothing is held out. */
   readonly test: HeldOut | null;
-  /** The training classes that `validation.classEvery` sets aside to pick the best checkpoint; null if `test` does that. */
+  /**
+   * The training classes that `validation.classEvery` holds out pick the best checkpoint. If this is null, `test` does.
+   */
   readonly validation: HeldOut | null;
   /**
    * Makes all further batches hold the features of a linear probe's frozen backbone. It computes those of the remaining steps now, and
    * with `includesHeldOut` those of the evaluated images too.
    */
   cacheFeatures(extract: Trainer['features'], options: CacheOptions): Promise<void>;
-  /** Makes sure that the data is what a checkpoint was trained on. @throws DataChangedError */
+  /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
   mustBeThatOf(samplerState: JsonValue): void;
   readonly skipped: readonly { readonly id: string; readonly reason: string }[];
 }
 
-/** A decoder process works on this many images at a time, so each further one needs as many more decoded ahead. */
+/** A decoder process works on this many images at a time, so each additional process needs as many more prefetched. */
 const IMAGES_PER_DECODER = 64;
 
 /**
- * @param onShare told how much of what has to be read or drawn first is done, 0 to 1
+ * Opens a run's data, splits it as the recipe says, and starts the decoder processes.
+ *
+ * @param numShards The number of micro-batches in a global batch.
+ * @param onShare Receives the progress of indexing, from 0 to 1.
  * @param decoders The number of decoder processes. The batches do not depend on it.
- * @throws DataError of @circlet/data for whatever is wrong with the data
+ * @throws DataError for any problem with the data
  */
 export async function openTrainingData(
   recipe: Recipe,
@@ -87,16 +92,16 @@ export async function openTrainingData(
     resize,
     augment: augmentOptions(augmentation, source),
     transforms: recipe.data.transforms,
-    // More than this rank's are never announced.
+    // This limit is never reached, because a rank queues only its own micro-batches.
     prefetch: (AHEAD + 1) * numShards + extraShards,
     maxBroken,
   });
   const evaluationLoaders = new Map<ImageDataset, ImageLoader>();
   const evaluationLoader = (images: ImageDataset): ImageLoader => {
     const options = { shape, seed: recipe.seed, resize, processes: decoders, prefetch: 0, maxBroken };
-    const made = evaluationLoaders.get(images) ?? imageLoader(images, options);
-    evaluationLoaders.set(images, made);
-    return made;
+    const cached = evaluationLoaders.get(images) ?? imageLoader(images, options);
+    evaluationLoaders.set(images, cached);
+    return cached;
   };
   const caches = featureCaches(recipe.model.embeddingDimension);
   const heldOut = (images: ImageDataset | null): HeldOut | null =>
@@ -105,7 +110,7 @@ export async function openTrainingData(
       load: (items) => caches.get(images)?.load(items) ?? evaluationLoader(images).load({ items, augment: null }),
     };
   const lastStep = totalSteps(recipe, sampler.stepsPerEpoch);
-  const own = rankBatches({
+  const rankLoader = rankBatches({
     train: split.train,
     sampler,
     globalBatch: recipe.batch.global,
@@ -115,7 +120,7 @@ export async function openTrainingData(
     currentCache: () => caches.get(split.train),
   });
   return {
-    ...own,
+    ...rankLoader,
     split,
     warnings,
     fingerprint: dataset.fingerprint,
@@ -126,7 +131,7 @@ export async function openTrainingData(
     test: heldOut(split.unseen),
     validation: heldOut(validation),
     cacheFeatures(extract, { position, includesHeldOut, ...options }) {
-      const trained = { images: split.train, loader, items: own.itemsFrom(position) };
+      const trained = { images: split.train, loader, items: rankLoader.itemsFrom(position) };
       const evaluated = [validation, split.unseen]
         .filter((images) => images !== null)
         .map((images) => ({
