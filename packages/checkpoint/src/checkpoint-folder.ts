@@ -46,10 +46,7 @@ export async function listCheckpoints(directory: string): Promise<CheckpointRefe
     .sort((a, b) => a.step - b.step);
 }
 
-/**
- * Returns the checkpoint that the `latest` file names, or else the one with the highest step. @throws
- * CheckpointMissingError
- */
+/** Returns the checkpoint that the `latest` file names, or else the one with the highest step. @throws CheckpointMissingError */
 export async function latestCheckpoint(directory: string): Promise<CheckpointReference> {
   const checkpoints = await listCheckpoints(directory);
   const target = await readSmallFile(join(directory, LATEST), MAX_POINTER_BYTES).then(

@@ -26,10 +26,7 @@ const CHECKPOINT_FORMAT = 1;
 
 export type FileDigests = Readonly<Record<'model.safetensors' | 'optimizer.safetensors', FileDigest>>;
 
-/**
- * Returns the text of state.json: the state, the checksums of the other files, and a checksum of both that reveals
- * damage to itself.
- */
+/** Returns the text of state.json: the state, the checksums of the other files, and a checksum of both that reveals damage to itself. */
 export function encodeState(state: CheckpointState, files: FileDigests): string {
   const { step, epoch, recipe, sampler, random, metadata } = state;
   const body = { step, epoch, recipe, sampler, random, metadata, files };

@@ -63,10 +63,7 @@ export async function readCheckpointState(path: string): Promise<CheckpointState
 const MODEL = 'model.safetensors';
 const OPTIMIZER = 'optimizer.safetensors';
 
-/**
- * Reads state.json and verifies its checksum. @throws CheckpointMissingError, CheckpointDamagedError,
- * CheckpointVersionError
- */
+/** Reads state.json and verifies its checksum. @throws CheckpointMissingError, CheckpointDamagedError, CheckpointVersionError */
 export async function readState(path: string): Promise<ReturnType<typeof decodeState>> {
   const statePath = join(path, 'state.json');
   const text = await readSmallFile(statePath, MAX_STATE_BYTES).catch((error: unknown) => {

@@ -21,10 +21,7 @@ export interface StoredTensor {
   readonly pieces: AsyncIterable<Float32Array>;
 }
 
-/**
- * This is the number of values in a chunk. 4 MiB of float32 is efficient for the disk, and blocks the event loop only
- * briefly.
- */
+/** This is the number of values in a chunk. 4 MiB of float32 is efficient for the disk, and blocks the event loop only briefly. */
 export const PIECE_VALUES: number = 2 ** 20;
 
 export interface ScanOptions {

@@ -2,26 +2,18 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { CheckpointDamagedError } from './errors.ts';
 
-/**
- * This is a scratch file for tensors that arrive before the checkpoint writer reaches them, and are too large to keep
- * in memory.
- */
+/** This is a scratch file for tensors that arrive before the checkpoint writer reaches them, and are too large to keep in memory. */
 export interface StagedTensors extends AsyncDisposable {
   /** Appends the next chunk of a tensor. @throws errors of the file system */
   add(name: string, piece: Float32Array): Promise<void>;
-  /**
-   * Reads a tensor's chunks back in order, or returns undefined if it has none. @throws CheckpointDamagedError if they
-   * have changed
-   */
+  /** Reads a tensor's chunks back in order, or returns undefined if it has none. @throws CheckpointDamagedError if they have changed */
   pieces(name: string): AsyncIterable<Float32Array> | undefined;
 }
 
 interface StagedPiece {
   readonly begin: number;
   readonly bytes: number;
-  /**
-   * This CRC-32 detects damage to the scratch file, which the checkpoint's checksum would otherwise certify as correct.
-   */
+  /** This CRC-32 detects damage to the scratch file, which the checkpoint's checksum would otherwise certify as correct. */
   readonly checksum: number;
 }
 

@@ -51,10 +51,7 @@ export async function writeCheckpoint(directory: string, content: CheckpointCont
   return await draft.complete(content);
 }
 
-/**
- * Starts a checkpoint, after removing the leftovers of killed writers. @throws CheckpointWriteError,
- * CheckpointContentError
- */
+/** Starts a checkpoint, after removing the leftovers of killed writers. @throws CheckpointWriteError, CheckpointContentError */
 export async function draftCheckpoint(directory: string, step: number): Promise<CheckpointDraft> {
   const name = checkpointName(step);
   const path = join(directory, name);
@@ -122,10 +119,7 @@ async function writeFiles(partial: string, content: CheckpointContent): Promise<
   await writeFlushed(join(partial, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
 }
 
-/**
- * Renames a draft to its final name. An older checkpoint of this step is moved away first, because rename cannot
- * replace a full folder.
- */
+/** Renames a draft to its final name. An older checkpoint of this step is moved away first, because rename cannot replace a full folder. */
 async function moveIntoPlace(directory: string, partial: string, name: string): Promise<void> {
   const path = join(directory, name);
   const replaced = join(directory, `.${name}.replaced-${process.pid}`);

@@ -1,6 +1,4 @@
-/**
- * This is an image data set of which only the index is in memory. The same files always give the same order of `items`.
- */
+/** This is an image data set of which only the index is in memory. The same files always give the same order of `items`. */
 export interface Dataset extends AsyncDisposable {
   readonly name: string;
   /** The class names are sorted, and `Item.classIndex` indexes them. */
@@ -8,9 +6,7 @@ export interface Dataset extends AsyncDisposable {
   readonly items: Items;
   /** These sentences for the run's output give the size, source, licences and split rule. */
   readonly notes: readonly string[];
-  /**
-   * These warnings qualify any metric on the data set, for example that images were skipped or a list was truncated.
-   */
+  /** These warnings qualify any metric on the data set, for example that images were skipped or a list was truncated. */
   readonly caveats: readonly string[];
   /** This is a hash of the names, sizes and classes. Workers compare it when they start. */
   readonly fingerprint: string;

@@ -150,10 +150,7 @@ export class PrepareError extends DataError {
   }
 }
 
-/**
- * The disk is full, or the prepared data set's folder is not writable. The written data stays, and the same command
- * resumes from it.
- */
+/** The disk is full, or the prepared data set's folder is not writable. The written data stays, and the same command resumes from it. */
 export class PrepareWriteError extends DataError {
   readonly code = 'CIRCLET_DATA_PREPARE_WRITE';
   readonly folder: string;

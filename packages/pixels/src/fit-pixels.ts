@@ -70,9 +70,7 @@ function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOpti
   return resample(image, covered(image.height, height), covered(image.width, width), filter);
 }
 
-/**
- * Crops an image. Given the number of excess rows or columns, `offsetOf` returns how many to drop at the top or left.
- */
+/** Crops an image. Given the number of excess rows or columns, `offsetOf` returns how many to drop at the top or left. */
 function cropWithOffset(image: Pixels, height: number, width: number, offsetOf: (excess: number) => number): Pixels {
   if (image.height === height && image.width === width) return image;
   const { channels, values } = image;
@@ -85,10 +83,7 @@ function cropWithOffset(image: Pixels, height: number, width: number, offsetOf: 
   return { height, width, channels, values: cropped };
 }
 
-/**
- * This is the top left corner of the crop that follows. libvips computes only that crop, so its rounding depends on the
- * corner.
- */
+/** This is the top left corner of the crop that follows. libvips computes only that crop, so its rounding depends on the corner. */
 interface Corner {
   readonly top: number;
   readonly left: number;

@@ -57,10 +57,7 @@ interface Reduced {
   readonly values: Uint8Array;
 }
 
-/**
- * Returns whether libvips starts a tile at this position. Within a tile it accumulates the source coordinate, which
- * rounds differently.
- */
+/** Returns whether libvips starts a tile at this position. Within a tile it accumulates the source coordinate, which rounds differently. */
 type IsTileStart = (position: number) => boolean;
 
 function reduce(
@@ -89,9 +86,7 @@ function reduce(
   );
 }
 
-/**
- * Averages groups of `boxSize` positions. The last position is repeated to fill its group (libvips/resample/shrinkv.c).
- */
+/** Averages groups of `boxSize` positions. The last position is repeated to fill its group (libvips/resample/shrinkv.c). */
 function boxShrink({ count, stride, length, step, width }: Lines, values: Uint8Array, boxSize: number): Reduced {
   const outLength = Math.ceil(length / boxSize);
   const result = new Uint8Array(count * outLength * step);

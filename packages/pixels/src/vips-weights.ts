@@ -31,10 +31,7 @@ export interface VipsWeights {
   readonly numPoints: number;
 }
 
-/**
- * This is an LRU cache. Images of one size share their weights, and computing them takes longer than resizing a small
- * image.
- */
+/** This is an LRU cache. Images of one size share their weights, and computing them takes longer than resizing a small image. */
 const cache = new Map<string, VipsWeights>();
 const MAX_CACHED = 16;
 

@@ -5,10 +5,7 @@ import { fitPixels } from '../src/index.ts';
 
 const side = (most: number) => fc.integer({ min: 1, max: most });
 
-/**
- * libvips accumulates coordinates from the crop's first column, and restarts every 16 rows. These sizes are sensitive
- * to that rounding.
- */
+/** libvips accumulates coordinates from the crop's first column, and restarts every 16 rows. These sizes are sensitive to that rounding. */
 const ROUNDED = [
   { width: 18, height: 4, to: { width: 24, height: 12 }, fit: 'cover', kernel: 'linear', seed: 0 },
   { width: 421, height: 395, to: { width: 32, height: 32 }, fit: 'fill', kernel: 'linear', seed: 126 },

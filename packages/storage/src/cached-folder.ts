@@ -9,10 +9,7 @@ import { type RangePlan, rangeReader, type ReadRange } from './range-reader.ts';
 import { numberFromEnvironment } from './s3-client.ts';
 import { s3Folder, type S3Object } from './s3-folder.ts';
 
-/**
- * This is a local view of immutable S3 objects. Small ones are copied to a local folder, and large ones are read by
- * ranges.
- */
+/** This is a local view of immutable S3 objects. Small ones are copied to a local folder, and large ones are read by ranges. */
 export interface CachedFolder {
   /** The local folder with the copied objects. */
   readonly path: string;

@@ -3,10 +3,7 @@ import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { S3Folder, S3Object } from './s3-folder.ts';
 
-/**
- * This says which objects are read by ranges, and where their blocks are cached. It is plain data, so it can be sent to
- * a thread.
- */
+/** This says which objects are read by ranges, and where their blocks are cached. It is plain data, so it can be sent to a thread. */
 export interface RangePlan {
   readonly url: string;
   readonly objects: readonly S3Object[];

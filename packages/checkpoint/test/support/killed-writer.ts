@@ -6,10 +6,7 @@ import { outputOf, startChild } from './child.ts';
  */
 export type Death = { readonly call: number } | { readonly byte: number } | { readonly flipped: number } | null;
 
-/**
- * A writer that survives reports its calls in order, such as `rename .step-000002.partial`, and the number of bytes
- * that it wrote.
- */
+/** A writer that survives reports its calls in order, such as `rename .step-000002.partial`, and the number of bytes that it wrote. */
 export interface WriterLog {
   readonly calls: readonly string[];
   readonly bytes: number;

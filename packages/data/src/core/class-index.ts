@@ -1,9 +1,6 @@
 import type { Dataset } from '../contract.ts';
 
-/**
- * This groups the items by class, in CSR form. Those of class c are `items[starts[c]] … items[starts[c + 1] − 1]`, in
- * ascending order.
- */
+/** This groups the items by class, in CSR form. Those of class c are `items[starts[c]] … items[starts[c + 1] − 1]`, in ascending order. */
 export interface ClassIndex {
   readonly starts: Int32Array;
   readonly items: Int32Array;

@@ -23,10 +23,7 @@ export function column<T extends Numbers>(allocate: (length: number) => T): Colu
   };
 }
 
-/**
- * This packs strings into one UTF-8 buffer. 10 million names of 20 bytes take 280 MB, where JavaScript strings would
- * take gigabytes.
- */
+/** This packs strings into one UTF-8 buffer. 10 million names of 20 bytes take 280 MB, where JavaScript strings would take gigabytes. */
 interface TextColumn {
   push(text: string): void;
   at(index: number): string;

@@ -4,10 +4,7 @@ import { DataError, DataUnreadableError, OutsideLinkError } from '../errors.ts';
 import { systemPath } from './file-names.ts';
 
 export interface LinkOptions {
-  /**
-   * Allows symbolic links that point outside the folder, for data sets that are made of links. By default such a link
-   * is an error.
-   */
+  /** Allows symbolic links that point outside the folder, for data sets that are made of links. By default such a link is an error. */
   readonly outsideLinks?: boolean;
 }
 
@@ -21,9 +18,7 @@ export interface DataFolder {
   readonly has: (name: string) => boolean;
   /** Returns the absolute path of an entry, which need not exist. @throws OutsideLinkError, DataUnreadableError */
   readonly pathOf: (name: string) => string;
-  /**
-   * Returns an entry's stats, following links. @throws OutsideLinkError, DataUnreadableError, errors of the file system
-   */
+  /** Returns an entry's stats, following links. @throws OutsideLinkError, DataUnreadableError, errors of the file system */
   readonly statsOf: (name: string) => Stats;
 }
 

@@ -41,9 +41,7 @@ export class FileFinder {
 const composed = (name: string): string => printablePath(name).normalize('NFC');
 const folded = (name: string): string => composed(name).toLowerCase();
 
-/**
- * These comparisons go from strict to loose. Each has a key function for names on disk, and one for names in the list.
- */
+/** These comparisons go from strict to loose. Each has a key function for names on disk, and one for names in the list. */
 const SPELLINGS: readonly (readonly [(name: string) => string, (listedName: string) => string])[] = [
   [composed, composed],
   [folded, folded],

@@ -12,9 +12,7 @@ import type { IgnoredReason, SkippedFiles } from './skipped-files.ts';
  */
 export type Decoding = 'viewer' | 'reference' | 'version-1';
 
-/**
- * This is everything that a decoder process needs to read an image. It is a plain object, so that it can be sent there.
- */
+/** This is everything that a decoder process needs to read an image. It is a plain object, so that it can be sent there. */
 export type ImageLocation = StoredAt & {
   /** The image is rotated clockwise by this many quarter turns, after it is resized to a square. Default: none. */
   readonly quarterTurns?: 1 | 2 | 3;
@@ -27,10 +25,7 @@ type StoredAt =
   | {
       readonly kind: 'file';
       readonly path: string;
-      /**
-       * The face is aligned by these pixel coordinates: x and y of both eyes, the nose and both mouth corners, left
-       * before right.
-       */
+      /** The face is aligned by these pixel coordinates: x and y of both eyes, the nose and both mouth corners, left before right. */
       readonly landmarks?: readonly number[];
       /** Left, top, right and bottom in pixels: the image is cropped to this box, unless it has landmarks. */
       readonly box?: readonly number[];

@@ -6,9 +6,7 @@ export interface LabelledClasses {
   finish(): { readonly classes: readonly string[]; readonly classIndex: Int32Array };
 }
 
-/**
- * If all labels are numbers, they are zero-padded and so sort numerically. Otherwise classes sort by UTF-16 code unit.
- */
+/** If all labels are numbers, they are zero-padded and so sort numerically. Otherwise classes sort by UTF-16 code unit. */
 export function labelledClasses(): LabelledClasses {
   const firstSeen = new Map<string, number>();
   const order = column((length) => new Int32Array(length));

@@ -251,10 +251,7 @@ function withClassFolders(splits: Placements): Placements {
   return new Map([...splits].filter(([, { below }]) => below !== ''));
 }
 
-/**
- * Rejects folders such as `cam1` and `cam2`, which would pass for classes although their file names give many
- * identities.
- */
+/** Rejects folders such as `cam1` and `cam2`, which would pass for classes although their file names give many identities. */
 function assertNamesMatchFolders(root: string, paths: readonly string[], readName: NameReader, layout: Layout): void {
   const identityIn = new Map<string, string>();
   for (const path of paths) {

@@ -1,6 +1,4 @@
-/**
- * This maps a file's numeric labels to dense class indices. The class names are zero-padded, so they sort numerically.
- */
+/** This maps a file's numeric labels to dense class indices. The class names are zero-padded, so they sort numerically. */
 export interface NumberedClasses {
   readonly classes: readonly string[];
   /** This holds the dense class index of each image. The shape is [N]. */

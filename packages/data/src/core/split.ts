@@ -21,10 +21,7 @@ export type SplitRule =
 
 export interface DatasetSplit {
   readonly train: ImageDataset;
-  /**
-   * These held-out images are evaluated and not trained. {@link countTrainedClasses} tells whether their classes are
-   * held out too.
-   */
+  /** These held-out images are evaluated and not trained. {@link countTrainedClasses} tells whether their classes are held out too. */
   readonly unseen: ImageDataset | null;
 }
 

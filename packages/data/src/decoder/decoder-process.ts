@@ -76,10 +76,7 @@ export function startDecoder(
   };
 }
 
-/**
- * Returns the decoder's program. Tests that run from source use the built file, because a child cannot load TypeScript
- * on Node 20.
- */
+/** Returns the decoder's program. Tests that run from source use the built file, because a child cannot load TypeScript on Node 20. */
 function decoderEntry(): URL {
   const isSource = import.meta.url.endsWith('.ts');
   return new URL(isSource ? '../../dist/decoder/main.js' : './main.js', import.meta.url);

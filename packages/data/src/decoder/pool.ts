@@ -16,10 +16,7 @@ interface CorruptImage {
   readonly reason: string;
 }
 
-/**
- * A pool runs decoder processes behind one queue, and restarts those that crash or hang. The results do not depend on
- * their number.
- */
+/** A pool runs decoder processes behind one queue, and restarts those that crash or hang. The results do not depend on their number. */
 export interface DecoderPool extends AsyncDisposable {
   /** Decodes each job into its slot of `pixels`, and returns the corrupt images. */
   decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<CorruptImage[]>;
@@ -194,9 +191,7 @@ class Pool implements DecoderPool {
     this.#dispatch();
   }
 
-  /**
-   * Restarts the watchdog. While tasks are in flight, each answer is due within `decodeTimeoutMs` of the previous one.
-   */
+  /** Restarts the watchdog. While tasks are in flight, each answer is due within `decodeTimeoutMs` of the previous one. */
   #resetWatchdog(decoder: Decoder): void {
     clearTimeout(decoder.timer);
     if (decoder.inFlight.size === 0) return;

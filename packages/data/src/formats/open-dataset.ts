@@ -128,10 +128,7 @@ function withDecoding(dataset: ImageDataset, decoding: Decoding): ImageDataset {
   return { ...dataset, locate: (itemIndex) => ({ ...dataset.locate(itemIndex), decoding }) };
 }
 
-/**
- * Searches a folder for tables and splits unless the user chose a kind or layout. The explicit kind `folder` means
- * class folders.
- */
+/** Searches a folder for tables and splits unless the user chose a kind or layout. The explicit kind `folder` means class folders. */
 async function openAnyFolder(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
   const { kind = 'auto', readerVersion, allowLooseImages = false, columns = {}, imageRoot } = options;
   const listing = await listFolder(source, options);

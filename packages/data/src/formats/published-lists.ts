@@ -16,9 +16,7 @@ const PUBLISHED_LINE_COUNTS: Readonly<Record<string, number>> = {
   'ijbc_template_pair_label.txt': 15_658_489,
 };
 
-/**
- * Warns if a list is shorter than the published one of that name. It is not an error, because users may shorten lists.
- */
+/** Warns if a list is shorter than the published one of that name. It is not an error, because users may shorten lists. */
 export function shortListNotes(list: string, length: number): string[] {
   const name = basename(list);
   const published = PUBLISHED_LINE_COUNTS[name] ?? 0;

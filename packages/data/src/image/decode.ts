@@ -22,20 +22,14 @@ import { maybeDecodeSmallPng } from './small-png.ts';
 
 /** These options say how an image is resized to the target shape. */
 export interface ResizeOptions {
-  /**
-   * `fill` stretches both sides, as re-ID and face models do. `cover` keeps the aspect ratio and crops the centre.
-   * Default: `fill`.
-   */
+  /** `fill` stretches both sides, as re-ID and face models do. `cover` keeps the aspect ratio and crops the centre. Default: `fill`. */
   readonly fit?: 'fill' | 'cover';
   /**
    * Kernels named `pil-…` match PIL bit for bit. The others are libvips' and faster. On average they differ from PIL by
    * 0.2 grey levels when shrinking and 1.8 when enlarging. Default: `linear`.
    */
   readonly kernel?: ResizeKernel;
-  /**
-   * Resizes to the target size divided by this fraction, then crops the centre, like timm's `crop_pct`. Default: no
-   * such crop.
-   */
+  /** Resizes to the target size divided by this fraction, then crops the centre, like timm's `crop_pct`. Default: no such crop. */
   readonly cropFraction?: number | undefined;
 }
 
@@ -239,10 +233,7 @@ function isPilKernel(kernel: ResizeKernel | undefined): kernel is Extract<Resize
   return kernel?.startsWith('pil-') ?? false;
 }
 
-/**
- * Resizes to RGB even for grey targets, because libvips' conversion to grey differs from the usual luma (see
- * `toChannels`).
- */
+/** Resizes to RGB even for grey targets, because libvips' conversion to grey differs from the usual luma (see `toChannels`). */
 async function resizeWithSharp(image: Sharp, shape: ImageShape, options: ResizeOptions): Promise<Pixels> {
   const { height, width } = sizeBeforeCrop(shape, options.cropFraction);
   const kernel = (options.kernel ?? 'linear') as 'linear' | 'cubic' | 'lanczos3';

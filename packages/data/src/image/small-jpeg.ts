@@ -10,10 +10,7 @@ const MAX_PIXELS = 2 ** 16;
 /** This limits the time that tables and scans can take. A 256×256 image has 150 kB at quality 100. */
 const MAX_FILE_BYTES = 2 ** 18;
 
-/**
- * Each error leaks stack in the WebAssembly module, which runs out after about 4,000. The module is reloaded after this
- * many.
- */
+/** Each error leaks stack in the WebAssembly module, which runs out after about 4,000. The module is reloaded after this many. */
 const MAX_FAILURES = 256;
 
 /** This describes libjpeg-turbo's WebAssembly build, which publishes no types. */
@@ -83,10 +80,7 @@ export function maybeJpegTraits(bytes: Uint8Array): { readonly hasExif: boolean;
   return traits;
 }
 
-/**
- * Returns the size of a grey or three-channel 8-bit baseline JPEG, or null if the file has any other feature that
- * affects decoding.
- */
+/** Returns the size of a grey or three-channel 8-bit baseline JPEG, or null if the file has any other feature that affects decoding. */
 function maybeBaselineFrame(bytes: Uint8Array): Frame | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < 4 || bytes.length > MAX_FILE_BYTES || view.getUint16(0) !== START_OF_IMAGE) return null;

@@ -35,10 +35,7 @@ interface Header extends Omit<Pixels, 'values'> {
   readonly depth: 1 | 2 | 4 | 8;
 }
 
-/**
- * Reads the header, or returns null if the file has a chunk that could change its pixels (PNG, 3rd edition, section
- * 11).
- */
+/** Reads the header, or returns null if the file has a chunk that could change its pixels (PNG, 3rd edition, section 11). */
 function maybeSimpleHeader(bytes: Uint8Array): Header | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < FIRST_CHUNK + 8 + HEADER_BYTES || bytes.length > MAX_FILE_BYTES) return null;
@@ -77,9 +74,7 @@ const ALLOWED_CHUNKS: readonly string[] = [
   'iCCP',
 ];
 
-/**
- * Unpacks grey values of 1, 2 or 4 bits to bytes. The highest bits come first, and each row starts at a byte boundary.
- */
+/** Unpacks grey values of 1, 2 or 4 bits to bytes. The highest bits come first, and each row starts at a byte boundary. */
 function unpackBits(packed: Uint8Array, { height, width, depth }: Header): Uint8Array {
   const values = new Uint8Array(height * width);
   const lineBytes = packed.length / height;

@@ -71,17 +71,7 @@ export function imageLoader(
   const cachesImages = fitsInCache(dataset, shape);
   const { files, hash } = activePlugins();
   const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
-  const common = {
-    shape,
-    seed,
-    resize,
-    augment,
-    ...custom,
-    processes,
-    threads,
-    keepsImages: cachesImages,
-    decodeTimeoutMs,
-  };
+  const common = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? common : { ...common, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
   const corrupt = new Set<number>();

@@ -1,9 +1,6 @@
 import { type ImageBatch, type LoadRequest } from '../contract.ts';
 
-/**
- * This queue holds the batches that will be loaded next. The first few are being decoded or are ready, and the rest
- * wait.
- */
+/** This queue holds the batches that will be loaded next. The first few are being decoded or are ready, and the rest wait. */
 export interface PrefetchQueue {
   enqueue(request: LoadRequest): void;
   /** Returns a queued batch, or starts decoding it now if it was not queued. */

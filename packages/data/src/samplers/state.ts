@@ -5,9 +5,7 @@ import { pkSampler } from './pk.ts';
 import type { PlannedSampler, SamplerPlan } from './plan.ts';
 import { shuffledSampler } from './shuffled.ts';
 
-/**
- * This plain data is all that is needed to resume a sampler. Batches that were prefetched but not trained do not count.
- */
+/** This plain data is all that is needed to resume a sampler. Batches that were prefetched but not trained do not count. */
 export interface SamplerState {
   readonly format: 1;
   readonly plan: SamplerPlan;

@@ -7,9 +7,7 @@ import { type ReplacedImage, replacedImages } from './replaced-images.ts';
 /** This many batches are prefetched. */
 export const AHEAD = 3;
 
-/**
- * This loads one rank's micro-batches (shards) of each global batch, like a `DistributedSampler` with a `DataLoader`.
- */
+/** This loads one rank's micro-batches (shards) of each global batch, like a `DistributedSampler` with a `DataLoader`. */
 export interface RankBatches {
   /** Assigns this rank a new range of micro-batches, and drops what was prefetched for the old one. */
   deal(shardRange: RankShards): void;

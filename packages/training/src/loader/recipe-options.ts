@@ -17,10 +17,7 @@ export function pluginOptionsOf(data: DataRecipe, kind: string): OpenDatasetOpti
   return kind === data.kind ? data.options : undefined;
 }
 
-/**
- * Converts a recipe's augmentation to the loader's options. By default emoji are padded with white, and photographs
- * with black.
- */
+/** Converts a recipe's augmentation to the loader's options. By default emoji are padded with white, and photographs with black. */
 export function augmentOptions(augmentation: DataRecipe['augmentation'], source: string): AugmentOptions {
   const { randomResizedCrop, colorJitter, rotation, scale, flip, cropPadding, cropFill, grey, erase } = augmentation;
   const fill = cropFill ?? (source === 'emoji' ? 255 : 0);

@@ -40,9 +40,7 @@ export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShard
   return { ...checked, validation };
 }
 
-/**
- * Holds out every n-th training class for validation. @throws TrainingDataError if those classes cannot be evaluated
- */
+/** Holds out every n-th training class for validation. @throws TrainingDataError if those classes cannot be evaluated */
 function withValidation(
   split: DatasetSplit,
   every: number | undefined,

@@ -45,9 +45,7 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
   evaluation(items: Int32Array): Promise<ImageBatch>;
   /** The reported metrics are measured on these images. It is null if nothing is held out. */
   readonly test: HeldOut | null;
-  /**
-   * The training classes that `validation.classEvery` holds out pick the best checkpoint. If this is null, `test` does.
-   */
+  /** The training classes that `validation.classEvery` holds out pick the best checkpoint. If this is null, `test` does. */
   readonly validation: HeldOut | null;
   /**
    * Makes all further batches hold the features of a linear probe's frozen backbone. It computes those of the remaining steps now, and

@@ -21,10 +21,7 @@ export const emojiSets: readonly EmojiSet[] = [
   { name: 'emojione-monotone', version: '1.2.1', author: 'Emoji One', license: 'CC-BY-4.0' },
 ];
 
-/**
- * The pinned versions give these counts. Other counts would mean a different data set, whose metrics are not
- * comparable.
- */
+/** The pinned versions give these counts. Other counts would mean a different data set, whose metrics are not comparable. */
 export const pinnedCounts = { classes: 1219, images: 8161 } as const;
 
 /** A name is a class when at least this many sets draw it. */

@@ -5,10 +5,7 @@ import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 import { shortListNotes } from '../published-lists.ts';
 
-/**
- * This is the metadata of the images of the IJB-B or IJB-C face benchmark, in list order. A template is a set of images
- * of one person.
- */
+/** This is the metadata of the images of the IJB-B or IJB-C face benchmark, in list order. A template is a set of images of one person. */
 export interface IjbImages {
   /** The file names are relative to `loose_crop`. */
   readonly names: readonly string[];
@@ -147,10 +144,7 @@ export async function readIdentification(
   };
 }
 
-/**
- * Reads a CSV whose first columns are template and subject. It has a row for each image, so repeated templates are
- * merged.
- */
+/** Reads a CSV whose first columns are template and subject. It has a row for each image, so repeated templates are merged. */
 async function readTemplateSubjects(path: string): Promise<TemplateSubjects> {
   const subjectOf = new Map<number, number>();
   for await (const { text, number } of textLines(path, 'a list of templates')) {

@@ -32,9 +32,7 @@ export async function openIjb(path: string, options: LinkOptions): Promise<Image
   });
 }
 
-/**
- * Returns all metadata files, including those that only evaluation reads. @throws OutsideLinkError, DataUnreadableError
- */
+/** Returns all metadata files, including those that only evaluation reads. @throws OutsideLinkError, DataUnreadableError */
 function listsOf(folder: DataFolder): DatasetList[] {
   try {
     const names = readdirSync(folder.pathOf('meta')).map((file) => `meta/${file}`);

@@ -3,9 +3,7 @@ import { FormatError, FormatUnsupportedError } from '../../errors.ts';
 import { MAX_MAT_BYTES, MAX_MAT_DEPTH } from '../../limits.ts';
 import { type Element, elementsOf, MI_MATRIX, numbersOf, textOf } from './elements.ts';
 
-/**
- * This is a MATLAB array in column-major order. Unsupported classes, such as sparse arrays and objects, are `other`.
- */
+/** This is a MATLAB array in column-major order. Unsupported classes, such as sparse arrays and objects, are `other`. */
 export type MatValue =
   | { readonly kind: 'numbers'; readonly values: Float64Array }
   | { readonly kind: 'text'; readonly text: string }

@@ -17,10 +17,7 @@ export interface ReadPickleOptions {
   readonly names: PickleNames;
   /** With `opaque`, a name outside `names` becomes an inert `OpaqueObject`. Default: `refuse`. */
   readonly unknownNames?: 'refuse' | 'opaque';
-  /**
-   * Resolves a persistent ID, like Python's `persistent_load`. PyTorch uses these for storages. By default they are an
-   * error.
-   */
+  /** Resolves a persistent ID, like Python's `persistent_load`. PyTorch uses these for storages. By default they are an error. */
   readonly load?: (id: PickleValue) => PickleValue;
   /** The byte offset at which the pickle starts. Default: 0. */
   readonly offset?: number;
@@ -79,9 +76,7 @@ interface Machine {
   /** Each open MARK has saved the previous stack here. */
   readonly marks: PickleValue[][];
   readonly memo: PickleValue[];
-  /**
-   * This maps each string to the location of its bytes. Equal strings have equal bytes, so the value can be the key.
-   */
+  /** This maps each string to the location of its bytes. Equal strings have equal bytes, so the value can be the key. */
   readonly texts: Map<string, PickleBytes>;
   readonly bytesOf: BytesOf;
 }
@@ -246,10 +241,7 @@ function text(m: Machine, length: number): PickleValue {
   return found;
 }
 
-/**
- * Python 2 writes text and bytes alike. Decoding as Latin-1 maps each byte to one character, which loses nothing in
- * either case.
- */
+/** Python 2 writes text and bytes alike. Decoding as Latin-1 maps each byte to one character, which loses nothing in either case. */
 function shortStr(m: Machine, length: number): string {
   const location = new PickleBytes(m.at, length);
   const found = take(m, length).toString('latin1');

@@ -125,10 +125,7 @@ function classNames(root: string, manifest: Manifest): string[] {
   return names as string[];
 }
 
-/**
- * Checks that every index entry lies within its shard and names an existing class and source, so that later reads need
- * no checks.
- */
+/** Checks that every index entry lies within its shard and names an existing class and source, so that later reads need no checks. */
 function validateIndex(
   access: ShardAccess,
   { images, classes, sources, shards }: Manifest,

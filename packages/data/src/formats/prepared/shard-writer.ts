@@ -7,9 +7,7 @@ export interface RecordLocation {
   readonly offset: number;
 }
 
-/**
- * This appends records to shard files of about equal size. A full shard is flushed to disk before the next one starts.
- */
+/** This appends records to shard files of about equal size. A full shard is flushed to disk before the next one starts. */
 export interface ShardWriter extends AsyncDisposable {
   append(record: Buffer): Promise<RecordLocation>;
   /** Flushes the last shard, and returns the list of all shards. */

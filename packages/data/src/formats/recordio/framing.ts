@@ -33,20 +33,14 @@ export function paddedBytes(bytes: number): number {
   return (bytes + 3) & ~3;
 }
 
-/**
- * Throws unless a chunk's flag is valid here. A record is either one WHOLE chunk, or FIRST, any number of MIDDLE, and
- * LAST.
- */
+/** Throws unless a chunk's flag is valid here. A record is either one WHOLE chunk, or FIRST, any number of MIDDLE, and LAST. */
 export function assertChunkOrder(flag: number, isWithinRecord: boolean): void {
   const isStart = flag === CHUNK.WHOLE || flag === CHUNK.FIRST;
   if (isStart && isWithinRecord) throw new Error('a record begins before the last part of the one before it');
   if (!isStart && !isWithinRecord) throw new Error('a record is missing its first part');
 }
 
-/**
- * Joins a record's chunks. The writer split the record wherever it contained the magic number, so that is put back
- * between them.
- */
+/** Joins a record's chunks. The writer split the record wherever it contained the magic number, so that is put back between them. */
 export function joinParts(parts: readonly Buffer[]): Buffer {
   const magic = Buffer.alloc(4);
   magic.writeUInt32LE(MAGIC);

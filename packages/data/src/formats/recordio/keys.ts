@@ -4,10 +4,7 @@ import { FormatError } from '../../errors.ts';
 
 /** This looks up the keys of a RecordIO file's records, which must be asked for in file order. */
 export interface KeysInFileOrder {
-  /**
-   * Returns a record's key, or null if the index lacks it. @throws FormatError if the index has an offset between
-   * records
-   */
+  /** Returns a record's key, or null if the index lacks it. @throws FormatError if the index has an offset between records */
   keyOf(offset: number): number | null;
   /** @throws FormatError if the index has offsets beyond the last record */
   assertExhausted(): void;

@@ -1,7 +1,4 @@
-/**
- * Encodes RecordIO as dmlc-core does. A record is split into chunks wherever it contains the magic number at a multiple
- * of four.
- */
+/** Encodes RecordIO as dmlc-core does. A record is split into chunks wherever it contains the magic number at a multiple of four. */
 export function recordIo(records: readonly Uint8Array[]): { file: Buffer; offsets: number[] } {
   const offsets: number[] = [];
   const chunks: Buffer[] = [];

@@ -3,9 +3,7 @@ import { dirname, join } from 'node:path';
 import { loadSharp } from '../../image/sharp.ts';
 import { LAYOUTS, type SyntheticImage, type SyntheticKind, type SyntheticSize } from './layouts.ts';
 
-/**
- * Writes a synthetic data set in the layout of a published one, so that its recipe can be tried without the real data.
- */
+/** Writes a synthetic data set in the layout of a published one, so that its recipe can be tried without the real data. */
 export async function writeSynthetic(folder: string, kind: SyntheticKind, size: SyntheticSize): Promise<void> {
   const files = await LAYOUTS[kind](size, drawPattern);
   for (const [path, contents] of Object.entries(files)) {

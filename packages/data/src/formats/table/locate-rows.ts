@@ -19,10 +19,7 @@ export interface ImageSearch {
   readonly outsideLinks: boolean;
 }
 
-/**
- * A rule resolves a table's paths: it drops leading folders, then looks in a base folder, or in the class's folder
- * within that.
- */
+/** A rule resolves a table's paths: it drops leading folders, then looks in a base folder, or in the class's folder within that. */
 interface PathRule {
   readonly numDropped: number;
   readonly base: string;

@@ -19,10 +19,7 @@ export function crc32c(bytes: Uint8Array): number {
   return (crc ^ 0xffffffff) >>> 0;
 }
 
-/**
- * Returns the CRC as TFRecord stores it, rotated by 15 bits plus a constant, so that data which contains CRCs is still
- * protected.
- */
+/** Returns the CRC as TFRecord stores it, rotated by 15 bits plus a constant, so that data which contains CRCs is still protected. */
 export function maskedCrc32c(bytes: Uint8Array): number {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
