@@ -15,65 +15,61 @@ const [VARINT, FIXED64, LENGTH_DELIMITED, FIXED32] = [0, 1, 2, 5];
  * @throws Error if the message is malformed
  */
 export function firstValuesOf(example: Buffer): Map<string, FeatureValue> {
+  const reader = protobuf.Reader.create(example);
   const features = new Map<string, FeatureValue>();
-  for (const featureMap of submessages(example, 1)) {
-    for (const entry of submessages(featureMap, 1)) {
-      const name = [...submessages(entry, MAP_KEY)].at(-1)?.toString() ?? '';
-      for (const feature of submessages(entry, MAP_VALUE)) {
-        const value = firstValueOf(feature);
-        if (value !== undefined) features.set(name, value);
-      }
-    }
-  }
+  const readEntry = (entryEnd: number): void => {
+    let name = '';
+    let value = undefined as FeatureValue | undefined;
+    forEachField(reader, entryEnd, (number, end) => {
+      if (number === MAP_KEY) name = example.toString('utf8', reader.pos, end);
+      if (number === MAP_VALUE) value = readFeature(example, reader, end);
+    });
+    if (value !== undefined) features.set(name, value);
+  };
+  forEachField(reader, example.length, (outer, mapEnd) => {
+    if (outer === 1) forEachField(reader, mapEnd, (inner, end) => (inner === 1 ? readEntry(end) : undefined));
+  });
   return features;
 }
 
-/** Returns undefined for a feature that has no list. */
-function firstValueOf(feature: Buffer): FeatureValue | undefined {
-  for (const [kind, list] of fieldsOf(feature)) {
-    if (kind === FLOAT_LIST) return null;
-    if (kind === BYTES_LIST) return [...submessages(asMessage(list), 1)][0] ?? null;
-    if (kind !== INT64_LIST) continue;
-    for (const [number, value] of fieldsOf(asMessage(list))) {
-      if (number !== 1) continue;
-      if (typeof value === 'number') return value;
-      // The integers are packed.
-      if (asMessage(value).length > 0) return readInt64(protobuf.Reader.create(asMessage(value)));
-    }
-    return null;
-  }
-  return undefined;
+/** Returns a feature's first value, or undefined if it has no list. */
+function readFeature(example: Buffer, reader: protobuf.Reader, featureEnd: number): FeatureValue | undefined {
+  let first: FeatureValue | undefined;
+  forEachField(reader, featureEnd, (kind, listEnd) => {
+    if (first !== undefined || kind < BYTES_LIST || kind > INT64_LIST) return;
+    first = null;
+    if (kind === FLOAT_LIST) return;
+    const onValue = (number: number, end: number): void => {
+      if (number !== 1 || first !== null) return;
+      if (kind === BYTES_LIST) first = example.subarray(reader.pos, end);
+      // Packed and unpacked integers both start at the reader's position.
+      else if (reader.pos < end) first = protobuf.util.LongBits.from(reader.int64()).toNumber(false);
+    };
+    forEachField(reader, listEnd, onValue, kind === INT64_LIST);
+  });
+  return first;
 }
 
-function* submessages(message: Buffer, fieldNumber: number): Generator<Buffer> {
-  for (const [number, value] of fieldsOf(message)) if (number === fieldNumber) yield asMessage(value);
-}
-
-function asMessage(value: FeatureValue): Buffer {
-  if (Buffer.isBuffer(value)) return value;
-  throw new Error('a number appears in place of a message');
-}
-
-/** Yields each field's number and value. The value of a fixed-size field is null. */
-function* fieldsOf(message: Buffer): Generator<[number, FeatureValue]> {
-  const reader = protobuf.Reader.create(message);
-  while (reader.pos < reader.len) {
+/** Calls `visit` for each length-delimited field up to `end`, and optionally each varint, with the reader at the field's value. */
+function forEachField(
+  reader: protobuf.Reader,
+  end: number,
+  visit: (number: number, valueEnd: number) => void,
+  visitsVarints = false,
+): void {
+  while (reader.pos < end) {
     const tag = reader.uint32();
-    const [number, wireType] = [tag >>> 3, tag & 7];
-    if (wireType === VARINT) {
-      yield [number, readInt64(reader)];
-    } else if (wireType === LENGTH_DELIMITED) {
-      const length = reader.uint32();
-      yield [number, message.subarray(reader.pos, reader.skip(length).pos)];
-    } else if (wireType === FIXED64 || wireType === FIXED32) {
-      reader.skipType(wireType);
-      yield [number, null];
-    } else {
-      throw new Error(`a field of wire type ${wireType}`);
-    }
+    const wireType = tag & 7;
+    const length = wireType === LENGTH_DELIMITED ? reader.uint32() : null;
+    const start = reader.pos;
+    if (length !== null) reader.skip(length);
+    else if (wireType === VARINT || wireType === FIXED64 || wireType === FIXED32) reader.skipType(wireType);
+    else throw new Error(`a field of wire type ${wireType}`);
+    const valueEnd = reader.pos;
+    if (valueEnd > end) throw new Error('a field lies beyond its message');
+    reader.pos = start;
+    if (length !== null || (visitsVarints && wireType === VARINT)) visit(tag >>> 3, valueEnd);
+    if (reader.pos > valueEnd) throw new Error('a number lies beyond its message');
+    reader.pos = valueEnd;
   }
-}
-
-function readInt64(reader: protobuf.Reader): number {
-  return protobuf.util.LongBits.from(reader.int64()).toNumber(false);
 }
