@@ -13,7 +13,7 @@ const SMALL = '[{ kind: subcenter-arcface, centers: 2 }]';
 it.each([
   ['a large head on two workers', LARGE, [], true],
   ['a large head in an elastic run', LARGE, ['--min-workers=1'], false],
-  ['a large head under gradient accumulation', LARGE, ['--set=batch.shardSize=2'], false],
+  ['a large head under gradient accumulation', LARGE, ['--set=batch.shardSize=2'], true],
   ['a small head', SMALL, [], false],
 ])('head.sharded: auto with %s', async (_what, losses, flags, sharded) => {
   using place = temporaryPlace();

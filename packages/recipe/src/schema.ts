@@ -50,7 +50,9 @@ const model = z.strictObject({
   recompute: z
     .array(z.int().min(1).max(4))
     .default([])
-    .describe('Stages that use activation checkpointing, which saves memory and costs time.'),
+    .describe(
+      'Stages that use activation checkpointing, which saves memory and costs time. If it is empty, a run that does not fit into its GPUs uses all stages.',
+    ),
   initialWeights: z
     .string()
     .min(1)
@@ -150,7 +152,7 @@ const recipe = z.strictObject({
         .nullable()
         .default(null)
         .describe(
-          'Micro-batch size. A worker with several micro-batches uses gradient accumulation. null gives each initial worker one micro-batch.',
+          'Micro-batch size. A worker with several micro-batches uses gradient accumulation. null gives each initial worker one micro-batch, or more if its GPU is too small.',
         ),
       keepActivations: z
         .boolean()
