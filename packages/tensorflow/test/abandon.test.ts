@@ -15,7 +15,7 @@ import { numbers, testEngine, testRuntime } from './support/engine.ts';
 const runtime = testRuntime();
 const engine = testEngine();
 
-/** Serves nothing, ever: what a vanished peer looks like. Tells when a port has been reached. */
+/** These collective ops never finish, as with a dead peer. They signal when the graph has reached one. */
 function silence(): { readonly collectives: Collectives; readonly reached: Promise<void> } {
   let reach = (): void => undefined;
   const reached = new Promise<void>((resolve) => (reach = resolve));
@@ -133,7 +133,7 @@ describe('a run that waits for its peers', () => {
       },
     );
     await expect(running).rejects.toThrow(failure('CIRCLET_TENSORFLOW_ABANDONED'));
-    // A ring may still write into what it was given: that must be nobody else's memory yet.
+    // A ring all-reduce may still write into its buffers, so their memory must not have been reused yet.
     expect([...late!]).toEqual([1, 2, 3]);
     late!.fill(7);
     expect([...late!]).toEqual([7, 7, 7]);
@@ -180,7 +180,10 @@ describe('a run that computes', () => {
   const size = 512;
   const x = numbers(size * size, 1);
 
-  /** A port, then so many products in a chain, of some milliseconds each; behind the last one `reached` becomes its corner. */
+  /**
+   * Compiles a collective op followed by a chain of matrix products of some milliseconds each. The last one sets the
+   * variable `reached`.
+   */
   function chain(numProducts: number, cancellable: boolean, reached: Variable): ProgramDefinition {
     return {
       name: `chain of ${numProducts}`,
@@ -214,7 +217,7 @@ describe('a run that computes', () => {
     };
   }
 
-  /** Abandons a run that has passed its port, and waits until nothing of it runs any more. */
+  /** Abandons a run after its collective op, and waits until TensorFlow has stopped it. */
   async function abandonInTheChain(program: Program): Promise<void> {
     const controller = new AbortController();
     const onPort = (): void => controller.abort();
@@ -226,7 +229,7 @@ describe('a run that computes', () => {
   it('stops at the next cancellation point', async () => {
     const { reached, value } = variable();
     using _reached = reached;
-    // Long, so that an abort that a busy machine delays still comes before the end; it costs nothing as long as runs stop.
+    // The chain is long, so that even a delayed abort comes before its end. It costs nothing as long as runs do stop.
     using program = engine.compile(chain(400, true, reached));
     for (let repetition = 0; repetition < 5; repetition++) {
       await abandonInTheChain(program);

@@ -109,7 +109,7 @@ describe('data()', () => {
       tensor.dispose();
       return read;
     });
-    // Freed handles are given to these: a read of a freed one would see them.
+    // These tensors reuse the freed handles, so a read of a freed one would return their values.
     const others = tf.tidy(() => Array.from({ length: 50 }, () => tf.keep(tf.fill([10_000], -1).add(0))));
     for (const [index, values] of (await Promise.all(reads)).entries()) {
       expect(new Set(values)).toEqual(new Set([index + 1]));

@@ -3,7 +3,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import { numbers, runOnce, testEngine } from './support/engine.ts';
 
-// A process has one runtime: this file's emulates.
+// A process has one runtime, and this file's runtime emulates bf16.
 const engine = testEngine(true);
 
 const SIDE = 32;
@@ -75,7 +75,7 @@ describe('emulated bf16', () => {
     // Called outside of a program it is TensorFlow's own, in fp32.
     const expected = (round: (value: number) => number) =>
       convolution(tf.tensor(values.map(round), [...shape]), tf.tensor(weights.map(round), [...filterShape])).data();
-    // Of sums of 288 numbers around 1/3.
+    // The tolerance is for sums of 288 numbers around 1/3.
     expect(worst(y!, await expected(rounded))).toBeLessThan(1e-4);
     expect(worst(y!, await expected((value) => value))).toBeGreaterThan(3e-3);
   });

@@ -2,7 +2,7 @@ import koffi from 'koffi';
 import { describe, expect, it } from 'vitest';
 import { detachView, viewFloats } from '../src/c-api/foreign-memory.ts';
 
-/** As large as a bucket of gradients, and nobody else's. */
+/** This is native memory of the size of a gradient bucket. */
 const LENGTH = 6_000_000;
 
 describe('a view of foreign memory', () => {

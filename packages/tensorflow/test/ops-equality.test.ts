@@ -4,9 +4,9 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { differences, NORMALISED, valuesOf } from './support/differences.ts';
 import { numbers, runOnce, testEngine } from './support/engine.ts';
 
-// Every op of @circlet/ops in three ways: composed of tfjs's JavaScript kernels (the fallback, held to finite differences in
-// packages/ops), by TensorFlow's kernels when called, and compiled. Value and gradient of Σ weights · f(inputs), with weights
-// that look like no gradient of anything.
+// Every op of @circlet/ops is computed in three ways: by its fallback on tfjs's JavaScript kernels (which packages/ops
+// checks against finite differences), by TensorFlow's eager kernels, and in a compiled graph. The test compares the
+// value and the gradient of Σ weights · f(inputs), with pseudorandom weights.
 
 const engine = testEngine();
 
@@ -15,7 +15,7 @@ interface Row {
   /** Shapes of the inputs, of which the gradient is taken. */
   readonly inputs: readonly (readonly number[])[];
   readonly f: (...inputs: tf.Tensor[]) => tf.Tensor;
-  /** Of the largest entry. Default ROUNDING. */
+  /** The tolerance, relative to the largest entry. Default: ROUNDING. */
   readonly tolerance?: number;
 }
 
@@ -25,7 +25,7 @@ interface Row {
  */
 const ROUNDING = 1.2e-6;
 
-/** Picks and copies have no rounding at all. */
+/** Ops that only select or copy values must be exact. */
 const EXACT = 0;
 
 const epsilon = 1e-3;

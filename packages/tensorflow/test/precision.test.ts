@@ -9,7 +9,7 @@ const engine = testEngine();
 const x = { shape: [32, 32], values: numbers(1024, 1) };
 const w = { shape: [32, 32], values: numbers(1024, 2) };
 
-/** The largest error of a product's entry, by the largest entry, against double precision. */
+/** Returns a product's largest error against double precision, relative to its largest entry. */
 async function errorOf(body: (x: tf.Tensor2D, w: tf.Tensor2D) => tf.Tensor, precision: Precision): Promise<number> {
   const { y } = await runOnce(
     engine,
@@ -90,7 +90,7 @@ describe('bf16', () => {
     // Two operands in, the output back; an operand is cast once however often it is used.
     expect(casts((a, b) => tf.matMul(a, b))).toBe(3);
     expect(casts((a, b) => tf.add(tf.matMul(a, b), tf.matMul(b, a)))).toBe(3);
-    // What was cut out of a bf16 value is bf16 still: the gradient of an explicit padding is such a cut.
+    // A slice of a bf16 tensor stays bf16. The gradient of an explicit padding is such a slice.
     expect(casts((a, b) => tf.matMul(tf.slice(tf.matMul(a, b), [0, 0], [16, 32]), b))).toBe(3);
     expect(casts((a, b) => ops.fp32(() => tf.matMul(a, b)))).toBe(0);
     expect(casts((a, b) => tf.sigmoid(tf.mul(a, b)))).toBe(0);

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
 import { program, type Program } from './support/program.ts';
 
-// What needs a process of its own: its thread pool's size, and how it ends.
+// These tests need their own process, because they depend on its thread pool's size or on how it exits.
 
 let trainer: Program;
 beforeAll(async () => {

@@ -16,7 +16,7 @@ function definition(name: string, body: (scope: ProgramScope) => Record<string, 
 const x = numbers(16, 1);
 
 describe('collective ops', () => {
-  /** Notes who came when; sums of one. */
+  /** These collective ops record the order of their calls, and return their inputs. */
   function noting(): { readonly seen: string[]; readonly collectives: Collectives } {
     const seen: string[] = [];
     const note = ({ name, lane }: Port): void => void seen.push(`${lane} ${name}`);
@@ -32,7 +32,7 @@ describe('collective ops', () => {
   const twoLanes = ({ inputs }: ProgramScope): Record<string, tf.Tensor> => {
     const a = inputs['x'] as tf.Tensor2D;
     const deep = tf.relu(tf.matMul(tf.relu(tf.matMul(a, a)), a));
-    // Written deepest first: the order of writing is not the order of starting.
+    // The deepest op is traced first, so the order of tracing differs from the start order.
     const [bucket1] = ops.allReduceBucket([tf.relu(deep)], { name: 'bucket1' });
     const [bucket0] = ops.allReduceBucket([tf.relu(tf.relu(a))], { name: 'bucket0' });
     const late = ops.allReduce(tf.relu(tf.relu(deep)), { name: 'late' });
@@ -77,7 +77,8 @@ describe('collective ops', () => {
     expect((await y!.read()).every(Number.isFinite)).toBe(true);
   });
 
-  // The product of the shallow branch waits, for cancellation, for products behind the port of the deep one.
+  // Through a cancellation point, the shallow branch's product waits for products that follow the deep branch's
+  // collective op.
   it('start in an order that cannot deadlock, even with cancellation points', async () => {
     const body = ({ inputs }: ProgramScope): Record<string, tf.Tensor> => {
       const a = inputs['x'] as tf.Tensor2D;

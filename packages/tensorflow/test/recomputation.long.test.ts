@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { program } from './support/program.ts';
 
-/** Of one value of the chain. */
+/** The size of one activation of the chain. */
 const MEGABYTES = 16;
 
-// In a process of its own: the peak of memory is a process's, and never falls.
+// The test needs its own process, because a process's peak memory never falls.
 it('checkpointed activations are freed, and TensorFlow does not merge their recomputation with the forward pass', async () => {
   using chain = await program(`
     import '@tensorflow/tfjs';

@@ -3,7 +3,7 @@ import { program } from './support/program.ts';
 
 const MEGABYTES = 128;
 
-// In a process of its own: the peak of memory is a process's, and never falls.
+// The test needs its own process, because a process's peak memory never falls.
 it('reads and writes rows of a large variable in place, without copying the variable', async () => {
   using inPlace = await program(`
     import '@tensorflow/tfjs';
@@ -46,6 +46,6 @@ it('reads and writes rows of a large variable in place, without copying the vari
   expect(result['changed']).toBe(2 * 2 ** 3);
   expect(result['numChanged']).toBe(2 * 64);
   expect(result['grownInPlace']).toBeLessThan(MEGABYTES / 4);
-  // A whole update shows that a copy would have been seen.
+  // As a control, an update of the entire variable shows that a copy would have been noticed.
   expect(result['grownWhole']).toBeGreaterThan(MEGABYTES / 2);
 });

@@ -5,7 +5,7 @@ import { runOnce, testEngine } from './support/engine.ts';
 
 const engine = testEngine();
 
-// Where it fails, this process dies: often in the first calls, sometimes after a few dozen.
+// Without the workaround this process crashes, often in the first calls and sometimes after a few dozen.
 it.each([
   [8, 16, 56, 2],
   [12, 24, 55, 2],

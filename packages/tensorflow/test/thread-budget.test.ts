@@ -18,7 +18,7 @@ describe('maxBlockedThreads', () => {
 });
 
 describe('threadBudget', () => {
-  /** Takes and notes when it was given. */
+  /** Requests threads, and records when they are granted. */
   function taker(total: number) {
     const budget = threadBudget(total);
     const given: string[] = [];

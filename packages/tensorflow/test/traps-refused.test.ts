@@ -145,7 +145,7 @@ it('refuses a tensor of another trace', () => {
 
 let programs = 0;
 
-/** What compiling says. */
+/** Returns the error that compiling the body throws. */
 function attempt(body: Body): Error | undefined {
   const shape = [3];
   try {

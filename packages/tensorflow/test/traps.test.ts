@@ -6,9 +6,8 @@ import type { ProgramDefinition } from '../src/engine.ts';
 import { numbers, runOnce, testEngine, testRuntime } from './support/engine.ts';
 import { dumbGroup } from './support/ranks.ts';
 
-// What a trace of tfjs must get right although tfjs, TensorFlow or koffi invite to get it wrong: one row for each line of the
-// trap table in README.md. What is refused altogether is in traps-refused.test.ts, what needs a process of its
-// own in process.test.ts.
+// Each row is a pitfall of tfjs, TensorFlow or koffi that tracing must handle. traps-refused.test.ts has the code that
+// is rejected, and process.test.ts the cases that need their own process.
 
 const runtime = testRuntime();
 const engine = testEngine();
@@ -130,7 +129,7 @@ const TRAPS: Readonly<Record<string, () => void | Promise<void>>> = {
   },
 
   async 'what leaves through a port is its own: reducing it in place changes nothing else'() {
-    // Small tensors leave together, large ones as they are.
+    // Small tensors are concatenated for the all-reduce, and large ones are sent as they are.
     for (const length of [3, 20_000]) {
       const filled = (value: number): Float32Array => new Float32Array(length).fill(value);
       using weight = engine.createVariable('weight', { shape: [length], dtype: 'float32' }, filled(1));

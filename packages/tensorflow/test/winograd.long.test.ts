@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { program } from './support/program.ts';
 
-// In a process of its own: the peak of memory is a process's, and never falls.
+// The test needs its own process, because a process's peak memory never falls.
 it('Winograd convolutions transform each filter on demand, so their memory does not grow with depth', async () => {
   // A filter has 2.25 MB, transformed 9.
   const layers = 24;

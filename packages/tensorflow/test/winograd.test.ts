@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
 import { numbers, runOnce, testEngine } from './support/engine.ts';
 
-// Programs compute these convolutions in tiles; called op by op they are TensorFlow's own, the reference.
+// Compiled graphs use Winograd's algorithm for these convolutions. Eager calls use TensorFlow's direct kernels, which
+// are the reference.
 
 const engine = testEngine();
 
@@ -65,7 +66,7 @@ describe('convolutions of 3 × 3 in a program', () => {
       const error = worstError(inTiles[name]!, await tensor.data());
       // A direct convolution's last bits differ; three times as much is what tiles may add (docs/design-notes.md#winograd-convolutions).
       expect(error, name).toBeLessThan(1e-5);
-      // Else nothing here went in tiles.
+      // Equal bits would mean that Winograd's algorithm was not used.
       expect(error, name).toBeGreaterThan(0);
     }
     tf.dispose(direct);

@@ -25,8 +25,8 @@ export function expectClose(actual: tf.Tensor, expected: tf.Tensor | readonly nu
 }
 
 /**
- * Compares tfjs's gradient of Σ weights · f(x) with central differences, element by element: independent of every gradient
- * function. independent of the code under test.
+ * Compares tfjs's gradient of Σ weights · f(x) with central differences, element by element. The differences use no
+ * gradient function, so they are independent of the code under test.
  */
 export function expectGradient(
   f: (...inputs: tf.Tensor[]) => tf.Tensor,

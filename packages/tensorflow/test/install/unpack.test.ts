@@ -60,7 +60,7 @@ describe('cudaRequirements', () => {
     const metadata = `Requires-Dist: nvidia-${' '.repeat(1_000_000)}x\nRequires-Dist: nvidia-a>=1 ; extra == "and-cuda"\n`;
     const before = process.cpuUsage();
     expect(cudaRequirements(metadata)).toEqual(['nvidia-a>=1']);
-    // Blanks tried in turn with each other, it was minutes.
+    // A regular expression that backtracks over the spaces would take minutes.
     expect(process.cpuUsage(before).user).toBeLessThan(5_000_000);
   });
 });

@@ -10,7 +10,7 @@ export const valuesOf = (shape: readonly number[], which: number): Float32Array 
     which + 1,
   );
 
-/** The largest difference of each output, by the largest entry of the expected one. */
+/** Returns each output's largest difference, relative to the largest expected entry. */
 export function differences(
   actual: readonly (readonly number[])[],
   expected: readonly (readonly number[])[],

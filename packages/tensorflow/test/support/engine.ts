@@ -4,7 +4,7 @@ import { locateRuntime } from '../../src/install/location.ts';
 import { type Runtime, startRuntime } from '../../src/runtime.ts';
 import { tensorflowEngine } from '../../src/tensorflow-engine.ts';
 
-/** The same on every processor: bf16 is TensorFlow's own, however slow. */
+/** Starts a runtime that behaves alike on every CPU: by default it uses TensorFlow's real bf16, however slow. */
 export function testRuntime(emulateBf16 = false): Runtime {
   return startRuntime({ directory: locateRuntime().directory, intraOpThreads: 2, interOpThreads: 2, emulateBf16 });
 }
@@ -13,7 +13,7 @@ export function testEngine(emulateBf16?: boolean): Engine {
   return tensorflowEngine(testRuntime(emulateBf16));
 }
 
-/** Compiles a body and runs it once; the values of its outputs. */
+/** Compiles a body, runs it once, and returns the values of its outputs. */
 export async function runOnce(
   engine: Engine,
   inputs: Readonly<Record<string, { readonly shape: readonly number[]; readonly values: HostArray }>>,

@@ -1,8 +1,8 @@
 import type { Collectives } from '../../src/engine.ts';
 
 /**
- * The plainest group there can be, all ranks in one process: whoever comes last adds up what all brought, in rank order.
- * An all-reduce and an all-gather of every rank under one name meet.
+ * A minimal process group with all ranks in one process. Calls are matched by name, and the last rank to arrive
+ * combines the values in rank order.
  */
 export function dumbGroup(size: number): Collectives[] {
   interface Meeting {
