@@ -1,37 +1,53 @@
 /**
- * What this rank does in one collective, kept up to date while it goes on and left as it was when it ended: for whoever asks why
- * nothing moves. Times on the clock of `performance.now()`.
+ * The progress of one collective op on this rank, from which a hang is diagnosed. It is updated while the op runs, and keeps its
+ * last state afterwards. Times are on the clock of `performance.now()`.
  */
 export interface CollectiveActivity {
   readonly name: string;
+  /** The ordered stream that the op runs on. */
   readonly lane: 'bulk' | 'urgent';
   readonly generation: number;
-  /** Number of the collective on its lane: the same on all ranks. */
+  /** The op's number on its lane, which is the same on all ranks. */
   readonly sequence: number;
-  /** Of the algorithm. */
+  /** The algorithm's current phase, such as `reduce-scatter`. */
   phase: string;
-  /** Of the algorithm's schedule, the step whose frames it waits for. */
+  /** The step of the algorithm whose frames this rank is waiting for. */
   step: number;
-  /** First element of the chunk that it waits for. */
+  /** The index of the first element of the chunk that this rank is waiting for. */
   chunk: number;
-  /** What it waits for now. */
-  readonly waits: Record<'receive' | 'send' | 'everybody', PendingWait | null>;
+  /** The waits that are in progress, by kind. */
+  readonly waits: Record<WaitKind, PendingWait | null>;
   readonly beginMs: number;
-  /** The last time that something came or went. */
+  /** The time at which the latest wait ended. */
   movedMs: number;
-  /** Null until it has ended. */
+  /** This is null while the op runs. */
   endMs: number | null;
-  /** Whether it ended by a failure. */
   hasFailed: boolean;
 }
 
+/** A rank waits for a frame, for room in its send queue, or for all ranks of its host in shared memory. */
+export type WaitKind = 'receive' | 'send' | 'everybody';
+
 export interface PendingWait {
-  /** Null: all ranks. */
+  /** The rank that is waited for, or null for all ranks of the host. */
   readonly peer: number | null;
   readonly sinceMs: number;
 }
 
-/** Every field by name: with a spread this takes 25 µs, more than all else of a small collective. */
+/** A finished wait inside a collective op, for metrics and timelines. Times are on the clock of `performance.now()`. */
+export interface Wait {
+  /** The name of the collective op. */
+  readonly name: string;
+  readonly lane: 'bulk' | 'urgent';
+  /** In shared memory, the waits at all barriers of one op are reported as one that ends with the op. */
+  readonly kind: WaitKind;
+  /** The rank that was waited for, or null for all ranks of the host. */
+  readonly peer: number | null;
+  readonly beginMs: number;
+  readonly endMs: number;
+}
+
+/** Lists every field, because a spread would take 25 µs, which is more than the rest of a small collective op. */
 export function beginActivity(
   { name, lane, generation, sequence }: Pick<CollectiveActivity, 'name' | 'lane' | 'generation' | 'sequence'>,
   nowMs: number,
@@ -52,15 +68,15 @@ export function beginActivity(
   };
 }
 
-/** Awaits something, which shows in the activity meanwhile. */
-export async function during<T>(
+/** Awaits `begin()`, and records the wait in the activity meanwhile. */
+export async function trackWait<T>(
   activity: CollectiveActivity,
-  kind: keyof CollectiveActivity['waits'],
+  kind: WaitKind,
   peer: number | null,
   begin: () => Promise<T>,
 ): Promise<T> {
   activity.waits[kind] = { peer, sinceMs: performance.now() };
-  // Where it fails, what it waited for stays to be seen.
+  // A wait that fails stays in the activity, where the diagnosis finds it.
   const result = await begin();
   activity.waits[kind] = null;
   activity.movedMs = performance.now();

@@ -2,37 +2,37 @@ import type { FrameHeader } from '@circlet/protocol';
 
 export interface Frame {
   readonly header: FrameHeader;
-  /** Aligned to 4 bytes. The receiver may keep it, and send it on. */
+  /** The payload is aligned to 4 bytes. The receiver may keep it and forward it. */
   readonly payload: Uint8Array;
-  /** For a receiver that has done with the payload and has sent it to nobody: its memory is used again at once. */
+  /** Releases the payload's memory at once. Call it only if the payload is no longer needed and was not forwarded. */
   free(): void;
 }
 
 /**
- * One lane of one rank: frames to the successor and from the predecessor, or to and from one other rank, in order and complete
- * or not at all. A transport provides it; the algorithms know nothing else of the network.
+ * A connection on one lane (an ordered stream): to the successor and from the predecessor, or to and from one other
+ * rank. Frames arrive whole and in order. The algorithms know nothing else about the network.
  */
 export interface Edge {
   /**
-   * Queues a frame. Resolves when there is room for more, NOT when the bytes have left: the payload must stay as it is
-   * until the algorithm's own data flow proves that the successor has it. Rejects with the group's failure once there is one.
+   * Queues a frame. It resolves when the queue has room again, NOT when the bytes have left, so the payload must stay
+   * unchanged until the algorithm's data flow proves that the receiver has it. It rejects if the group has failed.
    */
   send(header: FrameHeader, payload: Uint8Array): Promise<void>;
-  /** The next frame. Rejects with the group's failure once there is one. */
+  /** Returns the next frame. It rejects if the group has failed. */
   receive(): Promise<Frame>;
 }
 
-/** A rank's connections: to its two neighbours on the ring, and to the ranks that other algorithms exchange with. */
+/** A rank's connections to its two neighbors on the ring, and to the peers that the other algorithms need. */
 export interface Transport extends AsyncDisposable {
   readonly rank: number;
   readonly size: number;
   readonly lanes: Readonly<Record<'bulk' | 'urgent', Edge>>;
-  /** To and from a rank that need not be a neighbour; one of those that the transport was made for (`directPeers`). */
+  /** Returns the two-way connection to one of this rank's `directPeers`. */
   direct(lane: 'bulk' | 'urgent', peer: number): Edge;
-  /** What ended the group: given to `fail`, or heard from a neighbour. */
-  readonly failure: Error | undefined;
-  /** Called once, with the peer's rank, when a neighbour is lost. */
+  /** Aborts when the group fails. Its reason is the error that was passed to `fail`, or that a neighbor reported. */
+  readonly signal: AbortSignal;
+  /** Registers a listener that is called once, with the peer's rank, when a neighbor is lost. */
   onPeerLost(listener: (peer: number) => void): void;
-  /** Makes pending and later receives reject, so that nothing waits for a dead group. */
+  /** Makes pending and later receives reject, so that nothing waits for a failed group. */
   fail(error: Error): void;
 }

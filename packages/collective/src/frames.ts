@@ -3,39 +3,43 @@ import type { Edge, Frame } from './edge.ts';
 import { CollectiveMismatchError } from './errors.ts';
 import { type Segment, wrap } from './segments.ts';
 
-/** One collective on one lane, as this rank sees it. */
+/** The state that an algorithm needs to run one collective op on this rank. */
 export interface RingContext {
-  /** To the successor and from the predecessor on the ring. */
+  /** Sends to the successor on the ring, and receives from the predecessor. */
   readonly edge: Edge;
-  /** Place on the ring and ranks on it: of the whole group, or of a ring of some of its ranks (`subRing`). */
+  /**
+   * This rank's position on the ring, and the ring's size. The ring is the whole group, or a part of it (`subRing`).
+   */
   readonly rank: number;
   readonly size: number;
-  /** This rank in the whole group: what frames and errors name. */
+  /** This rank's number in the whole group, which frames and errors use. */
   readonly self: number;
-  /** To and from any rank that this one is connected with (`directPeers`). */
+  /** Returns the two-way connection to one of this rank's `directPeers`. */
   readonly direct: (peer: number) => Edge;
   readonly generation: number;
   readonly sequence: number;
   readonly operation: number;
   readonly name: string;
-  /** Elements in the whole buffer, over all ranks. */
+  /** The number of elements in the whole buffer, over all ranks. */
   readonly total: number;
-  /** Largest number of elements in a frame. */
+  /** The maximum number of elements in a frame. */
   readonly chunkLength: number;
-  /** For errors and metrics: what this rank is doing. */
+  /** Records the algorithm's current phase, for errors and metrics. */
   setPhase(phase: string): void;
-  /** Says which step of the whole schedule this rank waits in, and for which chunk: who has come further waits longer before it blames a neighbour. */
+  /**
+   * Records the step and chunk that this rank waits for. Ranks at later steps wait longer before they blame a neighbor.
+   */
   readonly awaits: (step: number, chunk: number) => void;
-  /** @throws the group's failure once there is one */
-  readonly mustGoOn: () => void;
-  /** Waits for all ranks go through it, so that they are seen; those for a peer are seen at the edge. */
-  readonly untilEverybody: (begin: () => Promise<void>) => Promise<void>;
+  /** Aborts when the group fails, with the failure as its reason. */
+  readonly signal: AbortSignal;
+  /** Records an op in shared memory as a wait for all local ranks. `run` returns the milliseconds that it actually waited. */
+  readonly untilEverybody: (run: () => Promise<number>) => Promise<void>;
 }
 
 /**
- * The same collective among some of the ranks, in the order given. This rank must be one of them.
+ * Returns the context of the same op on a ring of `members`, which must include this rank.
  *
- * @param stepsBefore steps of the whole schedule that come before those of this ring
+ * @param stepsBefore - The number of steps of the whole algorithm that precede this ring's.
  */
 export function subRing(context: RingContext, members: readonly number[], stepsBefore: number): RingContext {
   const rank = members.indexOf(context.self);
@@ -49,14 +53,14 @@ export function subRing(context: RingContext, members: readonly number[], stepsB
   return { ...context, rank, size, edge, awaits: (step, chunk) => context.awaits(stepsBefore + step, chunk) };
 }
 
-/** A chunk that goes out once it is complete here. */
+/** A chunk to send. Its payload is computed when its turn comes. */
 interface Outgoing {
   readonly step: number;
   readonly chunk: Segment;
   readonly payload: () => Uint8Array;
 }
 
-/** Sends in order, one frame at a time (a ZeroMQ socket allows one pending send), while the algorithm goes on receiving. */
+/** Sends frames in order while the algorithm continues to receive. A ZeroMQ socket allows only one pending send. */
 export class Sender {
   readonly #context: RingContext;
   #last: Promise<void> = Promise.resolve();
@@ -89,8 +93,8 @@ export class Sender {
 }
 
 /**
- * The next frame, which must be just the one that the schedule says: any other means that the neighbour runs another
- * program.
+ * Receives the next frame, which must be exactly the one that the algorithm expects. Any other frame means that the
+ * neighbor is in a different collective op.
  */
 export async function expectFrame(
   context: RingContext,
@@ -102,7 +106,7 @@ export async function expectFrame(
   const frame = await context.edge.receive();
   const { header, payload } = frame;
   const bytes = (chunk.end - chunk.begin) * bytesPerElement;
-  const fits =
+  const isExpected =
     header.sequence === context.sequence &&
     header.operation === context.operation &&
     header.name === context.name &&
@@ -110,15 +114,15 @@ export async function expectFrame(
     header.step === step &&
     header.offset === chunk.begin &&
     payload.byteLength === bytes;
-  if (!fits) {
-    const mine = `collective ${context.sequence}, '${context.name}' (kind ${context.operation}, ${context.total} elements, step ${step}, ${bytes} bytes at ${chunk.begin})`;
-    const theirs = `collective ${header.sequence}, '${header.name}' (kind ${header.operation}, ${header.total} elements, step ${header.step}, ${payload.byteLength} bytes at ${header.offset})`;
-    throw new CollectiveMismatchError(context.self, mine, header.rank, theirs);
+  if (!isExpected) {
+    const expected = `collective ${context.sequence}, '${context.name}' (kind ${context.operation}, ${context.total} elements, step ${step}, ${bytes} bytes at ${chunk.begin})`;
+    const actual = `collective ${header.sequence}, '${header.name}' (kind ${header.operation}, ${header.total} elements, step ${header.step}, ${payload.byteLength} bytes at ${header.offset})`;
+    throw new CollectiveMismatchError(context.self, expected, header.rank, actual);
   }
   return frame;
 }
 
-/** Without the zeros that a typed array's own copy is filled with first. */
+/** Copies bytes into memory that is not zeroed first, unlike that of `slice`. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);

@@ -8,7 +8,7 @@ export {
   PeerLostError,
   PeerSilentError,
 } from './errors.ts';
-export type { CollectiveActivity } from './activity.ts';
+export type { CollectiveActivity, Wait } from './activity.ts';
 export type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
 export { memoryGroups } from './memory-transport.ts';
 export { type Reducer, scalarReducer } from './reducer.ts';
@@ -18,7 +18,6 @@ export { type Calibration, predictSeconds } from './plan/cost-model.ts';
 export { describePlan, planTable } from './plan/describe-plan.ts';
 export { choiceFor, type CollectivePlan, type PlanOverrides } from './plan/plan.ts';
 export type { RingGroupOptions } from './ring-group.ts';
-export type { Wait } from './waits.ts';
 export { addUp, type Leaves, type Subtree, type SubtreeSum, subtreesOf } from './tree/subtree.ts';
 export { defaultReducer } from './wasm-reducer.ts';
 export { connectGroup, type ConnectGroupOptions } from './zeromq/connect.ts';

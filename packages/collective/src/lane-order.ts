@@ -1,27 +1,25 @@
 import type { Algorithm } from './all-reduce/algorithm.ts';
-import { beginActivity, type CollectiveActivity, during } from './activity.ts';
+import { beginActivity, type CollectiveActivity, trackWait, type Wait, type WaitKind } from './activity.ts';
 import type { Edge, Frame, Transport } from './edge.ts';
 import { GroupAbortedError, PeerLostError, PeerSilentError } from './errors.ts';
 import type { RingContext } from './frames.ts';
 import type { CollectiveOptions } from './group.ts';
 import { wrap } from './segments.ts';
-import { type Await, awaitAndTell, type Wait } from './waits.ts';
 
-/** What one collective took, for metrics. */
+/** The size and timing of a finished collective op, for metrics. */
 export interface CollectiveReport {
   readonly name: string;
   readonly lane: 'bulk' | 'urgent';
-  /** How it went between the ranks. */
   readonly algorithm: CollectiveAlgorithm;
-  /** Bytes of the caller's buffer. */
+  /** The size of the caller's buffer. */
   readonly bytes: number;
   /**
-   * Bytes that this rank must send at least, whatever the algorithm: 2 (N − 1)/N of what an all-reduce sums, (N − 1)/N of what a
-   * gather or a reduce-scatter gives, all of a broadcast. Divided by the time that is the bus bandwidth of NCCL's tests, to be
-   * compared with that of the link.
+   * The bytes that this rank must send with any algorithm: 2(N − 1)/N of an all-reduce's buffer, (N − 1)/N of an
+   * all-gather's or a reduce-scatter's, and all of a broadcast's. Dividing by the time gives the bus bandwidth of
+   * NCCL's tests, which can be compared with the link's.
    */
   readonly busBytes: number;
-  /** On the clock of `performance.now()`: when its turn on the lane came. */
+  /** The time at which the op left its lane's queue and started, on the clock of `performance.now()`. */
   readonly beginMs: number;
   readonly endMs: number;
 }
@@ -31,47 +29,47 @@ export type CollectiveAlgorithm =
 
 export interface LaneOrderOptions {
   readonly generation: number;
-  /** How long a neighbour may send nothing in the middle of a collective. Undefined: for ever. */
+  /** A neighbor may send nothing for this long during a collective op. Undefined means no limit. */
   readonly silenceMs: number | undefined;
   readonly onCollective: ((report: CollectiveReport) => void) | undefined;
   readonly onWait: ((wait: Wait) => void) | undefined;
   readonly onBegin: ((activity: Readonly<CollectiveActivity>) => void) | undefined;
 }
 
-/** A collective that waits for its turn. */
+/** A collective op that is queued on a lane. */
 export interface Turn {
   readonly options: CollectiveOptions;
   readonly defaultLane: 'bulk' | 'urgent';
-  /** What frames of this collective carry as `operation`. */
+  /** The op's code in frame headers, from `OPERATION`. */
   readonly operation: number;
-  /** Elements of the whole buffer, over all ranks, as they travel. */
+  /** The number of elements in the whole buffer, over all ranks, and the size of each on the wire. */
   readonly total: number;
   readonly bytesPerElement: number;
-  /** For the report. */
+  /** The size of the caller's buffer, for the report. */
   readonly bytes: number;
   readonly algorithm: CollectiveAlgorithm;
-  /** Of the bytes that travel, `total` elements of them: the share that a rank must send. */
+  /** The fraction of the buffer's wire bytes that each rank must send. */
   readonly busShare: number;
-  /** Largest payload of a frame, in bytes. */
+  /** The maximum size of a frame's payload. */
   readonly chunkBytes: number;
   body(context: RingContext): Promise<void>;
 }
 
 interface Lane {
-  /** Number of the next collective. */
+  /** The number of the next collective op. */
   sequence: number;
-  /** Ends when the collectives called so far have ended. */
+  /** Resolves when all queued ops have ended. */
   tail: Promise<unknown>;
-  /** What it is doing; null: nothing. */
+  /** The running op, or null. */
   current: CollectiveActivity | null;
 }
 
-/** For the error of whoever notices in no collective that a peer is gone. */
+/** An error names this op if a peer is lost while none is running. */
 const IDLE = { name: 'nothing', phase: 'idle' };
 
 /**
- * Runs a rank's collectives one after the other on each lane. The first failure, of any of them, of a peer or from outside, ends
- * all that are pending and all that come later: a half-finished collective leaves neighbours waiting, so the group ends with it.
+ * Runs a rank's collective ops one after another on each lane. A lane is an ordered stream, like a CUDA stream. The
+ * first failure rejects all pending and later ops, because a half-finished op leaves the neighbors waiting.
  */
 export class LaneOrder {
   readonly #transport: Transport;
@@ -91,10 +89,10 @@ export class LaneOrder {
     this.#transport.fail(error);
   }
 
-  async run(turn: Turn): Promise<void> {
-    const lane = this.#lanes[turn.options.lane ?? turn.defaultLane];
+  async run(op: Turn): Promise<void> {
+    const lane = this.#lanes[op.options.lane ?? op.defaultLane];
     const sequence = lane.sequence++;
-    const ended = lane.tail.then(() => this.#take(turn, lane, sequence));
+    const ended = lane.tail.then(() => this.#take(op, lane, sequence));
     lane.tail = ended.catch(() => undefined);
     await ended;
   }
@@ -106,7 +104,7 @@ export class LaneOrder {
   ) {
     const { rank, size } = this.#transport;
     const { name, signal, lane: laneName = defaultLane } = options;
-    this.#mustGoOn();
+    this.#transport.signal.throwIfAborted();
     const beginMs = performance.now();
     const activity = beginActivity({ name, lane: laneName, generation: this.#options.generation, sequence }, beginMs);
     lane.current = activity;
@@ -115,7 +113,7 @@ export class LaneOrder {
     signal?.addEventListener('abort', abort, { once: true });
     try {
       if (signal?.aborted === true) {
-        // The others are in this collective or will be; leaving it out would be waited for without end.
+        // The other ranks would wait forever if this one skipped the op, so the whole group fails.
         throw new GroupAbortedError(rank, reasonOf(signal.reason));
       }
       if (size > 1) {
@@ -140,14 +138,17 @@ export class LaneOrder {
             activity.step = step;
             activity.chunk = chunk;
           },
-          mustGoOn: () => this.#mustGoOn(),
-          untilEverybody: (begin) => this.#waiting(activity)('everybody', null, begin),
+          signal: this.#transport.signal,
+          untilEverybody: async (run) => {
+            const waitedMs = await trackWait(activity, 'everybody', null, run);
+            this.#reportWait(activity, 'everybody', null, performance.now() - waitedMs);
+          },
         });
       }
     } catch (error) {
       activity.hasFailed = true;
       this.fail(error instanceof Error ? error : new Error(String(error)));
-      throw this.#transport.failure ?? error;
+      throw this.#transport.signal.reason;
     } finally {
       signal?.removeEventListener('abort', abort);
       lane.current = null;
@@ -158,25 +159,17 @@ export class LaneOrder {
     this.#options.onCollective?.({ name, lane: laneName, algorithm, bytes, busBytes, beginMs, endMs });
   }
 
-  /** Shows in the activity what is waited for, and tells whoever wants to know. */
-  #waiting(activity: CollectiveActivity): Await {
-    const { onWait } = this.#options;
-    const { name, lane } = activity;
-    const tell = awaitAndTell(onWait === undefined ? undefined : (wait) => onWait({ name, lane, ...wait }));
-    return (kind, peer, begin) => tell(kind, peer, () => during(activity, kind, peer, begin));
-  }
-
-  #mustGoOn(): void {
-    const { failure } = this.#transport;
-    if (failure !== undefined) throw failure;
+  /** Reports a wait that ends now. */
+  #reportWait({ name, lane }: CollectiveActivity, kind: WaitKind, peer: number | null, beginMs: number): void {
+    this.#options.onWait?.({ name, lane, kind, peer, beginMs, endMs: performance.now() });
   }
 
   /**
-   * The edge of a collective, which shows whom it waits for, and whose neighbour may not be silent for ever.
+   * Wraps a connection so that its waits are recorded and its receives time out.
    *
-   * Behind a silent rank everybody waits. The one next to it has come least far, and must be the first to lose patience: what
-   * goes around is then its news, and not a blame of successors that did nothing wrong. So patience grows with the steps
-   * behind a rank, by 1/(2N) of `silenceMs` each, to less than twice as long.
+   * A silent rank makes all others wait. Its successor is at the earliest step and must time out first, so that the
+   * error names the silent rank and not an innocent one. The timeout therefore grows by 1/(2N) of `silenceMs` with each
+   * step, to less than twice that.
    */
   #watched(
     edge: Edge,
@@ -187,17 +180,24 @@ export class LaneOrder {
     const { rank, size } = this.#transport;
     const receive = async (): Promise<Frame> => {
       if (silenceMs === undefined) return edge.receive();
-      const patienceMs = silenceMs * (1 + activity.step / (2 * size));
+      const timeoutMs = silenceMs * (1 + activity.step / (2 * size));
       const { name, phase } = activity;
-      const tooLong = (): void => this.fail(new PeerSilentError(from, patienceMs, { rank, name, phase }));
-      const timer = setTimeout(tooLong, patienceMs);
+      const onTimeout = (): void => this.fail(new PeerSilentError(from, timeoutMs, { rank, name, phase }));
+      const timer = setTimeout(onTimeout, timeoutMs);
       try {
         return await edge.receive();
       } finally {
         clearTimeout(timer);
       }
     };
-    const waiting = this.#waiting(activity);
+    const waiting = async <T>(kind: WaitKind, peer: number, begin: () => Promise<T>): Promise<T> => {
+      const beginMs = performance.now();
+      try {
+        return await trackWait(activity, kind, peer, begin);
+      } finally {
+        this.#reportWait(activity, kind, peer, beginMs);
+      }
+    };
     return {
       send: (header, payload) => waiting('send', to, () => edge.send(header, payload)),
       receive: () => waiting('receive', from, receive),

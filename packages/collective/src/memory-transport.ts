@@ -7,51 +7,51 @@ import { wrap } from './segments.ts';
 
 type Lane = 'bulk' | 'urgent';
 
-/** Ranks of one process, connected by queues: for tests, and the reference for what a network may do. */
+/**
+ * Returns process groups whose ranks all live in this process and are connected by queues. They are meant for tests.
+ */
 export function memoryGroups(size: number, options: RingGroupOptions): Group[] {
   return memoryTransports(size).map((transport) => ringGroup(transport, options));
 }
 
 export interface MemoryTransport extends Transport {
-  /** Ends this rank without a word, as a killed process does: its neighbours notice. */
+  /** Stops this rank without an ABORT message, like a killed process. Its neighbors notice the loss. */
   vanish(): void;
 }
 
 export function memoryTransports(size: number): MemoryTransport[] {
-  /** Of each rank by where frames come from: a lane of the ring, or a lane of one rank. */
+  /** Each rank has an inbox for each source, which is a lane of the ring or a lane of one peer. */
   const inboxes = Array.from({ length: size }, () => new Map<string, Inbox>());
   const lostListeners: ((peer: number) => void)[] = new Array<(peer: number) => void>(size).fill(() => undefined);
-  const failed: (Error | undefined)[] = new Array<Error | undefined>(size).fill(undefined);
+  const failures = Array.from({ length: size }, () => new AbortController());
+  const signalOf = (rank: number): AbortSignal => (failures[rank] as AbortController).signal;
 
   const inboxOf = (rank: number, source: string): Inbox => {
-    const ofRank = inboxes[rank] as Map<string, Inbox>;
-    const inbox = ofRank.get(source) ?? new Inbox();
-    ofRank.set(source, inbox);
-    const failure = failed[rank];
-    if (failure !== undefined) inbox.fail(failure);
+    const rankInboxes = inboxes[rank] as Map<string, Inbox>;
+    const inbox = rankInboxes.get(source) ?? new Inbox();
+    rankInboxes.set(source, inbox);
+    if (signalOf(rank).aborted) inbox.fail(signalOf(rank).reason as Error);
     return inbox;
   };
 
   const failRank = (rank: number, error: Error): void => {
-    if (failed[rank] !== undefined) {
-      return;
-    }
-    failed[rank] = error;
+    if (signalOf(rank).aborted) return;
+    failures[rank]?.abort(error);
     inboxes[rank]?.forEach((inbox) => inbox.fail(error));
     const origin = error instanceof GroupAbortedError ? error.origin : rank;
     const reason = error instanceof GroupAbortedError ? error.reason : error.message;
     const successor = wrap(rank + 1, size);
-    // Asynchronous as a network is: the successor learns of it later.
+    // The successor learns of the failure later, as it would over a network.
     setImmediate(() => failRank(successor, new GroupAbortedError(origin, reason)));
   };
 
   const edge = (rank: number, receiver: number, sentAs: string, source: string): Edge => ({
     send(header, payload) {
-      // A copy made late, as a network card's: an algorithm that lets a payload be overwritten too early is found out.
+      // The payload is copied late, as by a network card, which exposes an algorithm that overwrites it too early.
       setImmediate(() => {
-        if (failed[rank] === undefined) {
+        if (!signalOf(rank).aborted) {
           const copy = payload.slice();
-          // Whoever goes on reading what is free finds no number.
+          // Freed payloads become NaN, which exposes any use after `free`.
           inboxOf(receiver, sentAs).put({ header, payload: copy, free: () => copy.fill(0xff) });
         }
       });
@@ -66,15 +66,13 @@ export function memoryTransports(size: number): MemoryTransport[] {
     size,
     lanes: { bulk: onRing(rank, 'bulk'), urgent: onRing(rank, 'urgent') },
     direct: (lane, peer) => edge(rank, peer, `${lane} of ${rank}`, `${lane} of ${peer}`),
-    get failure() {
-      return failed[rank];
-    },
+    signal: signalOf(rank),
     onPeerLost(listener) {
       lostListeners[rank] = listener;
     },
     fail: (error) => failRank(rank, error),
     vanish() {
-      failed[rank] = new Error('vanished');
+      failures[rank]?.abort(new Error('vanished'));
       for (const neighbour of new Set([wrap(rank - 1, size), wrap(rank + 1, size)])) {
         if (neighbour !== rank) {
           setImmediate(() => lostListeners[neighbour]?.(rank));

@@ -1,42 +1,43 @@
 import { chunksOf, type Segment } from './segments.ts';
 
-/** Values that lie in several places, as if they lay end to end: the tensors of a gradient bucket stay where they are. */
+/** Treats several tensors as their concatenation without copying them, so that a gradient bucket is reduced in place. */
 export class Parts {
   readonly length: number;
-  readonly #parts: readonly (Segment & { readonly values: Float32Array })[];
+  /** Each tensor with its range of elements in the concatenation. */
+  readonly tensors: readonly (Segment & { readonly values: Float32Array })[];
 
   constructor(values: readonly Float32Array[]) {
     let begin = 0;
-    this.#parts = values.map((part) => ({ values: part, begin, end: (begin += part.length) }));
+    this.tensors = values.map((part) => ({ values: part, begin, end: (begin += part.length) }));
     this.length = begin;
   }
 
-  /** The values of a segment, place by place; none of an empty one. */
+  /** Returns a view of each tensor that the segment overlaps. */
   slices(segment: Segment): Float32Array[] {
-    return this.#piecesOf(segment).map(({ values }) => values);
+    return this.#overlaps(segment).map(({ values }) => values);
   }
 
   /**
-   * Chunks of at most `chunkLength` elements, each in one place; of an empty segment one empty chunk. The same on all ranks whose
-   * parts have the same lengths.
+   * Cuts a segment into chunks of at most `chunkLength` elements, each within one tensor. An empty segment gives one empty chunk.
+   * Ranks whose tensors have the same lengths get the same chunks.
    */
   chunksOf(segment: Segment, chunkLength: number): Segment[] {
-    const pieces = this.#piecesOf(segment);
-    return pieces.length === 0 ? [segment] : pieces.flatMap((piece) => chunksOf(piece, chunkLength));
+    const overlaps = this.#overlaps(segment);
+    return overlaps.length === 0 ? [segment] : overlaps.flatMap((overlap) => chunksOf(overlap, chunkLength));
   }
 
-  /** The values of a chunk. */
+  /** Returns a view of a chunk from `chunksOf`. */
   at(chunk: Segment): Float32Array {
-    const [first = NOTHING] = this.slices(chunk);
+    const [first = EMPTY] = this.slices(chunk);
     return first;
   }
 
-  #piecesOf(segment: Segment): (Segment & { readonly values: Float32Array })[] {
-    return this.#parts.flatMap((part) => {
+  #overlaps(segment: Segment): (Segment & { readonly values: Float32Array })[] {
+    return this.tensors.flatMap((part) => {
       const [begin, end] = [Math.max(segment.begin, part.begin), Math.min(segment.end, part.end)];
       return begin < end ? [{ begin, end, values: part.values.subarray(begin - part.begin, end - part.begin) }] : [];
     });
   }
 }
 
-const NOTHING = new Float32Array(0);
+const EMPTY = new Float32Array(0);

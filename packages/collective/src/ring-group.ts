@@ -1,4 +1,4 @@
-import type { CollectiveActivity } from './activity.ts';
+import type { CollectiveActivity, Wait } from './activity.ts';
 import { allReduceBy } from './all-reduce/dispatch.ts';
 import { mustBeCounts, mustBeLeaves, mustBeRoot, mustCover } from './arguments.ts';
 import { bfloat16PairReducer } from './bfloat16-pairs.ts';
@@ -15,36 +15,41 @@ import { segmentsOf } from './segments.ts';
 import type { SharedMemory } from './shared-memory/shared-memory.ts';
 import { type Hosts, oneHost } from './topology.ts';
 import { treeAllReduce } from './tree/all-reduce.ts';
-import type { Wait } from './waits.ts';
 import { defaultReducer } from './wasm-reducer.ts';
 
 export interface RingGroupOptions extends PlanOverrides {
   readonly generation: number;
-  /** Default: all ranks on one. */
+  /** The ranks of each host. By default all ranks are on one. */
   readonly hosts?: Hosts;
-  /** Asked for anew by each collective; all ranks must give the same answer. Default: what the overrides name, or the ring. */
+  /**
+   * Returns the plan for each collective op, which must be the same on all ranks. The default follows the overrides, or
+   * is the ring.
+   */
   readonly plan?: () => CollectivePlan;
+  /** Adds the values that arrive in frames. Shared memory has its own kernels, which give the same bits. */
   readonly reducer?: Reducer;
   /**
-   * How long a neighbour may send nothing in the middle of a collective. Absent: for ever, because a peer may be busy with
-   * its first compilation; whether it is alive is the transport's to know, whether it makes progress the coordinator's.
+   * A neighbor may send nothing for this long during a collective op. By default there is no limit, because a peer may
+   * still be compiling. The transport detects dead peers, and the coordinator detects those that make no progress.
    */
   readonly silenceMs?: number;
   readonly onCollective?: (report: CollectiveReport) => void;
-  /** Told of every wait for a peer inside a collective, for timelines. Absent: waits are not timed. */
+  /** Called after every wait for a peer inside a collective op, for timelines. */
   readonly onWait?: (wait: Wait) => void;
-  /** Told of every collective whose turn has come, with what shows from then on how far it is. */
+  /** Called when a collective op starts, with an object that tracks its progress from then on. */
   readonly onBegin?: (activity: Readonly<CollectiveActivity>) => void;
-  /** Memory that all ranks of this host map, asked for anew by each all-reduce; they must give the same answer. Default null: none. */
+  /**
+   * Returns the shared memory of this host for each all-reduce, or null (the default). All ranks of the host must
+   * agree.
+   */
   readonly sharedMemory?: () => SharedMemory | null;
-  /** Smaller all-reduces travel in frames even so. Default 64 KiB: nobody holds a thread for less. */
+  /** Smaller all-reduces use frames even if there is shared memory. The default is 64 KiB. */
   readonly sharedMemoryFromBytes?: number;
 }
 
-/** Smaller all-reduces than 64 KiB travel in frames even where memory is shared. */
 const SHARED_MEMORY_FROM_BYTES = 65_536;
 
-/** The collectives over a ring of ranks; a group of one does nothing but check its arguments. */
+/** Implements the collective ops over a transport. A group of one rank only checks its arguments. */
 export function ringGroup(transport: Transport, options: RingGroupOptions): Group {
   const { rank, size } = transport;
   const { generation, reducer = defaultReducer(), silenceMs, onCollective, onWait, onBegin } = options;
@@ -52,8 +57,8 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
   const { hosts = oneHost(size), plan = constant(fixedPlan(hosts, options)) } = options;
   const codecs = { fp32: float32Codec(reducer), bf16: bfloat16Codec(reducer) };
   const pairReducer = bfloat16PairReducer(reducer);
-  const shareOfOthers = (size - 1) / size;
-  const order = new LaneOrder(transport, { generation, silenceMs, onCollective, onWait, onBegin });
+  const peerFraction = (size - 1) / size;
+  const scheduler = new LaneOrder(transport, { generation, silenceMs, onCollective, onWait, onBegin });
 
   return {
     rank,
@@ -75,14 +80,15 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       const parts = new Parts(buffer instanceof Float32Array ? [buffer] : buffer);
       const bytes = 4 * parts.length;
       const { algorithm: chosen, chunkBytes } = choiceFor(plan(), parts.length * codec.bytesPerElement);
-      // The urgent lane's all-reduces may run at the same time, and the memory is one.
+      // There is only one shared memory, and an all-reduce on the urgent lane may overlap one on the bulk lane.
       const isLarge = bytes >= sharedMemoryFromBytes && options.lane !== 'urgent';
       const { algorithm, reduce } = allReduceBy(chosen, {
         hosts,
+        bf16Pairs,
         reducer: bf16Pairs ? pairReducer : reducer,
         memory: isLarge ? sharedMemory() : null,
       });
-      return order.run({
+      return scheduler.run({
         options,
         defaultLane: 'bulk',
         operation: operation === 'sum' ? OPERATION.ALL_REDUCE_SUM : OPERATION.ALL_REDUCE_MEAN,
@@ -90,7 +96,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codec.bytesPerElement,
         bytes,
         algorithm,
-        busShare: 2 * shareOfOthers,
+        busShare: 2 * peerFraction,
         chunkBytes,
         body: (context) => reduce(context, parts, { codec, factor: operation === 'mean' ? 1 / size : 1 }),
       });
@@ -98,9 +104,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
 
     async allReduceTree(sums: readonly (readonly Float32Array[])[], { leaves, ...options }: TreeOptions) {
       mustBeLeaves('allReduceTree', leaves, size, { rank, numSums: sums.length });
-      const own = sums.map((buffers) => new Parts(buffers));
-      const total = own.at(-1)?.length ?? 0;
-      await order.run({
+      const localSums = sums.map((buffers) => new Parts(buffers));
+      const total = localSums.at(-1)?.length ?? 0;
+      await scheduler.run({
         options,
         defaultLane: 'bulk',
         operation: OPERATION.ALL_REDUCE_TREE,
@@ -108,9 +114,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codecs.fp32.bytesPerElement,
         bytes: 4 * total,
         algorithm: 'tree',
-        busShare: 2 * shareOfOthers,
+        busShare: 2 * peerFraction,
         chunkBytes: choiceFor(plan(), 4 * total).chunkBytes,
-        body: (context) => treeAllReduce(context, { leaves, own }, codecs.fp32),
+        body: (context) => treeAllReduce(context, { leaves, own: localSums }, codecs.fp32),
       });
     },
 
@@ -125,7 +131,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       const gathered = new (local.constructor as new (length: number) => T)(total);
       gathered.set(local, segments[rank]?.begin ?? 0);
       const codec = bytesCodec(local.BYTES_PER_ELEMENT);
-      await order.run({
+      await scheduler.run({
         options,
         defaultLane: 'bulk',
         operation: OPERATION.ALL_GATHER,
@@ -133,9 +139,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codec.bytesPerElement,
         bytes: gathered.byteLength,
         algorithm: 'all-gather',
-        busShare: shareOfOthers,
+        busShare: peerFraction,
         chunkBytes: choiceFor(plan(), gathered.byteLength).chunkBytes,
-        // Bit patterns travel; float32 arithmetic never touches them.
+        // An all-gather only copies bytes, so the element type does not matter.
         body: (context) => ringAllGather(context, new Parts([gathered as unknown as Float32Array]), segments, codec, 0),
       });
       return gathered;
@@ -145,9 +151,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       mustBeCounts('reduceScatter', counts, size);
       mustCover('reduceScatter', counts, buffer.length);
       const segments = segmentsOf(counts);
-      // The ring adds in place; the caller's buffer is an input.
+      // The ring adds in place, and the caller's buffer must not change.
       const work = buffer.slice();
-      await order.run({
+      await scheduler.run({
         options,
         defaultLane: 'bulk',
         operation: OPERATION.REDUCE_SCATTER,
@@ -155,7 +161,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codecs.fp32.bytesPerElement,
         bytes: buffer.byteLength,
         algorithm: 'reduce-scatter',
-        busShare: shareOfOthers,
+        busShare: peerFraction,
         chunkBytes: choiceFor(plan(), buffer.byteLength).chunkBytes,
         body: (context) => ringReduceScatter(context, new Parts([work]), segments, codecs.fp32),
       });
@@ -165,7 +171,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
     async broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions) {
       mustBeRoot(root, size);
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
-      await order.run({
+      await scheduler.run({
         options,
         defaultLane: 'bulk',
         operation: OPERATION.BROADCAST,
@@ -180,7 +186,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
     },
 
     barrier(options: CollectiveOptions) {
-      return order.run({
+      return scheduler.run({
         options,
         defaultLane: 'urgent',
         operation: OPERATION.BARRIER,
@@ -194,10 +200,10 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       });
     },
 
-    abort: (reason) => order.fail(new GroupAbortedError(rank, reason)),
+    abort: (reason) => scheduler.fail(new GroupAbortedError(rank, reason)),
 
     async [Symbol.asyncDispose]() {
-      order.fail(new GroupAbortedError(rank, 'it left the process group'));
+      scheduler.fail(new GroupAbortedError(rank, 'it left the process group'));
       await transport[Symbol.asyncDispose]();
     },
   };

@@ -159,11 +159,11 @@ export async function ringBroadcast(context: RingContext, buffer: Uint8Array, ro
   await outgoing.drained();
 }
 
-/** Ends when every rank has begun it: after s frames, a rank knows of itself and the s ranks before it. */
-export async function ringBarrier(context: RingContext): Promise<void> {
+/** Resolves when this rank's `numSteps` predecessors have entered the barrier, which by default are all other ranks. */
+export async function ringBarrier(context: RingContext, numSteps: number = context.size - 1): Promise<void> {
   const outgoing = new Sender(context);
   const nothing: Segment = { begin: 0, end: 0 };
-  for (let step = 0; step < context.size - 1; step++) {
+  for (let step = 0; step < numSteps; step++) {
     outgoing.push({ step, chunk: nothing, payload: () => NOTHING });
     await expectFrame(context, step, nothing, 1);
   }

@@ -1,16 +1,20 @@
-/** Floats of a page of 64 KiB. The module's memory has two: floats, then the terms that they are added to or become. */
+/**
+ * The number of floats in 64 KiB. The reducer's memory has one such page for floats, and one for the terms that are
+ * added to them.
+ */
 export const PAGE_LENGTH = 16_384;
 
 /**
- * Where the two pages begin, in bytes: not at a multiple of 4 KiB. Large arrays begin 16 bytes behind one, and AMD's Zen 3 copies four
- * times slower where the target is so little ahead of the source, modulo 4 KiB (docs/design-notes.md#shared-memory-and-frames).
+ * The byte offsets of the two pages, which avoid multiples of 4 KiB. Large arrays begin 16 bytes after such a multiple,
+ * and AMD's Zen 3 copies four times slower when the target is that little ahead of the source, modulo 4 KiB
+ * (docs/design-notes.md#shared-memory-and-frames).
  */
 export const FLOATS = 1_024;
 export const TERMS: number = FLOATS + 4 * PAGE_LENGTH;
 
 /**
- * What the module exports. Each function works on as many floats as `bytes` says, and on up to seven more: what lies behind them in
- * a page is nobody's. Packed terms are bfloat16, in the first half of their page.
+ * The exports of `REDUCER_MODULE`. Each function processes `bytes` bytes of floats, and may overwrite up to seven more
+ * floats, which are scratch space. Packed terms are bfloat16 values in the first half of their page.
  */
 export interface ReducerExports {
   /** floats ← floats + terms */
@@ -24,9 +28,33 @@ export interface ReducerExports {
   readonly mem: { readonly buffer: ArrayBuffer };
 }
 
+/**
+ * The exports of `sumModule`. Each function adds the bytes from offset `begin` to `end` of all terms in order, and overwrites the last
+ * term with the sums. It rounds the range up to a multiple of SUM_BLOCK_BYTES.
+ */
+export interface SumExports {
+  sumFloats(end: number, begin: number): void;
+  /** Treats each word as two bfloat16 values, accumulates in float32 and rounds once, like `bfloat16PairReducer`. */
+  sumPairs(end: number, begin: number): void;
+  readonly mem: { readonly buffer: ArrayBuffer };
+}
+
+export const SUM_BLOCK_BYTES = 64;
+export const WASM_PAGE_BYTES = 65_536;
+
+/** The part of the WebAssembly namespace that is used. Node 20's type declarations lack it, and so does `node --jitless`. */
+interface WebAssemblyNamespace {
+  validate(bytes: Uint8Array): boolean;
+  Module: new (bytes: Uint8Array) => object;
+  Instance: new (module: object) => { exports: unknown };
+}
+
+export const wasm: WebAssemblyNamespace | undefined = (globalThis as { WebAssembly?: WebAssemblyNamespace })
+  .WebAssembly;
+
 type Code = readonly number[];
 
-// The instructions that are used, by their names in the WebAssembly text format; alignments are hints.
+// Instructions have their names from the WebAssembly text format. Alignments are only hints.
 const localGet = (local: number): Code => [0x20, local];
 const localSet = (local: number): Code => [0x21, local];
 const localTee = (local: number): Code => [0x22, local];
@@ -47,82 +75,111 @@ const i32x4ShrU = simd(0xad);
 const i32x4Add = simd(0xae);
 const f32x4Add = simd(0xe4);
 
-// Locals, the first of which is the argument. `AT` is where in the page of floats a loop has come to.
-const [BYTES, AT, WORDS, IS_NAN, ONE, HALF, QUIET] = [0, 1, 2, 3, 4, 5, 6];
+// All functions have the same locals. The first two are the arguments, and `AT` is also the loop's current byte offset.
+const [END, AT, WORDS, IS_NAN, ONE, HALF, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
+const LOCALS: Code = [1, 8, 0x7b]; // 8 of type v128
 
-/** Where packed terms lie that belong to the floats at `AT`. */
+/** Pushes the offset of the packed terms that belong to the floats at `AT`. */
 const packedAt: Code = [...localGet(AT), ...i32Const(1), ...i32ShrU];
 
-/** Four packed terms as floats. */
+/** Loads four packed terms as floats. */
 const unpacked = (offset: number): Code => [
   ...[...packedAt, ...v128Load16x4U(TERMS + offset / 2)],
   ...[...i32Const(16), ...i32x4Shl],
 ];
 
+/** Loads the vector at `AT + offset`. */
+const load = (offset: number): Code => [...localGet(AT), ...v128Load(offset)];
+
 /**
- * Four floats as bfloat16, each in the lower half of a word: (word + ((HALF + odd) & ~isNaN) | (QUIET & isNaN)) >>> 16, where odd is
- * the lowest bit that stays. A NaN, the word that differs from itself as a float, is not rounded: that could carry it into infinity.
+ * Rounds four floats to bfloat16, which is left in the upper half of each word: word + ((HALF + odd) & ~isNaN) | (QUIET & isNaN),
+ * where odd is the lowest bit that is kept. A NaN is not rounded, because the carry could turn it into infinity.
  */
-const rounded = (offset: number): Code => [
-  ...[...localGet(AT), ...v128Load(FLOATS + offset), ...localTee(WORDS)],
+const roundToUpperHalf = (floats: Code): Code => [
+  ...[...floats, ...localTee(WORDS)],
   ...[...localGet(WORDS), ...i32Const(16), ...i32x4ShrU, ...localGet(ONE), ...v128And, ...localGet(HALF), ...i32x4Add],
   ...[...localGet(WORDS), ...localGet(WORDS), ...f32x4Ne, ...localTee(IS_NAN), ...v128Andnot, ...i32x4Add],
   ...[...localGet(IS_NAN), ...localGet(QUIET), ...v128And, ...v128Or],
-  ...[...i32Const(16), ...i32x4ShrU],
+];
+const roundToLowerHalf = (floats: Code): Code => [...roundToUpperHalf(floats), ...i32Const(16), ...i32x4ShrU];
+
+/** Returns a loop that stores `value(offset)` at `target + AT + offset`, for `stepBytes` in each iteration. */
+function storeLoop(target: number, stepBytes: number, value: (offset: number) => Code): Code {
+  const offsets = Array.from({ length: stepBytes / 16 }, (_, index) => 16 * index);
+  const stores = offsets.flatMap((offset) => [...localGet(AT), ...value(offset), ...v128Store(target + offset)]);
+  return loop(stepBytes, stores);
+}
+
+const setConstants: Code = [
+  ...[
+    [ONE, 1],
+    [HALF, 0x7fff],
+    [QUIET, 0x400000],
+  ].flatMap(([local = 0, value = 0]) => [...i32Const(value), ...i32x4Splat, ...localSet(local)]),
+  ...[...i32Const(0xffff), ...i32x4Splat, ...i32Const(16), ...i32x4Shl, ...localSet(HIGH_MASK)],
 ];
 
-/** `floats[at + offset] ← value`, for two vectors; then on to the next. */
-const loopOverFloats = (value: (offset: number) => Code): Code =>
-  loop([0, 16].flatMap((offset) => [...localGet(AT), ...value(offset), ...v128Store(FLOATS + offset)]));
-
-const constants: Code = [
-  [ONE, 1],
-  [HALF, 0x7fff],
-  [QUIET, 0x400000],
-].flatMap(([local = 0, value = 0]) => [...i32Const(value), ...i32x4Splat, ...localSet(local)]);
-
-const BODIES: readonly (readonly [keyof ReducerExports, Code])[] = [
-  [
-    'add',
-    loopOverFloats((offset) => [
-      ...[...localGet(AT), ...v128Load(FLOATS + offset), ...localGet(AT), ...v128Load(TERMS + offset)],
-      ...f32x4Add,
-    ]),
-  ],
-  [
-    'pack',
-    [...constants, ...loop([...packedAt, ...rounded(0), ...rounded(16), ...i16x8NarrowI32x4U, ...v128Store(TERMS)])],
-  ],
-  ['unpack', loopOverFloats(unpacked)],
-  [
-    'addPacked',
-    loopOverFloats((offset) => [...unpacked(offset), ...localGet(AT), ...v128Load(FLOATS + offset), ...f32x4Add]),
-  ],
+const packEight: Code = [
+  ...[...packedAt, ...roundToLowerHalf(load(FLOATS)), ...roundToLowerHalf(load(FLOATS + 16))],
+  ...[...i16x8NarrowI32x4U, ...v128Store(TERMS)],
 ];
+
+/** The kernels of `wasmReducer`, which copies values through the module's own memory. */
+export const REDUCER_MODULE: Uint8Array = assemble(3, {
+  add: storeLoop(FLOATS, 32, (offset) => [...load(FLOATS + offset), ...load(TERMS + offset), ...f32x4Add]),
+  pack: [...setConstants, ...loop(32, packEight)],
+  unpack: storeLoop(FLOATS, 32, unpacked),
+  addPacked: storeLoop(FLOATS, 32, (offset) => [...unpacked(offset), ...load(FLOATS + offset), ...f32x4Add]),
+});
 
 /**
- * A WebAssembly module of four functions, put together here because each is a loop of a few instructions and needs no toolchain:
+ * Returns the kernels of the shared-memory all-reduce, which add all terms in registers in one pass.
  *
- *     (func (export "…") (param $bytes i32) (local $at i32) (local $words $isNaN $one $half $quiet v128)
- *       (loop …, $at ← $at + 32, (br_if 0 ($at < $bytes))))
+ * @param terms - The byte offset of each term in the module's memory.
  */
-export const MODULE: Uint8Array = Uint8Array.from([
-  ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00], // magic, version
-  ...section(1, [[0x60, 1, 0x7f, 0]]), // type 0: (i32) → ()
-  ...section(
-    3,
-    BODIES.map(() => [0]),
-  ), // all functions are of type 0
-  ...section(5, [[0, 3]]), // a memory of three times 64 KiB
-  ...section(7, [...BODIES.map(([name], index) => exported(name, 0, index)), exported('mem', 2, 0)]),
-  ...section(
-    10,
-    BODIES.map(([, code]) => sized([2, 1, 0x7f, 5, 0x7b, ...code, 0x0b])),
-  ), // after the locals' types
-]);
+export function sumModule(terms: readonly number[], numPages: number): Uint8Array {
+  const floatSum = (offset: number): Code =>
+    terms.flatMap((term, index) => [...load(term + offset), ...(index === 0 ? [] : f32x4Add)]);
+  const accumulate = (sum: number, value: Code, isFirst: boolean): Code => [
+    ...(isFirst ? value : [...localGet(sum), ...value, ...f32x4Add]),
+    ...localSet(sum),
+  ];
+  const pairSum = (offset: number): Code => [
+    ...terms.flatMap((term, index) => [
+      ...[...load(term + offset), ...localSet(WORDS)],
+      ...accumulate(LOW_SUM, [...localGet(WORDS), ...i32Const(16), ...i32x4Shl], index === 0),
+      ...accumulate(HIGH_SUM, [...localGet(WORDS), ...localGet(HIGH_MASK), ...v128And], index === 0),
+    ]),
+    ...roundToLowerHalf(localGet(LOW_SUM)),
+    ...[...roundToUpperHalf(localGet(HIGH_SUM)), ...localGet(HIGH_MASK), ...v128And, ...v128Or],
+  ];
+  const target = terms.at(-1) ?? 0;
+  return assemble(numPages, {
+    sumFloats: storeLoop(target, SUM_BLOCK_BYTES, floatSum),
+    sumPairs: [...setConstants, ...storeLoop(target, SUM_BLOCK_BYTES, pairSum)],
+  });
+}
 
-function loop(code: Code): Code {
-  const next = [...localGet(AT), ...i32Const(32), 0x6a, ...localTee(AT), ...localGet(BYTES), 0x49]; // i32.add, i32.lt_u
+/**
+ * Returns a WebAssembly module that exports these functions and its memory, `mem`. Each function is one short loop, so assembling
+ * them here saves a toolchain.
+ */
+function assemble(numPages: number, functions: Readonly<Record<string, Code>>): Uint8Array {
+  const bodies = Object.values(functions).map((code) => sized([...LOCALS, ...code, 0x0b]));
+  const types = bodies.map(() => [0]);
+  return Uint8Array.from([
+    ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00], // magic, version
+    ...section(1, [[0x60, 2, 0x7f, 0x7f, 0]]), // type 0: (i32, i32) → (). An omitted argument is 0.
+    ...section(3, types),
+    ...section(5, [[0, ...leb(numPages)]]),
+    ...section(7, [...Object.keys(functions).map((name, index) => exported(name, 0, index)), exported('mem', 2, 0)]),
+    ...section(10, bodies),
+  ]);
+}
+
+/** Returns `do { code; AT += stepBytes } while (AT < END)`. */
+function loop(stepBytes: number, code: Code): Code {
+  const next = [...localGet(AT), ...i32Const(stepBytes), 0x6a, ...localTee(AT), ...localGet(END), 0x49]; // i32.add, i32.lt_u
   return [0x03, 0x40, ...code, ...next, 0x0d, 0, 0x0b]; // br_if 0, end
 }
 
@@ -138,12 +195,12 @@ function sized(code: Code): Code {
   return [...leb(code.length), ...code];
 }
 
-/** A whole number from 0 in LEB128. */
+/** Encodes a non-negative integer in LEB128. */
 function leb(value: number): Code {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...leb(value >>> 7)];
 }
 
-/** The same for a signed type: bit 6 of the last byte would be the sign. */
+/** Encodes a non-negative integer in signed LEB128, where bit 6 of the last byte is the sign. */
 function signedLeb(value: number): Code {
   return value < 0x40 ? [value] : [(value & 0x7f) | 0x80, ...signedLeb(value >>> 7)];
 }

@@ -1,20 +1,11 @@
 import { type Reducer, scalarReducer } from './reducer.ts';
-import { FLOATS, MODULE, PAGE_LENGTH, type ReducerExports, TERMS } from './wasm-module.ts';
+import { FLOATS, PAGE_LENGTH, REDUCER_MODULE, type ReducerExports, TERMS, wasm } from './wasm-module.ts';
 
-/** What is used of the WebAssembly namespace, which Node's type declarations of the lowest supported version lack. */
-interface WebAssemblyNamespace {
-  validate(bytes: Uint8Array): boolean;
-  Module: new (bytes: Uint8Array) => object;
-  Instance: new (module: object) => { exports: ReducerExports };
-}
-
-/** By pages through WebAssembly SIMD; null where the runtime has none. */
+/** Returns a reducer that copies values through WebAssembly memory page by page, or null if the runtime has no SIMD. */
 function wasmReducer(): Reducer | null {
-  const { WebAssembly: wasm } = globalThis as unknown as { WebAssembly?: WebAssemblyNamespace };
-  if (wasm?.validate(MODULE) !== true) {
-    return null;
-  }
-  const { add, pack, unpack, addPacked, mem } = new wasm.Instance(new wasm.Module(MODULE)).exports;
+  if (wasm?.validate(REDUCER_MODULE) !== true) return null;
+  const { add, pack, unpack, addPacked, mem } = new wasm.Instance(new wasm.Module(REDUCER_MODULE))
+    .exports as ReducerExports;
   const floats = new Float32Array(mem.buffer, FLOATS, PAGE_LENGTH);
   const terms = new Float32Array(mem.buffer, TERMS, PAGE_LENGTH);
   const packedTerms = new Uint16Array(mem.buffer, TERMS, PAGE_LENGTH);
@@ -80,7 +71,10 @@ function forEachPage(length: number, work: (begin: number, end: number) => void)
   }
 }
 
-/** WebAssembly SIMD where the runtime has it, else plain JavaScript; the same bits either way (both round each sum once). */
+/**
+ * Returns the WebAssembly SIMD reducer, or the plain JavaScript one if the runtime has no SIMD. Both give the same
+ * bits.
+ */
 export function defaultReducer(): Reducer {
   return wasmReducer() ?? scalarReducer;
 }

@@ -1,15 +1,18 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, readSync, writeSync } from 'node:fs';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
-import { bindLanes, connectGroup, type Group } from '../src/index.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { bfloat16PairReducer } from '../src/bfloat16-pairs.ts';
+import { bindLanes, connectGroup, type Group, scalarReducer } from '../src/index.ts';
+import { evenSegments } from '../src/segments.ts';
 import { createRegion, openRegion } from '../src/shared-memory/region.ts';
+import { SharedMemory } from '../src/shared-memory/shared-memory.ts';
 import { algorithms, bitsOf, cutAt, type MakeGroups, onAllRanks, transports } from './support/groups.ts';
 
 function numMappings(): number {
   return readFileSync('/proc/self/maps', 'utf8').split('memfd:circlet').length - 1;
 }
 
-/** Sums of the same values over both ways. */
+/** Returns each rank's bits after an all-reduce of seeded values. */
 async function reduced(groups: readonly Group[], length: number, seed: number, cuts: readonly number[] = []) {
   return onAllRanks(groups, async (group) => {
     const buffer = Float32Array.from({ length }, (_, index) => Math.sin(seed + index * 1.7 + group.rank * 31));
@@ -19,7 +22,7 @@ async function reduced(groups: readonly Group[], length: number, seed: number, c
 }
 
 describe.runIf(process.platform === 'linux')('shared memory', () => {
-  it('is what ranks of one host agree on, and is not there where one of them has none', async () => {
+  it('is used only if every rank of the host has it', async () => {
     const groups = await transports['shared memory'](3);
     expect(groups.map(({ sharesMemory }) => sharesMemory)).toEqual([true, true, true]);
     await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
@@ -46,8 +49,11 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
         fc.integer({ min: 16, max: 256 }),
         fc.nat(1000),
         fc.array(fc.nat(300), { maxLength: 6 }),
-        async (size, length, chunkBytes, seed, cuts) => {
-          const shared = await reduced(await transports['shared memory'](size, { chunkBytes }), length, seed, cuts);
+        fc.integer({ min: 1, max: 3 }),
+        async (size, length, chunkBytes, seed, cuts, sharedMemoryThreads) => {
+          const groups = await transports['shared memory'](size, { chunkBytes, sharedMemoryThreads });
+          expect(groups.every(({ sharesMemory }) => sharesMemory)).toBe(true);
+          const shared = await reduced(groups, length, seed, cuts);
           const ring = await reduced(await transports.memory(size, { chunkBytes }), length, seed);
           expect(shared).toEqual(ring);
         },
@@ -56,7 +62,91 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
     );
   });
 
-  it('gives the bits of frames within the hosts of two levels, in both wire types', async () => {
+  it('gives the bits of the ring over many full-size pieces, with ranks that offer different thread counts', async () => {
+    const length = 3_000_001;
+    const reduce = (groups: readonly Group[]): Promise<Buffer[]> =>
+      onAllRanks(groups, async (group) => {
+        const buffer = new Float32Array(length);
+        for (let index = 0; index < length; index++) buffer[index] = 1 / (1 + group.rank + (index % 1009));
+        await group.allReduce(cutAt(buffer, [7, 1_234_567]), { name: 'large' });
+        return Buffer.from(buffer.buffer);
+      });
+    const bound = await Promise.all([bindLanes(), bindLanes(), bindLanes()]);
+    const common = { job: 'threads', generation: 1, endpoints: bound.map((lanes) => lanes.endpoints) };
+    const groups = await Promise.all(
+      bound.map((lanes, rank) => connectGroup(lanes, { ...common, rank, sharedMemoryThreads: 2 + rank })),
+    );
+    expect(groups.map(({ sharesMemory }) => sharesMemory)).toEqual([true, true, true]);
+    const shared = await reduce(groups);
+    const [ring] = await reduce(await transports.memory(3));
+    expect(shared.map((bits) => bits.equals(ring as Buffer))).toEqual([true, true, true]);
+  });
+
+  it('adds bf16 pairs in the order of the ring, in float32, and rounds once', async () => {
+    const [size, length] = [5, 4_001];
+    // These are arbitrary bit patterns of similar magnitude, with every special value among them.
+    const special = [0, 0x8000, 1, 0x7f7f, 0x7f80, 0xff80, 0x7fc0];
+    const half = fc.oneof(
+      { arbitrary: fc.integer({ min: 0x3c00, max: 0x4200 }), weight: 9 },
+      fc.constantFrom(...special),
+    );
+    const inputs = fc
+      .sample(fc.array(half, { minLength: 2 * length, maxLength: 2 * length }), size)
+      .map((halves) => new Float32Array(Uint16Array.from(halves).buffer));
+    const expected = new Float32Array(length);
+    for (const [owner, { begin, end }] of evenSegments(length, size).entries()) {
+      const terms = inputs.map((_, turn) => (inputs[(owner + 1 + turn) % size] as Float32Array).slice(begin, end));
+      const sum = terms.pop() as Float32Array;
+      bfloat16PairReducer(scalarReducer).add(sum, ...terms);
+      expected.set(sum, begin);
+    }
+    // The sign and payload of a NaN that comes out of a sum are unspecified.
+    const halvesOf = ({ buffer }: Float32Array): number[] =>
+      Array.from(new Uint16Array(buffer), (bits) => ((bits & 0x7fff) > 0x7f80 ? NaN : bits));
+    const groups = await transports['shared memory'](size, { chunkBytes: 400, sharedMemoryThreads: 2 });
+    await onAllRanks(groups, async (group) => {
+      const pairs = inputs[group.rank] as Float32Array;
+      await group.allReduce(pairs, { name: 'pairs', bf16Pairs: true });
+      expect(halvesOf(pairs)).toEqual(halvesOf(expected));
+    });
+  });
+
+  it.each(['abort', 'dispose'] as const)('stops its threads on %s while a peer is stuck', async (how) => {
+    const numBefore = numMappings();
+    const [waiting, stuck] = (await transports['shared memory'](2, { sharedMemoryThreads: 2 })) as [Group, Group];
+    // Rank 1 passes the barrier of frames and then never starts its threads, so those of rank 0 wait for it.
+    const run = Object.getOwnPropertyDescriptor(SharedMemory.prototype, 'run')?.value as SharedMemory['run'];
+    let onStarted = (): void => undefined;
+    const started = new Promise<void>((resolve) => (onStarted = resolve));
+    using _spy = vi.spyOn(SharedMemory.prototype, 'run').mockImplementation(function (
+      this: SharedMemory,
+      context,
+      ...rest
+    ) {
+      const untilEverybody: typeof context.untilEverybody = async (begin) => {
+        if (context.rank === 1) return;
+        const running = context.untilEverybody(begin);
+        onStarted();
+        await running;
+      };
+      return run.call(this, { ...context, untilEverybody }, ...rest);
+    });
+    const outcome = waiting.allReduce(new Float32Array(1_000_000), { name: 'stuck' }).catch((error: unknown) => error);
+    await Promise.all([started, stuck.allReduce(new Float32Array(1_000_000), { name: 'stuck' })]);
+    if (how === 'abort') stuck.abort('the test gave up');
+    else await waiting[Symbol.asyncDispose]();
+    expect(await outcome).toMatchObject({ code: 'CIRCLET_COLLECTIVE_ABORTED' });
+    await Promise.all([waiting, stuck].map((group) => group[Symbol.asyncDispose]()));
+    expect(numMappings()).toBe(numBefore);
+  });
+
+  it('rejects a thread count that it has no room for', async () => {
+    using lanes = await bindLanes();
+    const options = { job: 'threads', generation: 1, rank: 0, endpoints: [lanes.endpoints], sharedMemoryThreads: 5 };
+    await expect(connectGroup(lanes, options)).rejects.toMatchObject({ code: 'CIRCLET_COLLECTIVE_ARGUMENT' });
+  });
+
+  it('gives the same bits as frames within the hosts of a two-level all-reduce, in both wire types', async () => {
     for (const wire of ['fp32', 'bf16'] as const) {
       const bits = await Promise.all(
         [
@@ -93,21 +183,23 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
     });
   });
 
-  it('is given back with the group', async () => {
+  it('is unmapped when the group is disposed', async () => {
     const before = numMappings();
-    const groups = await transports['shared memory'](4);
+    const groups = await transports['shared memory'](4, { sharedMemoryThreads: 1 });
     expect(numMappings()).toBe(before + 16);
     await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
     expect(numMappings()).toBe(before);
   });
 
-  it('is refused where the token is another, the process is gone, or the address is none', () => {
+  it('cannot be opened with a wrong token, a dead process or a malformed endpoint', () => {
     using region = createRegion();
     const endpoint = region?.endpoint ?? '';
     {
       using opened = openRegion(endpoint);
-      opened?.values.set([42], 5);
-      expect(region?.values[5]).toBe(42);
+      const [written, read] = [Buffer.from('shared'), Buffer.alloc(6)];
+      writeSync(opened?.descriptor ?? -1, written, 0, 6, 4096);
+      readSync(region?.descriptor ?? -1, read, 0, 6, 4096);
+      expect(read).toEqual(written);
     }
     const lastDigit = endpoint.endsWith('0') ? '1' : '0';
     expect(openRegion(endpoint.slice(0, -1) + lastDigit)).toBeNull();

@@ -3,20 +3,37 @@ import { type RingContext, subRing } from '../frames.ts';
 import { Parts } from '../parts.ts';
 import { ringAllGather, ringReduceScatter } from '../ring.ts';
 import { evenSegments, type Segment } from '../segments.ts';
+import type { SharedMemory } from '../shared-memory/shared-memory.ts';
 import { type Hosts, neighbourhood } from '../topology.ts';
 import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
 
 /**
- * The two halves of an all-reduce between the ranks of one host; `context` is their ring, `segments` has one for each of them.
- * Both add in the ring's order, so the bits do not depend on which is used.
+ * The two halves of an all-reduce between the ranks of one host. `context` is their ring, and `segments` has one entry
+ * for each of them. Frames and shared memory both add in the ring's order, so float32 sums have the same bits either
+ * way.
  */
 export interface LocalPhases {
   reduceScatter(context: RingContext, parts: Parts, segments: readonly Segment[]): Promise<void>;
   allGather(context: RingContext, parts: Parts, segments: readonly Segment[]): Promise<void>;
 }
 
-/** In frames, where ranks of a host share no memory. In float32 whatever travels between hosts: shared memory has no other. */
+/** Runs the phases in the shared memory of the host. */
+export function localPhasesInMemory(memory: SharedMemory, bf16Pairs: boolean): LocalPhases {
+  const neither = { reduceScatter: false, allGather: false, bf16Pairs, factor: 1 };
+  return {
+    reduceScatter(context, parts, segments) {
+      context.setPhase('shared-memory reduce-scatter');
+      return memory.run(context, parts, segments, { ...neither, reduceScatter: true });
+    },
+    allGather(context, parts, segments) {
+      context.setPhase('shared-memory all-gather');
+      return memory.run(context, parts, segments, { ...neither, allGather: true });
+    },
+  };
+}
+
+/** Runs the phases over sockets. Like shared memory they use float32, whichever type travels between the hosts. */
 export function localPhasesInFrames(float32: Codec): LocalPhases {
   return {
     reduceScatter: (context, parts, segments) => ringReduceScatter(context, parts, segments, float32),
@@ -25,28 +42,29 @@ export function localPhasesInFrames(float32: Codec): LocalPhases {
 }
 
 /**
- * Reduce-scatter within each host, an all-reduce of each segment on a ring of its own across hosts, one rank from each, then
- * all-gather within each host (the hierarchical all-reduce of Horovod and NCCL). With H hosts 2(H − 1) steps between them, in
- * which the ranks of a host together send 2(H − 1)/H of the buffer.
+ * The hierarchical all-reduce of Horovod and NCCL. It runs a reduce-scatter within each host, then all-reduces each
+ * segment on a ring with one rank from every host, and ends with an all-gather within each host. With H hosts it takes
+ * 2(H − 1) steps between hosts, in which the ranks of a host together send 2(H − 1)/H of the buffer.
  *
- * Hosts may have different numbers of ranks: there are as many segments as the smallest has, and the others' surplus ranks own none.
+ * Hosts may have different numbers of ranks. The smallest host decides the number of segments, and surplus ranks own
+ * none.
  *
- * @param hosts two at least: what is done once to a sum is done on the way between them
+ * @param hosts - There must be at least two, because sums are scaled and rounded in the ring between them.
  */
 export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): AllReduce {
   const numSegments = Math.min(...hosts.map((ranks) => ranks.length));
-  // Of the largest host, so that whoever is further has more steps behind it, on hosts of any size.
+  // Steps are numbered as on the largest host, so that a higher step means more progress on hosts of any size.
   const stepsWithin = Math.max(...hosts.map((ranks) => ranks.length)) - 1;
   const stepsAcross = 2 * (hosts.length - 1);
   return async (context, parts, { codec, factor }) => {
     const { local, across } = neighbourhood(hosts, context.self);
     const owned = evenSegments(parts.length, numSegments);
-    const nothing: Segment = { begin: parts.length, end: parts.length };
-    const segments = local.map((_, place) => owned[place] ?? nothing);
+    const empty: Segment = { begin: parts.length, end: parts.length };
+    const segments = local.map((_, localRank) => owned[localRank] ?? empty);
     if (local.length > 1) await phases.reduceScatter(subRing(context, local, 0), parts, segments);
     if (across.length > 1) {
-      const own = new Parts([...parts.slices(segments[local.indexOf(context.self)] as Segment)]);
-      await ringAllReduce(subRing(context, across, stepsWithin), own, { codec, factor });
+      const ownedParts = new Parts([...parts.slices(segments[local.indexOf(context.self)] as Segment)]);
+      await ringAllReduce(subRing(context, across, stepsWithin), ownedParts, { codec, factor });
     }
     if (local.length > 1) await phases.allGather(subRing(context, local, stepsWithin + stepsAcross), parts, segments);
   };

@@ -1,28 +1,26 @@
 import koffi from 'koffi';
 
-/** The calls of the C library that Node does not offer. */
+/** The calls of the C library that shared memory needs and Node does not offer. */
 export interface LibC {
-  /** A file descriptor of memory without a name; negative where the system refuses. */
+  /** Returns the file descriptor of new anonymous memory, or a negative number if the system refuses. */
   memfdCreate(name: string): number;
-  /** Maps shared, for reading and writing. @throws where the memory cannot be had */
-  map(bytes: number, descriptor: number): bigint;
-  unmap(address: bigint, bytes: number): void;
-  /** Makes a semaphore of value 0 that processes share. */
+  /** Replaces the pages at `address` by a shared mapping of a file, or by private zeros if `descriptor` is null. */
+  mapAt(address: bigint, bytes: number, descriptor: number | null): void;
+  memcpy(target: bigint, source: bigint, bytes: number): void;
+  /** Initializes a semaphore of value 0 that processes can share. */
   semInit(address: bigint): void;
   semPost(address: bigint): void;
-  /** Blocks the calling thread until the semaphore is posted or `ms` are over. */
+  /** Blocks the calling thread until the semaphore is posted or `ms` have passed. */
   semWait(address: bigint, ms: number): void;
 }
 
 const MFD_CLOEXEC = 1;
 const PROT_READ_WRITE = 3;
-const MAP_SHARED = 1;
-/** (void *)-1 */
-const MAP_FAILED = 0xffff_ffff_ffff_ffffn;
+const [MAP_SHARED, MAP_PRIVATE, MAP_FIXED, MAP_ANONYMOUS] = [0x1, 0x2, 0x10, 0x20];
 
 let libc: LibC | null | undefined;
 
-/** Null elsewhere than on Linux. */
+/** Returns null on systems other than Linux. */
 export function loadLibC(): LibC | null {
   libc ??= process.platform === 'linux' ? open() : null;
   return libc;
@@ -33,19 +31,20 @@ function open(): LibC | null {
     const library = koffi.load(null);
     const memfdCreate = library.func('int memfd_create(const char *name, unsigned int flags)');
     const mmap = library.func('void *mmap(void *addr, size_t len, int prot, int flags, int fd, int64_t off)');
-    const munmap = library.func('int munmap(void *addr, size_t len)');
+    const memcpy = library.func('void memcpy(void *dest, const void *src, size_t n)');
     const semInit = library.func('int sem_init(void *sem, int pshared, unsigned int value)');
     const semPost = library.func('int sem_post(void *sem)');
     const semTimedWait = library.func('int sem_timedwait(void *sem, const int64_t *timespec)');
     const deadline = new BigInt64Array(2);
     return {
       memfdCreate: (name) => memfdCreate(name, MFD_CLOEXEC) as number,
-      map(bytes, descriptor) {
-        const address = mmap(null, bytes, PROT_READ_WRITE, MAP_SHARED, descriptor, 0) as bigint;
-        if (address === MAP_FAILED) throw new Error(`mmap of ${bytes} bytes failed`);
-        return address;
+      mapAt(address, bytes, descriptor) {
+        const flags = MAP_FIXED | (descriptor === null ? MAP_PRIVATE | MAP_ANONYMOUS : MAP_SHARED);
+        if (mmap(address, bytes, PROT_READ_WRITE, flags, descriptor ?? -1, 0) !== address) {
+          throw new Error(`mmap of ${bytes} bytes failed with errno ${koffi.errno()}`);
+        }
       },
-      unmap: (address, bytes) => void munmap(address, bytes),
+      memcpy: (target, source, bytes) => void memcpy(target, source, bytes),
       semInit: (address) => void semInit(address, 1, 0),
       semPost: (address) => void semPost(address),
       semWait(address, ms) {
@@ -56,7 +55,7 @@ function open(): LibC | null {
       },
     };
   } catch {
-    // An old C library, or a process that may not load code.
+    // The C library is too old, or this process may not load native code.
     return null;
   }
 }

@@ -1,79 +1,149 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { openRegion, type OwnRegion, type Region } from './region.ts';
+import { availableParallelism } from 'node:os';
+import { Worker } from 'node:worker_threads';
+import koffi from 'koffi';
+import type { RingContext } from '../frames.ts';
+import type { Parts } from '../parts.ts';
+import { ringBarrier } from '../ring.ts';
+import type { Segment } from '../segments.ts';
+import type { ChannelReply, ChannelRequest } from './channel-thread.ts';
+import { type ChannelJob, maxSlotLength } from './channel.ts';
+import { MAX_THREADS } from './region.ts';
 
-/** How long a barrier looks again and again before it sleeps: others that do the same work come within it. */
-const SPIN_MS = 0.05;
-/** How long it sleeps, with the thread, before the event loop has a turn: whether a peer is lost is learnt there. */
-const SLEEP_MS = 2;
+/** Pieces of 512 KiB take longer to copy than a barrier takes, and are still in a cache when another rank reads them. */
+const PIECE_LENGTH = 131_072;
 
-/** What the ranks of one host write for each other. */
-export class SharedMemory implements Disposable {
-  readonly rank: number;
-  /** By rank, each written by its own rank and read by all; of equal lengths. */
-  readonly values: readonly Float32Array[];
-  readonly #own: Region;
-  readonly #peers: readonly Region[];
-  #barriers = 0;
+/** Threads of closed groups wait here for the next group, because starting one takes tens of milliseconds. */
+const idleThreads: ChannelThread[] = [];
 
-  constructor(rank: number, regions: readonly Region[]) {
-    this.rank = rank;
-    this.values = regions.map(({ values }) => values);
-    this.#own = regions[rank] as Region;
-    this.#peers = regions.filter((_, index) => index !== rank);
-  }
+/**
+ * Runs collective ops between the ranks of one host through shared memory. Worker threads do all copying, adding and waiting
+ * (channel.ts), so the event loop stays free. Rank r sums segment r in the order r + 1, r + 2, …, r, as the ring does.
+ *
+ * The threads use the caller's tensors by address. An op therefore settles only after all threads have stopped, even if it fails.
+ * Each thread has its own mappings and releases them itself, so no other thread can unmap what it is reading.
+ */
+export class SharedMemory implements AsyncDisposable {
+  /** How many threads share an op. It must be the same on all ranks of the host, so they lower it to their minimum. */
+  numThreads: number;
+  readonly #threads: ChannelThread[];
+  readonly #cancelled = new Int32Array(new SharedArrayBuffer(4));
+  readonly #cancel = (): void => void Atomics.store(this.#cancelled, 0, 1);
 
-  /** Maps everybody's region; null if any rank has none or its memory cannot be reached from here. */
-  static map(own: OwnRegion | null, rank: number, endpoints: readonly string[]): SharedMemory | null {
-    if (own === null) return null;
-    const regions: Region[] = [];
-    for (const [index, endpoint] of endpoints.entries()) {
-      const region = index === rank ? own : openRegion(endpoint);
-      if (region === null) {
-        regions.filter((opened) => opened !== own).forEach((opened) => opened[Symbol.dispose]());
-        return null;
-      }
-      regions.push(region);
-    }
-    return new SharedMemory(rank, regions);
-  }
-
-  /** Says that this rank has come to its next barrier. */
-  arrive(): void {
-    Atomics.store(this.#own.arrived, 0, ++this.#barriers);
-    for (const peer of this.#peers) {
-      if (Atomics.exchange(peer.isAsleep, 0, 0) === 1) peer.ring();
-    }
+  private constructor(numThreads: number) {
+    this.numThreads = numThreads;
+    this.#threads = Array.from({ length: numThreads }, () => idleThreads.pop() ?? new ChannelThread());
   }
 
   /**
-   * Ends when all have come to the barrier to which this rank came last. For ranks that are busy with the same thing: it holds
-   * the thread most of the time.
+   * Maps the regions of all ranks of this host. Returns null if a rank has none or it cannot be mapped.
    *
-   * @param mustGoOn throws when it is no use to wait any longer
+   * @param numThreads - The default is half of this rank's share of the CPUs.
    */
-  async everybody(mustGoOn: () => void): Promise<void> {
-    const spinUntilMs = performance.now() + SPIN_MS;
-    while (performance.now() < spinUntilMs) {
-      if (this.#isComplete()) return;
+  static async open(
+    rank: number,
+    endpoints: readonly string[],
+    numThreads: number = Math.floor(availableParallelism() / endpoints.length / 2),
+  ): Promise<SharedMemory | null> {
+    if (endpoints.length < 2 || endpoints.includes('')) return null;
+    const memory = new SharedMemory(Math.min(MAX_THREADS, Math.max(1, numThreads)));
+    const cancelled = memory.#cancelled;
+    try {
+      await memory.#requestAll(memory.numThreads, (index) => ({ open: { endpoints, rank, index, cancelled } }));
+      return memory;
+    } catch {
+      await memory[Symbol.asyncDispose]();
+      return null;
     }
-    for (;;) {
-      Atomics.store(this.#own.isAsleep, 0, 1);
-      // Whoever comes from here on rings.
-      if (this.#isComplete()) break;
-      this.#own.sleep(SLEEP_MS);
-      if (this.#isComplete()) break;
-      await nextTurn();
-      mustGoOn();
-    }
-    Atomics.store(this.#own.isAsleep, 0, 0);
   }
 
-  #isComplete(): boolean {
-    // Differences, because the number wraps.
-    return this.#peers.every(({ arrived }) => ((Atomics.load(arrived, 0) - this.#barriers) | 0) >= 0);
+  /** Runs one op in place. `context` is the ring of this host's ranks, and `segments` has one entry for each of them. */
+  async run(
+    context: RingContext,
+    parts: Parts,
+    segments: readonly Segment[],
+    op: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'>,
+  ): Promise<void> {
+    const { size, chunkLength, signal } = context;
+    // Each rank checks that its predecessor is in the same op. A rank that finds another never joins in, so no rank gets a wrong sum.
+    await ringBarrier(context, 1);
+    const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, this.numThreads));
+    const pieceLength = Math.min(chunkLength, slotLength);
+    const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
+    const numChannels = Math.max(1, Math.min(this.numThreads, numPieces));
+    const tensors = parts.tensors
+      .filter(({ begin, end }) => begin < end)
+      .map(({ begin, end, values }) => ({ begin, end, address: addressOf(values) }));
+    const job: ChannelJob = { ...op, tensors, segments, slotLength, pieceLength, numChannels };
+    signal.throwIfAborted();
+    signal.addEventListener('abort', this.#cancel);
+    // The threads hold only addresses, so this reference keeps the tensors from being collected.
+    partsInUse.add(parts);
+    try {
+      await context.untilEverybody(async () =>
+        Math.max(0, ...(await this.#requestAll(numChannels, () => ({ run: job })))),
+      );
+    } finally {
+      partsInUse.delete(parts);
+      signal.removeEventListener('abort', this.#cancel);
+    }
   }
 
-  [Symbol.dispose](): void {
-    this.#peers.forEach((peer) => peer[Symbol.dispose]());
+  /** Sends a request to the first `count` threads. If one fails, this cancels the others and rejects after they have stopped. */
+  async #requestAll(count: number, requestOf: (index: number) => ChannelRequest): Promise<number[]> {
+    const replies = this.#threads.slice(0, count).map((thread, index) => thread.request(requestOf(index)));
+    try {
+      return await Promise.all(replies);
+    } catch (error) {
+      this.#cancel();
+      await Promise.allSettled(replies);
+      throw error;
+    }
+  }
+
+  /** Cancels a running op, and resolves when all threads have stopped and released their mappings. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#cancel();
+    const closing = this.#threads.splice(0).map(async (thread) => {
+      await thread.request({ close: true });
+      idleThreads.push(thread);
+    });
+    await Promise.allSettled(closing);
+  }
+}
+
+const partsInUse = new Set<Parts>();
+
+/** V8 keeps small typed arrays on its heap, where they move. Reading `buffer` gives them a fixed address. */
+function addressOf({ buffer, byteOffset }: Float32Array): bigint {
+  return koffi.address(new Uint8Array(buffer)) + BigInt(byteOffset);
+}
+
+/** A worker thread that runs channel-thread.ts. It keeps the process alive only while a request is unanswered. */
+class ChannelThread {
+  readonly #worker: Worker;
+  readonly #pending: ((reply: ChannelReply) => void)[] = [];
+  #exitError: Error | undefined;
+
+  constructor() {
+    // Node 20 cannot run TypeScript, so the sources use the build too.
+    const folder = import.meta.url.endsWith('.ts') ? '../../dist/shared-memory' : '.';
+    this.#worker = new Worker(new URL(`${folder}/channel-thread.js`, import.meta.url), { execArgv: [] });
+    let cause: unknown;
+    this.#worker.on('message', (reply: ChannelReply) => this.#pending.shift()?.(reply));
+    this.#worker.on('error', (error) => (cause = error));
+    this.#worker.on('exit', () => {
+      const error = (this.#exitError = new Error('a thread of the shared-memory all-reduce has exited', { cause }));
+      for (const settle of this.#pending.splice(0)) settle(error);
+    });
+  }
+
+  async request(request: ChannelRequest): Promise<number> {
+    if (this.#exitError !== undefined) throw this.#exitError;
+    this.#worker.ref();
+    this.#worker.postMessage(request);
+    const reply = await new Promise<ChannelReply>((resolve) => this.#pending.push(resolve));
+    if (this.#pending.length === 0) this.#worker.unref();
+    if (typeof reply !== 'number') throw reply;
+    return reply;
   }
 }

@@ -4,6 +4,7 @@ import type { Group } from '../group.ts';
 import { calibrate } from '../plan/calibrate.ts';
 import { choosePlan, type CollectivePlan, fixedPlan, mustBeOverrides, type PlanOverrides } from '../plan/plan.ts';
 import { ringGroup, type RingGroupOptions } from '../ring-group.ts';
+import { MAX_THREADS } from '../shared-memory/region.ts';
 import { SharedMemory } from '../shared-memory/shared-memory.ts';
 import { directPeers, hostsOf, neighbourhood } from '../topology.ts';
 import { defaultReducer } from '../wasm-reducer.ts';
@@ -11,7 +12,13 @@ import { type BoundLanes, REGION_AT } from './lane-sockets.ts';
 import { zeromqTransport, type ZeromqTransportOptions } from './transport.ts';
 
 export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
-  Omit<RingGroupOptions, 'sharedMemory' | 'hosts' | 'plan'>;
+  Omit<RingGroupOptions, 'sharedMemory' | 'hosts' | 'plan'> & {
+    /**
+     * The number of threads, from 1 to 4, that share this rank's part of an all-reduce in shared memory. The ranks of a host use the
+     * smallest of their numbers. The default is half of the CPUs, divided by the number of ranks on the host.
+     */
+    readonly sharedMemoryThreads?: number;
+  };
 
 /**
  * Forms a process group over ZeroMQ, like `init_process_group`. Large all-reduces between the ranks of one host use shared memory
@@ -27,29 +34,40 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
  */
 export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptions): Promise<Group> {
   mustBeOverrides(options);
+  const { sharedMemoryThreads } = options;
+  if (
+    sharedMemoryThreads !== undefined &&
+    !(Number.isInteger(sharedMemoryThreads) && sharedMemoryThreads >= 1 && sharedMemoryThreads <= MAX_THREADS)
+  ) {
+    throw new CollectiveArgumentError(
+      `expected sharedMemoryThreads to be an integer from 1 to ${MAX_THREADS}, got ${sharedMemoryThreads}`,
+    );
+  }
   const { rank, endpoints, reducer = defaultReducer(), algorithm = 'auto' } = options;
   const size = endpoints.length;
   const hosts = hostsOf(endpoints.map(([bulk = '']) => bulk));
   const transport = await zeromqTransport(bound, { ...options, peers: directPeers(hosts, rank) });
   const { local } = neighbourhood(hosts, rank);
   const regions = local.map((member) => endpoints[member]?.[REGION_AT] ?? '');
-  const memory = local.length < 2 ? null : SharedMemory.map(bound.region, local.indexOf(rank), regions);
-  let agreed: SharedMemory | null = null;
+  let memory: SharedMemory | null = null;
   let plan: CollectivePlan = fixedPlan(hosts, options);
   const usePlan = (next: CollectivePlan): void => void (plan = next);
-  const known = { reducer, hosts, plan: () => plan, sharedMemory: () => agreed };
-  // What is agreed on and measured is no collective of the caller's: not timed, and no rank is late for it.
-  const forming = ringGroup(transport, { generation: options.generation, ...known });
+  const shared = { reducer, hosts, plan: () => plan, sharedMemory: () => memory };
+  // The ops that form the group are not the caller's, so they have no listeners and no silence timeout.
+  const setupGroup = ringGroup(transport, { generation: options.generation, ...shared });
+  const opened = await SharedMemory.open(local.indexOf(rank), regions, sharedMemoryThreads).catch(() => null);
   try {
-    const hasMemory = await agree(forming, options, memory !== null);
-    if (local.every((member) => hasMemory[member])) agreed = memory;
+    const threadCounts = await agree(setupGroup, options, opened?.numThreads ?? 0);
+    const numThreads = Math.min(...local.map((member) => threadCounts[member] ?? 0));
+    if (opened !== null && numThreads > 0) memory = Object.assign(opened, { numThreads });
+    else await opened?.[Symbol.asyncDispose]();
     const numStreams = options.streams == null ? [1, 2, 4] : [options.streams];
     const streams = numStreams.map((count) => Math.min(count, transport.maxStreams));
     const useStreams = (count: number): void => transport.useStreams(count);
-    // Through shared memory alone there is nothing to choose.
-    const hasChoice = hosts.length > 1 || agreed === null;
+    // If all ranks share memory, there is no algorithm to choose.
+    const hasChoice = hosts.length > 1 || memory === null;
     if (algorithm === 'auto' && size > 1 && hasChoice) {
-      const measuring = { group: forming, hosts, reducer, usePlan, useStreams, streams: [...new Set(streams)] };
+      const measuring = { group: setupGroup, hosts, reducer, usePlan, useStreams, streams: [...new Set(streams)] };
       const calibration = await calibrate({ ...measuring, nowMs: () => performance.now() });
       plan = choosePlan(calibration, hosts, options);
     } else {
@@ -57,43 +75,45 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
       useStreams(plan.streams);
     }
   } catch (error) {
-    memory?.[Symbol.dispose]();
-    await forming[Symbol.asyncDispose]();
+    await setupGroup[Symbol.asyncDispose]();
+    await opened?.[Symbol.asyncDispose]();
     throw error;
   }
-  const group = ringGroup(transport, { ...options, ...known });
+  const group = ringGroup(transport, { ...options, ...shared });
   return {
     ...group,
     plan,
-    sharesMemory: agreed !== null,
+    sharesMemory: memory !== null,
     async [Symbol.asyncDispose]() {
       await group[Symbol.asyncDispose]();
-      memory?.[Symbol.dispose]();
+      await memory?.[Symbol.asyncDispose]();
     },
   };
 }
 
 /**
- * Tells everybody whether this rank has mapped the memory of its host, and learns it of all.
- * @throws CollectiveArgumentError where options that must be equal are not
+ * Checks that all ranks have the same overrides, and returns each rank's number of shared-memory threads, which is 0 without it.
+ * @throws CollectiveArgumentError if the overrides differ
  */
-async function agree(group: Group, overrides: PlanOverrides, hasMemory: boolean): Promise<boolean[]> {
+async function agree(group: Group, overrides: PlanOverrides, numThreads: number): Promise<number[]> {
   const { rank, size } = group;
   const { algorithm = 'auto', chunkBytes, streams } = overrides;
   const number = algorithm === 'auto' ? -1 : ALGORITHMS.indexOf(algorithm);
-  const own = Int32Array.of(hasMemory ? 1 : 0, number, chunkBytes ?? 0, streams ?? 0);
-  const counts = new Array<number>(size).fill(own.length);
-  const all = await group.allGather(own, counts, { name: 'agreement', lane: 'urgent' });
-  const wordsOf = (member: number): Int32Array => all.subarray(member * own.length, (member + 1) * own.length);
+  // Version 0.1.0 sends 1 here for its different memory layout. With the count shifted, either side sees no shared memory in the other.
+  const settings = Int32Array.of(numThreads << 1, number, chunkBytes ?? 0, streams ?? 0);
+  const counts = new Array<number>(size).fill(settings.length);
+  const all = await group.allGather(settings, counts, { name: 'agreement', lane: 'urgent' });
+  const settingsOf = (member: number): Int32Array =>
+    all.subarray(member * settings.length, (member + 1) * settings.length);
   const other = counts.findIndex((_, member) =>
-    wordsOf(member).some((word, index) => index > 0 && word !== own[index]),
+    settingsOf(member).some((word, index) => index > 0 && word !== settings[index]),
   );
   if (other >= 0) {
     throw new CollectiveArgumentError(
-      `rank ${rank} was given algorithm, chunkBytes and streams ${describe(own)}, rank ${other} ${describe(wordsOf(other))}; give all ranks the same`,
+      `rank ${rank} was given algorithm, chunkBytes and streams ${describe(settings)}, rank ${other} ${describe(settingsOf(other))}; give all ranks the same`,
     );
   }
-  return counts.map((_, member) => wordsOf(member)[0] === 1);
+  return counts.map((_, member) => (settingsOf(member)[0] ?? 0) >> 1);
 }
 
 function describe([, algorithm = -1, chunkBytes, streams]: Int32Array): string {

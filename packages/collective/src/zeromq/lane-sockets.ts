@@ -4,7 +4,7 @@ import { isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { type ConnectionWatch, heartbeat, watchConnections } from '@circlet/security';
 import { context, Pull } from 'zeromq';
 import { MAX_FRAME_BYTES } from '../limits.ts';
-import { createRegion, type OwnRegion } from '../shared-memory/region.ts';
+import { createRegion, type Region } from '../shared-memory/region.ts';
 import { keepFreedMemory } from './frame-memory.ts';
 import { type LaneGuard, laneGuard, type LaneSecurity } from './lane-guard.ts';
 
@@ -28,7 +28,7 @@ export interface BoundLanes extends Disposable {
    */
   readonly endpoints: readonly string[];
   /** For the ranks of this host; null where there is none. */
-  readonly region: OwnRegion | null;
+  readonly region: Region | null;
   /** For the predecessor. */
   readonly sockets: Readonly<Record<Lane, LaneSocket>>;
   /** For ranks that need not be neighbours. */

@@ -18,70 +18,75 @@ export interface ZeromqTransportOptions {
   readonly job: string;
   readonly generation: number;
   readonly rank: number;
-  /** Endpoints of every rank, as BoundLanes has them. */
+  /** The `endpoints` from every rank's `bindLanes`, in rank order. */
   readonly endpoints: readonly (readonly string[])[];
-  /** Ranks to connect with besides the neighbours on the ring; each must name this rank too. Default: none. */
+  /**
+   * The ranks to connect to besides the ring's neighbors. Each of them must list this rank too. The default is none.
+   */
   readonly peers?: readonly number[];
-  /** How long the neighbours may take to appear. Default 30 s. */
+  /** The neighbors must connect within this time. The default is 30 s. */
   readonly connectTimeoutMs?: number;
 }
 
-/** How long closing may take for an ABORT to leave. */
-const LAST_WORDS_MS = 500;
+/** A closing socket keeps trying to send an ABORT message for this long. */
+const ABORT_LINGER_MS = 500;
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
-/** One connection of the ring: from the predecessor and to the successor. */
-interface Channel {
+/** One connection of the ring, which receives from the predecessor and sends to the successor. */
+interface RingConnection {
   readonly socket: LaneSocket;
   readonly push: PushLane;
   readonly inbox: Inbox;
-  /** Place among a rank's endpoints. */
+  /** The connection's index in a rank's endpoints. */
   readonly at: number;
 }
 
 /**
- * A neighbour whose connection ends has died, or has ended its group because another rank died: only an ABORT tells. The
- * predecessor's own was sent before, on another lane, and is here in a moment. After the end of the successor it comes round the
- * ring: from the rank behind a dead one, which notices at the latest one heartbeat after us.
+ * A neighbor that disconnects has either died or closed its group because another rank died. Only an ABORT message
+ * distinguishes the two, so a rank waits this long for one. The predecessor sent its ABORT earlier, on another lane, so
+ * it arrives at once. After the successor disconnects, the ABORT travels around the ring from the rank after the dead
+ * one, which notices within one heartbeat.
  */
-const TRUTH_WITHIN_MS = { predecessor: 250, successor: 2_000 };
+const ABORT_GRACE_MS = { predecessor: 250, successor: 2_000 };
 
 export interface ZeromqTransport extends Transport {
-  /** Connections of `bulk` that all ranks have. */
+  /** The number of parallel connections that all ranks offer for the bulk lane. */
   readonly maxStreams: number;
-  /** Before the next frame of `bulk`, on all ranks alike. */
+  /** Sets how many of them are used. All ranks must call it between the same two frames. */
   useStreams(count: number): void;
 }
 
 /**
- * Closes the ring: connects a PUSH socket for each lane to the successor, and waits until the predecessor has named
- * itself on each lane. Takes over the bound sockets.
+ * Forms the ring. It connects a PUSH socket for each lane to the successor, and waits for the predecessor's HELLO on
+ * each lane. The transport takes ownership of the bound sockets.
  *
- * @throws ConnectError when a neighbour does not appear in time or is of another job or generation; CollectiveArgumentError where
- * ranks were bound with different security
+ * @throws ConnectError if a neighbor does not connect in time or belongs to another job or generation, or
+ * CollectiveArgumentError if the ranks were bound with different security modes
  */
 export async function zeromqTransport(bound: BoundLanes, options: ZeromqTransportOptions): Promise<ZeromqTransport> {
   const { rank, endpoints, generation, job, peers = [], connectTimeoutMs = 30_000 } = options;
   const size = endpoints.length;
   const successor = wrap(rank + 1, size);
   const predecessor = wrap(rank - 1, size);
-  const maxStreams = Math.min(...endpoints.map((ofRank) => 1 + Math.max(0, ofRank.length - STREAMS_FROM)));
-  const keys = endpoints.map((ofRank) => ofRank[KEY_AT] ?? '');
-  const seals = mustAdmit(bound, { job, generation, rank, keys });
+  const maxStreams = Math.min(
+    ...endpoints.map((rankEndpoints) => 1 + Math.max(0, rankEndpoints.length - STREAMS_FROM)),
+  );
+  const keys = endpoints.map((rankEndpoints) => rankEndpoints[KEY_AT] ?? '');
+  const groupGuard = admitMembers(bound, { job, generation, rank, keys });
   const pushTo = (at: number, lingerMs = 0): PushLane =>
     pushLane({
       lingerMs,
       peerTimeoutMs: bound.peerTimeoutMs,
       keys: bound.guard.pushOptions(keys[successor] ?? ''),
-      protect: seals.sender(successor, at),
+      protect: groupGuard.sender(successor, at),
       onQueued: () => liveness?.sent(successor, at),
     });
   const sends = new PendingSends();
-  /** The connections of the ring: of each lane, then the further ones of `bulk`. */
-  const channels = [
+  /** The ring has one connection for each lane, followed by the bulk lane's additional ones. */
+  const connections = [
     { socket: bound.sockets.bulk, push: pushTo(0), inbox: new Inbox(), at: 0 },
-    { socket: bound.sockets.urgent, push: pushTo(1, LAST_WORDS_MS), inbox: new Inbox(), at: 1 },
+    { socket: bound.sockets.urgent, push: pushTo(1, ABORT_LINGER_MS), inbox: new Inbox(), at: 1 },
     ...bound.streams.slice(0, maxStreams - 1).map((socket, index) => ({
       socket,
       push: pushTo(STREAMS_FROM + index),
@@ -89,35 +94,33 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
       at: STREAMS_FROM + index,
     })),
   ];
-  const [bulk, urgent, ...streams] = channels as [Channel, Channel, ...Channel[]];
-  let failure: Error | undefined;
+  const [bulk, urgent, ...streams] = connections as [RingConnection, RingConnection, ...RingConnection[]];
+  const failure = new AbortController();
   let isClosed = false;
   let onLost: (peer: number) => void = () => undefined;
 
   const fail = (error: Error): void => {
-    if (failure !== undefined) {
-      return;
-    }
-    failure = error;
-    verdicts.forEach(clearTimeout);
-    channels.forEach(({ inbox }) => inbox.fail(error));
+    if (failure.signal.aborted) return;
+    failure.abort(error);
+    graceTimers.forEach(clearTimeout);
+    connections.forEach(({ inbox }) => inbox.fail(error));
     direct.fail(error);
     sends.fail(error);
-    // Told to the successor, who tells the next: everyone learns it at once instead of by a time-out.
+    // Each rank forwards the ABORT to its successor, so all ranks fail at once instead of timing out.
     const isRelayed = error instanceof GroupAbortedError;
     const header = newHeader(FRAME.ABORT, isRelayed ? error.origin : rank, isRelayed ? error.reason : error.message);
-    urgent.push.send(header, NOTHING).catch(() => undefined);
+    urgent.push.send(header, EMPTY).catch(() => undefined);
   };
-  const lose = (peer: number): void => {
-    if (!isClosed && failure === undefined) {
+  const reportLost = (peer: number): void => {
+    if (!isClosed && !failure.signal.aborted) {
       onLost(peer);
     }
   };
-  const verdicts: NodeJS.Timeout[] = [];
-  const suspect = (peer: number, withinMs: number): void => {
-    verdicts.push(setTimeout(() => lose(peer), withinMs));
+  const graceTimers: NodeJS.Timeout[] = [];
+  const reportLostAfter = (peer: number, withinMs: number): void => {
+    graceTimers.push(setTimeout(() => reportLost(peer), withinMs));
   };
-  const edge = ({ push, inbox }: Channel): Edge => ({
+  const edge = ({ push, inbox }: RingConnection): Edge => ({
     send: (header, payload) => sends.send(push, header, payload),
     receive: () => inbox.take(),
   });
@@ -134,13 +137,13 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
         keys: bound.guard.curve?.pushOptions(keys[peer] ?? '') ?? {},
       })),
       peerTimeoutMs: bound.peerTimeoutMs,
-      onDisconnect: (peer) => suspect(peer, TRUTH_WITHIN_MS.successor),
+      onDisconnect: (peer) => reportLostAfter(peer, ABORT_GRACE_MS.successor),
       onWithheld: (peer) => fail(new FramesLostError(peer)),
     });
   const direct = directLinks(bound, {
-    ...{ rank, size, job, generation, peers, endpoints, sends, seals, liveness },
+    ...{ rank, size, job, generation, peers, endpoints, sends, seals: groupGuard, liveness },
     hello: newHeader(FRAME.HELLO, rank, job),
-    onDisconnect: (peer) => suspect(peer, TRUTH_WITHIN_MS.successor),
+    onDisconnect: (peer) => reportLostAfter(peer, ABORT_GRACE_MS.successor),
     onFailed: (error) => {
       if (!isClosed) fail(error);
     },
@@ -152,15 +155,13 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
     direct: (lane, peer) => direct.edge(lane, peer),
     maxStreams,
     useStreams: (count) => bulkEdge.useStreams(count),
-    get failure() {
-      return failure;
-    },
+    signal: failure.signal,
     onPeerLost: (listener) => (onLost = listener),
     fail,
     [Symbol.asyncDispose]() {
       isClosed = true;
-      verdicts.forEach(clearTimeout);
-      channels.forEach(({ push }) => push[Symbol.dispose]());
+      graceTimers.forEach(clearTimeout);
+      connections.forEach(({ push }) => push[Symbol.dispose]());
       direct[Symbol.dispose]();
       liveness?.[Symbol.dispose]();
       bound[Symbol.dispose]();
@@ -169,17 +170,17 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   };
   if (size > 1) {
     try {
-      const ring = Promise.all([...channels.map(greetingOn), ...channels.map(greet)]);
+      const ring = Promise.all([...connections.map(receiveHello), ...connections.map(sendHello)]);
       let isRingClosed = false;
       void ring.then(
         () => (isRingClosed = true),
         () => undefined,
       );
-      const tooLate = (): ConnectError => {
+      const timeoutError = (): ConnectError => {
         const absent = isRingClosed ? (direct.missing()[0] ?? predecessor) : predecessor;
         return new ConnectError(rank, absent, `it did not appear within ${connectTimeoutMs} ms`);
       };
-      await inTime(Promise.all([ring, direct.connected, liveness?.connected]), connectTimeoutMs, tooLate);
+      await withTimeout(Promise.all([ring, direct.connected, liveness?.connected]), connectTimeoutMs, timeoutError);
     } catch (error) {
       await transport[Symbol.asyncDispose]();
       throw error;
@@ -191,25 +192,25 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
     return { kind, generation, rank: from, sequence: 0, operation: 0, step: 0, offset: 0, total: size, name };
   }
 
-  /** Names this rank to the successor. */
-  async function greet({ push, at }: Channel): Promise<void> {
-    // With two ranks the successor is the predecessor too, whose ABORT needs no way round.
-    const withinMs = size === 2 ? TRUTH_WITHIN_MS.predecessor : TRUTH_WITHIN_MS.successor;
-    push.onDisconnect(() => suspect(successor, withinMs));
+  /** Connects to the successor and identifies this rank. */
+  async function sendHello({ push, at }: RingConnection): Promise<void> {
+    // With two ranks the successor is also the predecessor, so its ABORT arrives directly.
+    const withinMs = size === 2 ? ABORT_GRACE_MS.predecessor : ABORT_GRACE_MS.successor;
+    push.onDisconnect(() => reportLostAfter(successor, withinMs));
     try {
       push.connect(endpoints[successor]?.[at] ?? '');
-      await push.send(newHeader(FRAME.HELLO, rank, job), NOTHING);
+      await push.send(newHeader(FRAME.HELLO, rank, job), EMPTY);
     } catch (cause) {
       throw new ConnectError(rank, successor, messageOf(cause));
     }
   }
 
-  /** Starts reading a lane; resolves once the predecessor has named itself there. */
-  function greetingOn({ socket, inbox, at }: Channel): Promise<void> {
-    socket.watch.onLast(() => suspect(predecessor, TRUTH_WITHIN_MS.predecessor));
+  /** Starts reading a connection, and resolves when the predecessor has identified itself. */
+  function receiveHello({ socket, inbox, at }: RingConnection): Promise<void> {
+    socket.watch.onLast(() => reportLostAfter(predecessor, ABORT_GRACE_MS.predecessor));
     return new Promise((resolve, reject) => {
-      const inspector = () => seals.inspector(predecessor, at);
-      const decryptor = () => seals.decryptor(predecessor, at);
+      const inspector = () => groupGuard.inspector(predecessor, at);
+      const decryptor = () => groupGuard.decryptor(predecessor, at);
       const expected = { ranks: [predecessor], job, generation, size, guard: bound.guard, inspector, decryptor };
       void readLane(socket.pull, expected, {
         decrypted: () => liveness?.received(predecessor, at),
@@ -233,22 +234,22 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
 }
 
 /** @throws CollectiveArgumentError */
-function mustAdmit({ guard }: BoundLanes, identity: Parameters<BoundLanes['guard']['admit']>[0]): GroupGuard {
-  const seals = guard.admit(identity);
-  if (seals !== null) return seals;
+function admitMembers({ guard }: BoundLanes, identity: Parameters<BoundLanes['guard']['admit']>[0]): GroupGuard {
+  const groupGuard = guard.admit(identity);
+  if (groupGuard !== null) return groupGuard;
   const other = identity.keys.findIndex((key) => !isPublicKey(key));
   throw new CollectiveArgumentError(
     `rank ${identity.rank} was bound with security ${guard.mode}, rank ${other} without a key; give all ranks the same`,
   );
 }
 
-async function inTime<T>(promise: Promise<T>, ms: number, error: () => Error): Promise<T> {
+async function withTimeout<T>(promise: Promise<T>, ms: number, error: () => Error): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_resolve, reject) => {
+  const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => reject(error()), ms);
   });
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }

@@ -10,7 +10,10 @@ import type { SecurityMode, StrangerReason } from '@circlet/security';
 import type { Hosts } from '../../src/topology.ts';
 
 /** Makes a group of `size` ranks in this process over one of the transports. */
-export type MakeGroups = (size: number, options?: Partial<RingGroupOptions>) => Promise<Group[]>;
+export type MakeGroups = (
+  size: number,
+  options?: Partial<RingGroupOptions> & Pick<ConnectGroupOptions, 'sharedMemoryThreads'>,
+) => Promise<Group[]>;
 
 let jobs = 0;
 

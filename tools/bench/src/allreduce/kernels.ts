@@ -1,14 +1,14 @@
 import { defaultReducer, type Reducer, scalarReducer } from '@circlet/collective';
 import { median } from '../report.ts';
 
-/** As a frame of 2 MiB of bfloat16 has them. */
+/** A frame of 2 MiB holds this many bfloat16 values. */
 const ELEMENTS = 1_048_576;
 const CHUNKS = 16;
-const TURNS = 11;
+const REPEATS = 11;
 
 /**
- * How fast this process adds and packs, of the default reducer and of plain JavaScript: gigabytes (10⁹ bytes) of float32 in a second, by
- * reducer and kernel. Over 16 chunks in turn, so that none is in a cache; medians.
+ * Returns the median speed of each kernel of the default and the plain JavaScript reducer, in gigabytes (10⁹ bytes) of
+ * float32 per second. The kernels cycle through 16 chunks, so that none is in a cache.
  */
 export function timeKernels(): Record<string, Record<string, number>> {
   const chunks = Array.from({ length: CHUNKS }, (_, chunk) => ({
@@ -25,7 +25,7 @@ export function timeKernels(): Record<string, Record<string, number>> {
   return Object.fromEntries(
     [scalarReducer, defaultReducer()].map((reducer) => {
       const rates = Object.entries(kernelsOf(reducer)).map(([name, kernel]) => {
-        const seconds = Array.from({ length: TURNS }, () => {
+        const seconds = Array.from({ length: REPEATS }, () => {
           const beginMs = performance.now();
           chunks.forEach(kernel);
           return (performance.now() - beginMs) / 1000;

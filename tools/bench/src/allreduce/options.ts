@@ -1,32 +1,36 @@
 import { SECURITY_MODES, type SecurityMode } from '@circlet/security';
 import { type Flags, readFlags } from '../command-line.ts';
 
-/** How our ranks are connected: shared memory with barriers over ipc, or ZeroMQ alone. */
+/** Circlet's ranks use shared memory, or ZeroMQ over Unix sockets or TCP. */
 export const TRANSPORTS = ['shm', 'ipc', 'tcp'] as const;
 export type TransportName = (typeof TRANSPORTS)[number];
 
 export const WIRES = ['fp32', 'bf16'] as const;
 export type WireType = (typeof WIRES)[number];
 
-/** Megabytes (10⁶ bytes) of float32 in a buffer; 261 are the gradients of IResNet100. */
+/** The buffer sizes, in megabytes (10⁶ bytes) of float32. IResNet100's gradients have 261. */
 export const SIZES: readonly number[] = [1, 4, 16, 64, 261];
 
 export interface AllReduceBenchOptions {
-  /** How many processes reduce together: a table for each. */
+  /** The world sizes. Each gets a table. */
   readonly worlds: readonly number[];
   readonly sizes: readonly number[];
   readonly transports: readonly TransportName[];
-  /** How values travel between our ranks over ipc and tcp; the peer's are always float32. */
+  /** The type on the wire for ipc and tcp. Gloo always sends float32. */
   readonly wire: WireType;
-  /** How our ranks keep strangers out: a column for each with each transport. */
+  /** The security modes. Each gets a column for each transport. */
   readonly security: readonly SecurityMode[];
-  /** Turns of each side, for each size. */
+  /** The number of times that Circlet and Gloo take turns at each size. */
   readonly pairs: number;
-  /** Python with PyTorch; null: only our own figures. */
+  /** A Python that can import PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
-  /** Times sums and packing within this process instead. */
+  /** Times the kernels that add and pack, in this process, instead of the all-reduce. */
   readonly kernels: boolean;
-  /** Ends with one JSON object on the last line. */
+  /** Measures the CPU time of one step's all-reduce in shared memory, instead of the wall time. */
+  readonly cpu: boolean;
+  /** The number of shared-memory threads of each rank with `cpu`, or null for the default. */
+  readonly threads: number | null;
+  /** Prints one JSON object as the last line. */
   readonly json: boolean;
 }
 
@@ -41,19 +45,21 @@ export const USAGE: string = `Times all-reduce between processes of this host, a
   --wire=TYPE        ${WIRES.join(' or ')}: how our ranks' values travel over ipc and tcp (default fp32)
   --security=LIST    some of ${SECURITY_MODES.join(',')}: a column for each (default plain)
   --pairs=N          turns of each side, for each size (default 5)
-  --kernels          instead: GB/s of sums and of packing as bfloat16, in one process
+--kernels          instead: GB/s of sums and of packing as bfloat16, in one process
+--cpu              instead: each rank's CPU time for IResNet100's gradients in shared memory, beside a plain copy (8 processes)
+--threads=N        with --cpu: shared-memory threads of each rank, from 1 to 4 (default: by the number of CPUs)
   --peer-python=PATH Python that can import torch; without it only our figures
   --json             one JSON object as the last line
   --help             this text`;
 
 /**
- * Null where help was asked for.
+ * Returns null if --help was given.
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): AllReduceBenchOptions | null {
   const flags = readFlags(args, {
-    texts: ['processes', 'sizes', 'transports', 'wire', 'security', 'pairs', 'peer-python'],
-    switches: ['full', 'kernels', 'json'],
+    texts: ['processes', 'sizes', 'transports', 'wire', 'security', 'pairs', 'peer-python', 'threads'],
+    switches: ['full', 'kernels', 'cpu', 'json'],
     usage: USAGE,
   });
   if (flags === null) return null;
@@ -70,7 +76,7 @@ export function parseOptions(args: readonly string[]): AllReduceBenchOptions | n
   const wire = WIRES.find((name) => name === (flags.text('wire') ?? 'fp32'));
   if (wire === undefined) flags.problems.push(`--wire must be ${WIRES.join(' or ')}, got ${flags.text('wire')}`);
   const options: AllReduceBenchOptions = {
-    worlds: flags.counts('processes', flags.isSet('full') ? [2, 4] : [2], 2),
+    worlds: flags.counts('processes', flags.isSet('cpu') ? [8] : flags.isSet('full') ? [2, 4] : [2], 2),
     sizes,
     transports,
     wire: wire ?? 'fp32',
@@ -78,13 +84,15 @@ export function parseOptions(args: readonly string[]): AllReduceBenchOptions | n
     pairs: flags.count('pairs', 5),
     peerPython: flags.text('peer-python') ?? null,
     kernels: flags.isSet('kernels'),
+    cpu: flags.isSet('cpu'),
+    threads: flags.text('threads') === undefined ? null : flags.count('threads', 1),
     json: flags.isSet('json'),
   };
   flags.mustBeRight();
   return options;
 }
 
-/** Of `--security`; problems are collected. */
+/** Parses `--security`, and adds any problem to `flags.problems`. */
 export function securityModes(flags: Flags): readonly SecurityMode[] {
   const names: readonly string[] = flags.text('security')?.split(',') ?? ['plain'];
   const modes = SECURITY_MODES.filter((mode) => names.includes(mode));

@@ -1,31 +1,32 @@
-// One of our ranks, in a process of its own: node rank.js WIRINGS, where those are JSON: by transport, a Wiring.
-// Prints the addresses it is bound to, for each transport; is told { rank, addresses } of all and prints { plans }; then does one
-// turn for each line { transport, elements, rounds } and prints { seconds: […] }. Ends with its stdin.
+// One Circlet rank of the benchmark: `node rank.js WIRINGS`, where WIRINGS is a JSON object with a Wiring for each
+// transport. The rank prints its addresses, reads { rank, addresses } and prints { plans }. It then answers each
+// ReduceTask on stdin with { seconds }, and each StepTask with its CPU times, until stdin ends.
 import { createInterface } from 'node:readline';
 import { bindLanes, connectGroup, type Group } from '@circlet/collective';
+import { type StepTask, timeStep } from './step.ts';
 import { fillInput, firstWrongSum, type ReduceTask, type Wiring } from './task.ts';
 
-interface Introduction {
+interface Peers {
   readonly rank: number;
-  /** By transport, of every rank. */
+  /** The endpoints of every rank, by transport. */
   readonly addresses: Readonly<Record<string, readonly (readonly string[])[]>>;
 }
 
 const wirings = JSON.parse(process.argv[2] ?? '{}') as Readonly<Record<string, Wiring>>;
 const transports = Object.keys(wirings);
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
-const say = (answer: object): void => void process.stdout.write(`${JSON.stringify(answer)}\n`);
+const reply = (answer: object): void => void process.stdout.write(`${JSON.stringify(answer)}\n`);
 
 const onStranger = (reason: string): never => {
-  throw new Error(`a rank was taken for a stranger: ${reason}`);
+  throw new Error(`a rank was rejected as unauthorized: ${reason}`);
 };
 const bound = await Promise.all(
   Object.values(wirings).map(({ bind, security: mode = 'plain' }) =>
     bindLanes({ ...bind, security: { mode, onStranger } }),
   ),
 );
-say({ addresses: Object.fromEntries(transports.map((transport, index) => [transport, bound[index]?.endpoints])) });
-const { rank, addresses } = JSON.parse(String((await lines.next()).value)) as Introduction;
+reply({ addresses: Object.fromEntries(transports.map((transport, index) => [transport, bound[index]?.endpoints])) });
+const { rank, addresses } = JSON.parse(String((await lines.next()).value)) as Peers;
 const groups: Record<string, Group> = {};
 for (const [index, transport] of transports.entries()) {
   const lanes = bound[index];
@@ -36,15 +37,20 @@ for (const [index, transport] of transports.entries()) {
     ...wirings[transport]?.connect,
   });
 }
-say({ plans: Object.fromEntries(Object.entries(groups).map(([transport, { plan }]) => [transport, plan])) });
+reply({ plans: Object.fromEntries(Object.entries(groups).map(([transport, { plan }]) => [transport, plan])) });
 
 let input = new Float32Array(0);
 let buffer = new Float32Array(0);
 for await (const line of lines) {
-  const { transport, elements, rounds } = JSON.parse(line) as ReduceTask & { readonly transport: string };
+  const { transport, ...task } = JSON.parse(line) as (ReduceTask | StepTask) & { readonly transport: string };
   const group = groups[transport];
   const wire = wirings[transport]?.wire ?? 'fp32';
   if (group === undefined) throw new Error(`no group over ${transport}`);
+  if ('numWords' in task) {
+    reply({ times: await timeStep(group, task) });
+    continue;
+  }
+  const { elements, rounds } = task;
   if (input.length !== elements) {
     input = new Float32Array(elements);
     buffer = new Float32Array(elements);
@@ -57,11 +63,11 @@ for await (const line of lines) {
     const beginMs = performance.now();
     await group.allReduce(buffer, { name: 'bucket', wire });
     if (round >= 0) seconds.push((performance.now() - beginMs) / 1000);
-    // Whoever checked its sums at once would take a processor from ranks that are still being timed.
+    // A rank that checked its sums at once would take a CPU from ranks that are still being timed.
     await group.barrier({ name: 'barrier' });
     const wrong = firstWrongSum(buffer, group.size, wire);
     if (wrong >= 0) throw new Error(`rank ${rank} over ${transport}: wrong sum ${buffer[wrong]} at ${wrong}`);
   }
-  say({ seconds });
+  reply({ seconds });
 }
 await Promise.all(Object.values(groups).map((group) => group[Symbol.asyncDispose]()));

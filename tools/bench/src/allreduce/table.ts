@@ -5,16 +5,16 @@ import type { AllReduceBenchOptions, TransportName } from './options.ts';
 import { taskOf, type Wiring } from './task.ts';
 import { startGloo, startOurs } from './teams.ts';
 
-/** One column of ours beside the peer at one size. */
+/** The times of one transport and of Gloo at one size. */
 export interface Cell extends BesidePeer {
-  /** With how strangers are kept out, where they are: `tcp auth`. */
+  /** The transport and its security mode, such as `tcp auth`. */
   readonly transport: string;
   readonly processes: number;
   readonly megabytes: number;
 }
 
 export interface AllReduceReport {
-  /** By cell, for example `ipc 2×64MB`. Empty without a peer. */
+  /** Gloo's time divided by Circlet's, by cell, such as `ipc 2×64MB`. It is empty without Gloo. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
   readonly cells: readonly Cell[];
@@ -43,11 +43,11 @@ export async function timeAllReduce(options: AllReduceBenchOptions): Promise<All
         }
         if (gloo !== null) peerSeconds.push(await gloo.turn(task));
       }
-      const made = names.map((transport) =>
+      const rowCells = names.map((transport) =>
         cellOf({ transport, processes, megabytes }, seconds[transport] ?? [], peerSeconds),
       );
-      cells.push(...made);
-      console.log(tableRow(megabytes, made));
+      cells.push(...rowCells);
+      console.log(tableRow(megabytes, rowCells));
     }
   }
   const ratios = Object.fromEntries(cells.flatMap((cell) => (cell.ratio === null ? [] : [[nameOf(cell), cell.ratio]])));
@@ -59,7 +59,7 @@ export async function timeAllReduce(options: AllReduceBenchOptions): Promise<All
   };
 }
 
-/** Ranks of this host; the ring even where another algorithm would be chosen, so that a column is one thing at all sizes. */
+/** Returns the wiring of each column. All use the ring, so that a column shows the same algorithm at all sizes. */
 function wiringsOf({ transports, wire, security }: AllReduceBenchOptions): Record<string, Wiring> {
   const bindOf = (transport: TransportName): BindOptions => ({
     sharedMemory: transport === 'shm',
@@ -68,24 +68,24 @@ function wiringsOf({ transports, wire, security }: AllReduceBenchOptions): Recor
   return Object.fromEntries(
     transports.flatMap((transport) =>
       security.map((mode) => [
-        `${transport}${SHORT[mode]}`,
+        `${transport}${MODE_SUFFIX[mode]}`,
         { bind: bindOf(transport), connect: { algorithm: 'ring' }, wire, security: mode } satisfies Wiring,
       ]),
     ),
   );
 }
 
-/** Columns are narrow. */
-const SHORT: Readonly<Record<SecurityMode, string>> = { plain: '', authenticated: ' auth', encrypted: ' enc' };
+/** The suffixes are short because columns are narrow. */
+const MODE_SUFFIX: Readonly<Record<SecurityMode, string>> = { plain: '', authenticated: ' auth', encrypted: ' enc' };
 
-/** @param peerSeconds as many as `seconds`, in the same order, or none */
+/** @param peerSeconds - Gloo's times, in the order of `seconds`. It is empty without Gloo. */
 export function cellOf(
-  place: Pick<Cell, 'transport' | 'processes' | 'megabytes'>,
+  key: Pick<Cell, 'transport' | 'processes' | 'megabytes'>,
   seconds: readonly number[],
   peerSeconds: readonly number[],
 ): Cell {
   return {
-    ...place,
+    ...key,
     ...besidePeer(seconds, peerSeconds),
   };
 }

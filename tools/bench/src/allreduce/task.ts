@@ -1,25 +1,25 @@
-import type { BindOptions, PlanOverrides } from '@circlet/collective';
+import type { BindOptions, ConnectGroupOptions, PlanOverrides } from '@circlet/collective';
 import type { SecurityMode } from '@circlet/security';
 import type { WireType } from './options.ts';
 
-/** How our ranks of one kind are connected. */
+/** The options with which the ranks of one column form their process group. */
 export interface Wiring {
   readonly bind: Omit<BindOptions, 'security'>;
-  readonly connect?: PlanOverrides;
+  readonly connect?: PlanOverrides & Pick<ConnectGroupOptions, 'sharedMemoryThreads'>;
   readonly wire?: WireType;
-  /** Default: plain. */
+  /** The default is `plain`. */
   readonly security?: SecurityMode;
 }
 
-/** What one turn of one side is: the same all-reduce a few times over. */
+/** One turn of Circlet or Gloo, which repeats the same all-reduce. */
 export interface ReduceTask {
-  /** Elements of float32. */
+  /** The number of float32 elements. */
   readonly elements: number;
-  /** Timed all-reduces in a turn, after one that is not. */
+  /** The number of timed all-reduces, which follow one for warm-up. */
   readonly rounds: number;
 }
 
-/** IResNet100's parameters; the size that is called 261 MB. */
+/** The size of 261 MB stands for this exact number. */
 const IRESNET100_PARAMETERS = 65_156_160;
 
 /** A turn moves about 64 MB or three buffers, whichever is more, so that one late wake-up does not decide a small size. */
@@ -30,22 +30,22 @@ export function taskOf(megabytes: number): ReduceTask {
   };
 }
 
-/** Small whole numbers that differ from place to place and from rank to rank: their sums are exact in float32. */
+/** Fills in small integers that vary with the index and the rank, so that their sums are exact in float32. */
 export function fillInput(buffer: Float32Array, rank: number): void {
   for (let index = 0; index < buffer.length; index++) buffer[index] = (rank + 1) * (1 + (index % 97));
 }
 
 /**
- * The first place where `buffer` is not the sum over `size` ranks; −1 if there is none. In bf16 each of `size` roundings may be
- * wrong by 2⁻⁹ of the sum.
+ * Returns the first index at which `buffer` is not the sum over `size` ranks, or −1. In bf16, each of the `size`
+ * roundings may be off by 2⁻⁹ of the sum.
  */
 export function firstWrongSum(buffer: Float32Array, size: number, wire: WireType = 'fp32'): number {
   const ranks = (size * (size + 1)) / 2;
-  const share = wire === 'fp32' ? 0 : size * 2 ** -9;
+  const tolerance = wire === 'fp32' ? 0 : size * 2 ** -9;
   for (let index = 0; index < buffer.length; index++) {
     const sum = ranks * (1 + (index % 97));
-    // Written so that NaN is wrong.
-    if (!(Math.abs((buffer[index] as number) - sum) <= share * sum)) return index;
+    // The comparison is negated so that NaN counts as wrong.
+    if (!(Math.abs((buffer[index] as number) - sum) <= tolerance * sum)) return index;
   }
   return -1;
 }

@@ -5,33 +5,38 @@ import { fileURLToPath } from 'node:url';
 import type { CollectivePlan } from '@circlet/collective';
 import { type LineProcess, startLineProcess } from '../line-process.ts';
 import { median } from '../report.ts';
+import type { StepCpuMs, StepTask } from './step.ts';
 import type { ReduceTask, Wiring } from './task.ts';
 
-/** The processes of one side; they sleep between their turns. */
+/** The processes of Circlet or of Gloo. They sleep between their turns. */
 export interface Team<Request> extends AsyncDisposable {
-  /** Seconds of one all-reduce: of each the slowest rank, of these the median. Rejects where a sum was wrong. */
+  /** Returns the median over the rounds of the slowest rank's seconds. It rejects if a sum was wrong. */
   turn(request: Request): Promise<number>;
 }
 
-/** Where the ranks run: the command that starts one there, and the network interface that it has there. */
+/** Describes the hosts of the ranks: their network interface, and the command that starts a program on one. */
 export interface Places {
   readonly interfaceName: string;
   command(rank: number, command: string, args: readonly string[]): readonly [string, ...string[]];
 }
 
-/** All ranks are on this host: without a name, Gloo takes the interface that the host's name stands for. */
+/** Runs all ranks on this host. The interface is named, because Gloo would otherwise take that of the host name. */
 const THIS_HOST: Places = {
   interfaceName: process.platform === 'darwin' ? 'lo0' : 'lo',
   command: (_rank, command, args) => [command, ...args],
 };
 
-/** Our ranks: each process is a member of one group per transport. */
+/** Starts Circlet's ranks. Each process is a member of one group for each transport. */
 export async function startOurs<Name extends string>(
   size: number,
   wiringsOf: (rank: number) => Readonly<Record<Name, Wiring>>,
   places: Places = THIS_HOST,
 ): Promise<
-  Team<ReduceTask & { readonly transport: Name }> & { readonly plans: Readonly<Record<Name, CollectivePlan>> }
+  Team<ReduceTask & { readonly transport: Name }> & {
+    readonly plans: Readonly<Record<Name, CollectivePlan>>;
+    /** Returns each rank's CPU times for the all-reduce of one training step. */
+    step(task: StepTask & { readonly transport: Name }): Promise<StepCpuMs[]>;
+  }
 > {
   const program = fileURLToPath(new URL('../../dist/allreduce/rank.js', import.meta.url));
   const ranks = Array.from({ length: size }, (_, rank) => {
@@ -41,14 +46,21 @@ export async function startOurs<Name extends string>(
   const bound = (await answersOf(ranks)).map(({ addresses }) => addresses as Record<Name, string[]>);
   const transports = Object.keys(wiringsOf(0)) as Name[];
   const addresses = Object.fromEntries(
-    transports.map((transport) => [transport, bound.map((ofRank) => ofRank[transport])]),
+    transports.map((transport) => [transport, bound.map((rankAddresses) => rankAddresses[transport])]),
   );
   ranks.forEach((process, rank) => process.send(JSON.stringify({ rank, addresses })));
   const [first] = await answersOf(ranks);
-  return { ...teamOf(ranks), plans: first?.['plans'] as Record<Name, CollectivePlan> };
+  return {
+    ...teamOf(ranks),
+    plans: first?.['plans'] as Record<Name, CollectivePlan>,
+    async step(task) {
+      ranks.forEach((rank) => rank.send(JSON.stringify(task)));
+      return (await answersOf(ranks)).map(({ times }) => times as StepCpuMs);
+    },
+  };
 }
 
-/** PyTorch's ranks over Gloo: peers/gloo_allreduce.py. */
+/** Starts PyTorch's ranks, which run peers/gloo_allreduce.py. */
 export async function startGloo(
   python: string,
   size: number,
@@ -78,7 +90,9 @@ function teamOf<Request>(ranks: readonly LineProcess[]): Team<Request> {
     async turn(request) {
       ranks.forEach((rank) => rank.send(JSON.stringify(request)));
       const [first = [], ...others] = (await answersOf(ranks)).map(({ seconds }) => seconds as readonly number[]);
-      return median(first.map((own, round) => Math.max(own, ...others.map((seconds) => seconds[round] ?? 0))));
+      return median(
+        first.map((firstSeconds, round) => Math.max(firstSeconds, ...others.map((seconds) => seconds[round] ?? 0))),
+      );
     },
     async [Symbol.asyncDispose]() {
       await Promise.all(ranks.map((rank) => rank[Symbol.asyncDispose]()));

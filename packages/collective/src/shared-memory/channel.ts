@@ -1,0 +1,210 @@
+import { availableParallelism } from 'node:os';
+import koffi from 'koffi';
+import { scale } from '../reducer.ts';
+import { type Segment, wrap } from '../segments.ts';
+import { SUM_BLOCK_BYTES, type SumExports, sumModule, wasm, WASM_PAGE_BYTES } from '../wasm-module.ts';
+import { type LibC, loadLibC } from './libc.ts';
+import { MAX_THREADS, openRegion, REGION_BYTES } from './region.ts';
+
+export interface ChannelOptions {
+  /** The regions of all ranks of this host, and this rank's index among them. */
+  readonly endpoints: readonly string[];
+  readonly rank: number;
+  /** The channel's number. It works with the channel of the same number on every other rank. */
+  readonly index: number;
+  /** A flag in a SharedArrayBuffer, which the main thread sets to 1 when the group fails. */
+  readonly cancelled: Int32Array;
+}
+
+/** One collective op. An all-reduce is a reduce-scatter and an all-gather in one pass. */
+export interface ChannelJob {
+  readonly reduceScatter: boolean;
+  readonly allGather: boolean;
+  /** The caller's tensors: the address of each, and its range of elements in their concatenation. */
+  readonly tensors: readonly (Segment & { readonly address: bigint })[];
+  /** Rank r sums segment r. */
+  readonly segments: readonly Segment[];
+  readonly bf16Pairs: boolean;
+  /** Multiplies the sums. */
+  readonly factor: number;
+  /** Segments are cut into pieces of this many elements. Channel c takes the pieces c, c + numChannels, and so on. */
+  readonly pieceLength: number;
+  readonly numChannels: number;
+  /** Each piece passes through a slot of this many elements in a region. It is the same for all jobs of a group. */
+  readonly slotLength: number;
+}
+
+/** This many rounds are in flight at once, and each has its own slots. */
+const DEPTH = 3;
+
+/** A region begins with its token, followed by each channel's barrier state. Each field has a cache line of its own. */
+const BARRIER = { from: 128, bytes: 384, arrived: 0, isAsleep: 128, semaphore: 256 };
+/** The slots do not begin at a multiple of 4 KiB, where copies into large arrays can be slow (see FLOATS in wasm-module.ts). */
+const SLOTS_FROM = BARRIER.from + (MAX_THREADS + 1) * BARRIER.bytes;
+
+/** A barrier spins this long before it sleeps. Ranks that have a core each usually arrive within that time. */
+const SPIN_MS = 0.05;
+/** A sleeping thread wakes this often to check for cancellation. */
+const SLEEP_MS = 20;
+
+/** Returns the largest `slotLength` for which the slots of all channels fit into a region. */
+export function maxSlotLength(numRanks: number, numChannels: number): number {
+  const numBlocks = (REGION_BYTES - SLOTS_FROM) / (numChannels * DEPTH * numRanks * SUM_BLOCK_BYTES);
+  return (Math.floor(numBlocks) * SUM_BLOCK_BYTES) / 4;
+}
+
+/**
+ * One thread's share of the collective ops between the ranks of a host, like a channel in NCCL. Its methods block, so it runs on a
+ * worker thread.
+ *
+ * WebAssembly can only address its own memory. The regions of all ranks are therefore mapped over that memory, end to end, and the
+ * SIMD kernel adds the other ranks' values where they are. Each value is copied in once, read once and copied out once.
+ */
+export class Channel implements Disposable {
+  readonly #options: ChannelOptions;
+  readonly #libc = loadLibC() as LibC;
+  readonly #kernels: SumExports;
+  readonly #address: bigint;
+  readonly #words: Int32Array;
+  /** The other ranks, in the order in which the ring adds their values. */
+  readonly #peers: readonly number[];
+  readonly #spinMs: number;
+  #numBarriers = 0;
+
+  /** @throws if a region is out of reach, or if the runtime has no WebAssembly SIMD */
+  constructor(options: ChannelOptions) {
+    const { endpoints, rank } = options;
+    const size = endpoints.length;
+    if (wasm === undefined) throw new Error('this runtime has no WebAssembly');
+    this.#options = options;
+    // With more ranks than CPUs, spinning only delays the rank that is waited for.
+    this.#spinMs = size <= availableParallelism() ? SPIN_MS : 0;
+    this.#peers = Array.from({ length: size - 1 }, (_, index) => wrap(rank + 1 + index, size));
+    const terms = [...this.#peers, rank].map((writer) => writer * REGION_BYTES);
+    const module = new wasm.Module(sumModule(terms, (size * REGION_BYTES) / WASM_PAGE_BYTES));
+    this.#kernels = new wasm.Instance(module).exports as SumExports;
+    this.#words = new Int32Array(this.#kernels.mem.buffer);
+    this.#address = koffi.address(this.#words);
+    try {
+      for (const [writer, endpoint] of endpoints.entries()) {
+        using region = openRegion(endpoint);
+        if (region === null) throw new Error(`the shared memory of local rank ${writer} is out of reach`);
+        this.#libc.mapAt(this.#addressOf(writer * REGION_BYTES), REGION_BYTES, region.descriptor);
+      }
+    } catch (error) {
+      this[Symbol.dispose]();
+      throw error;
+    }
+    this.#libc.semInit(this.#addressOf(this.#offsetOf(rank, 'semaphore')));
+  }
+
+  /**
+   * Runs this channel's share of a job, and returns the milliseconds that it waited for other ranks.
+   *
+   * Round q copies in piece q of the other ranks' segments and waits for barrier q − 1. It then sums piece q − 1 of its own segment,
+   * copies out the others' sums of piece q − 2, and arrives at barrier q. The slot of piece p is last read in round p + 2 if it holds
+   * a sum, and in round p + 1 otherwise. It is next written in round p + 4 or p + 3, after the barrier of that reading round.
+   *
+   * @throws if the job is cancelled while it waits
+   */
+  run(job: ChannelJob): number {
+    const { reduceScatter, allGather, tensors, segments, bf16Pairs, factor, pieceLength, numChannels, slotLength } = job;
+    const { rank, index } = this.#options;
+    const size = segments.length;
+    const slotOf = (owner: number, round: number): number =>
+      SLOTS_FROM + ((index * DEPTH + (round % DEPTH)) * size + owner) * 4 * slotLength;
+    const pieceOf = (owner: number, round: number): Segment => {
+      const segment = segments[owner] as Segment;
+      const begin = Math.min(segment.end, segment.begin + (round * numChannels + index) * pieceLength);
+      return { begin, end: Math.min(segment.end, begin + pieceLength) };
+    };
+    /** Copies a piece in, to this rank's region, or out, from the region of the rank that summed it. */
+    const copy = (direction: 'in' | 'out', owner: number, round: number): void => {
+      const piece = pieceOf(owner, round);
+      const slot = (direction === 'in' ? rank : owner) * REGION_BYTES + slotOf(owner, round);
+      for (const tensor of tensors) {
+        const [begin, end] = [Math.max(piece.begin, tensor.begin), Math.min(piece.end, tensor.end)];
+        if (begin >= end) continue;
+        const shared = this.#addressOf(slot + 4 * (begin - piece.begin));
+        const local = tensor.address + BigInt(4 * (begin - tensor.begin));
+        if (direction === 'in') this.#libc.memcpy(shared, local, 4 * (end - begin));
+        else this.#libc.memcpy(local, shared, 4 * (end - begin));
+      }
+    };
+    const sum = (round: number): void => {
+      const { begin, end } = pieceOf(rank, round);
+      if (begin === end) return;
+      const slot = slotOf(rank, round);
+      this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](slot + 4 * (end - begin), slot);
+      if (factor !== 1) scale(new Float32Array(this.#words.buffer, rank * REGION_BYTES + slot, end - begin), factor);
+      copy('out', rank, round);
+    };
+
+    const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
+    const lastRound = Math.ceil((numPieces - index) / numChannels) + (allGather ? 1 : 0);
+    // No slot may be overwritten until all ranks have finished the previous job.
+    this.#arrive();
+    let waitedMs = this.#waitForPeers();
+    for (let round = 0; round <= lastRound; round++) {
+      if (reduceScatter) for (const owner of this.#peers) copy('in', owner, round);
+      if (round >= 1) {
+        waitedMs += this.#waitForPeers();
+        copy('in', rank, round - 1);
+        if (reduceScatter) sum(round - 1);
+      }
+      if (round >= 2 && allGather) for (const owner of this.#peers) copy('out', owner, round - 2);
+      if (round < lastRound) this.#arrive();
+    }
+    return waitedMs;
+  }
+
+  /** Arrives at the next barrier. The last rank to arrive wakes those that sleep. */
+  #arrive(): void {
+    Atomics.store(this.#words, this.#offsetOf(this.#options.rank, 'arrived') / 4, ++this.#numBarriers);
+    if (!this.#haveAllArrived()) return;
+    for (const peer of this.#peers) {
+      const wasAsleep = Atomics.exchange(this.#words, this.#offsetOf(peer, 'isAsleep') / 4, 0) === 1;
+      if (wasAsleep) this.#libc.semPost(this.#addressOf(this.#offsetOf(peer, 'semaphore')));
+    }
+  }
+
+  /** Blocks until all ranks have arrived at this rank's latest barrier, and returns how many milliseconds that took. */
+  #waitForPeers(): number {
+    const { rank, cancelled } = this.#options;
+    const isAsleep = this.#offsetOf(rank, 'isAsleep') / 4;
+    const beginMs = performance.now();
+    while (!this.#haveAllArrived()) {
+      if (performance.now() < beginMs + this.#spinMs) continue;
+      // A peer that has finished may leave, which cancels the group. Reading the flag first lets this rank finish too.
+      const isCancelled = Atomics.load(cancelled, 0) === 1;
+      // From here on, the last rank to arrive posts the semaphore.
+      Atomics.store(this.#words, isAsleep, 1);
+      if (this.#haveAllArrived()) break;
+      if (isCancelled) throw new Error('the collective op was cancelled');
+      this.#libc.semWait(this.#addressOf(this.#offsetOf(rank, 'semaphore')), SLEEP_MS);
+    }
+    Atomics.store(this.#words, isAsleep, 0);
+    return performance.now() - beginMs;
+  }
+
+  #haveAllArrived(): boolean {
+    // The counters wrap around, so their differences are compared.
+    return this.#peers.every(
+      (peer) => ((Atomics.load(this.#words, this.#offsetOf(peer, 'arrived') / 4) - this.#numBarriers) | 0) >= 0,
+    );
+  }
+
+  /** Returns the byte offset of a field of a rank's barrier state. */
+  #offsetOf(rank: number, field: 'arrived' | 'isAsleep' | 'semaphore'): number {
+    return rank * REGION_BYTES + BARRIER.from + this.#options.index * BARRIER.bytes + BARRIER[field];
+  }
+
+  #addressOf(offset: number): bigint {
+    return this.#address + BigInt(offset);
+  }
+
+  /** Releases the regions. They are replaced and not unmapped, because the address range belongs to V8 until it is collected. */
+  [Symbol.dispose](): void {
+    this.#libc.mapAt(this.#address, this.#words.byteLength, null);
+  }
+}
