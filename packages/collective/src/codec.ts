@@ -1,32 +1,32 @@
 import { copyOf } from './frames.ts';
 import type { Reducer } from './reducer.ts';
 
-/** How finished values travel. */
+/** Converts finished values to and from their type on the wire. */
 export interface GatherCodec {
   readonly bytesPerElement: number;
   /**
-   * What is sent of values that are to stay here. They become what they are on the way, so that all ranks hold the same bits.
-   * The bytes lie where the values do, or are lent: `giveBack` when nobody reads them any more.
+   * Encodes values that this rank keeps, and rounds them in place so that it holds the same bits as the receivers. The
+   * bytes are a view of the values or a pooled buffer. Pass them to `release` when they are no longer read.
    */
   roundAndEncode(values: Float32Array): Uint8Array;
-  /** The same in memory of its own, for the collector. */
+  /** Works like `roundAndEncode`, but returns a fresh copy. */
   roundAndEncodeCopy(values: Float32Array): Uint8Array;
   decodeInto(values: Float32Array, payload: Uint8Array): void;
-  /** The bytes of a payload when its memory is given up: those of the values that were decoded, or lent ones. */
+  /** Returns a payload's bytes in memory that outlives its frame: a view of the decoded values, or a pooled buffer. */
   keep(values: Float32Array, payload: Uint8Array): Uint8Array;
-  giveBack(lent: readonly Uint8Array[]): void;
+  release(buffers: readonly Uint8Array[]): void;
 }
 
-/** How values travel that are still to be added to. Sums are always made in float32. */
+/** Also converts partial sums, which are always accumulated in float32. */
 export interface Codec extends GatherCodec {
-  /** What is sent of values that are not needed here any more, in their own memory. */
+  /** Encodes values that this rank no longer needs, and overwrites them with the result. */
   encodeInPlace(values: Float32Array): Uint8Array;
   addInto(values: Float32Array, payload: Uint8Array): void;
-  /** `addInto`, then `encodeInPlace`, in one pass. */
+  /** Does `addInto` and then `encodeInPlace` in one pass. */
   addAndEncode(values: Float32Array, payload: Uint8Array): Uint8Array;
 }
 
-/** Bit patterns of any element type, for collectives that add nothing. */
+/** Returns a codec that copies elements of any type unchanged, for collective ops that do not add. */
 export function bytesCodec(bytesPerElement: number): GatherCodec {
   return {
     bytesPerElement,
@@ -34,7 +34,7 @@ export function bytesCodec(bytesPerElement: number): GatherCodec {
     roundAndEncodeCopy: (values) => copyOf(bytesOf(values)),
     decodeInto: (values, payload) => bytesOf(values).set(payload),
     keep: bytesOf,
-    giveBack: () => undefined,
+    release: () => undefined,
   };
 }
 
@@ -52,7 +52,7 @@ export function float32Codec(reducer: Reducer): Codec {
 }
 
 export function bfloat16Codec(reducer: Reducer): Codec {
-  const memory = new LentMemory();
+  const pool = new BufferPool();
   const packed = ({ buffer, byteOffset, byteLength }: Uint8Array) =>
     new Uint16Array(buffer, byteOffset, byteLength / 2);
   const firstHalf = ({ buffer, byteOffset, length }: Float32Array) => new Uint8Array(buffer, byteOffset, 2 * length);
@@ -62,15 +62,15 @@ export function bfloat16Codec(reducer: Reducer): Codec {
   };
   return {
     bytesPerElement: 2,
-    roundAndEncode: (values) => roundInto(memory.lend(2 * values.length), values),
+    roundAndEncode: (values) => roundInto(pool.acquire(2 * values.length), values),
     roundAndEncodeCopy: (values) => roundInto(Buffer.allocUnsafeSlow(2 * values.length), values),
     decodeInto: (values, payload) => reducer.unpack(values, packed(payload)),
     keep(_values, payload) {
-      const bytes = memory.lend(payload.length);
+      const bytes = pool.acquire(payload.length);
       bytes.set(payload);
       return bytes;
     },
-    giveBack: (lent) => memory.giveBack(lent),
+    release: (buffers) => pool.release(buffers),
     encodeInPlace(values) {
       const bytes = firstHalf(values);
       reducer.pack(packed(bytes), values);
@@ -85,33 +85,34 @@ export function bfloat16Codec(reducer: Reducer): Codec {
   };
 }
 
-/** The values of a payload, where they lie. */
+/** Returns a payload as floats, without copying. */
 export function floatsOf(payload: Uint8Array): Float32Array {
   return new Float32Array(payload.buffer, payload.byteOffset, payload.byteLength / 4);
 }
 
-/** The bytes of values, where they lie. */
+/** Returns floats as bytes, without copying. */
 export function bytesOf(values: Float32Array): Uint8Array {
   return new Uint8Array(values.buffer, values.byteOffset, values.byteLength);
 }
 
 /**
- * Memory for what is on its way, used again and again: fresh memory costs its page faults, more than packing values into it does, and
- * a full collection for every few dozen megabytes (docs/design-notes.md#shared-memory-and-frames). It keeps as many pieces of each size, a power of two, as
- * were ever lent at once: of an all-reduce what a rank sends of finished sums. What is never given back is the collector's.
+ * Reuses the buffers of outgoing frames. Fresh memory costs more in page faults than packing values into it does, and
+ * makes V8 run a full collection every few dozen megabytes (docs/design-notes.md#shared-memory-and-frames). For each
+ * power of two, the pool keeps as many buffers as were ever in use at once. A buffer that is never released is left to
+ * the garbage collector.
  */
-class LentMemory {
+class BufferPool {
   readonly #idle = new Map<number, ArrayBufferLike[]>();
 
-  /** Not zeroed; aligned for any element. */
-  lend(bytes: number): Uint8Array {
+  /** Returns a buffer that is aligned for any element type, and not zeroed. */
+  acquire(bytes: number): Uint8Array {
     const size = 2 ** Math.ceil(Math.log2(Math.max(1, bytes)));
-    const memory = this.#idle.get(size)?.pop() ?? Buffer.allocUnsafeSlow(size).buffer;
-    return new Uint8Array(memory, 0, bytes);
+    const pool = this.#idle.get(size)?.pop() ?? Buffer.allocUnsafeSlow(size).buffer;
+    return new Uint8Array(pool, 0, bytes);
   }
 
-  giveBack(lent: readonly Uint8Array[]): void {
-    for (const { buffer } of lent) {
+  release(buffers: readonly Uint8Array[]): void {
+    for (const { buffer } of buffers) {
       const idle = this.#idle.get(buffer.byteLength) ?? [];
       idle.push(buffer);
       this.#idle.set(buffer.byteLength, idle);

@@ -1,60 +1,60 @@
 import { CircletError } from '@circlet/common';
 import { readable } from '@circlet/protocol';
 
-/** Names of buckets, jobs and reasons come from other ranks. */
-const MOST_CHARACTERS = 1_500;
+/** Messages are truncated and escaped, because the names and reasons in them come from other ranks. */
+const MAX_CHARACTERS = 1_500;
 
 /**
- * What every failed collective has. The group is then unusable on all its ranks: form a new generation.
- * docs/reference/errors.md has what to do for each code.
+ * The base class of a collective op's failures. After one, the process group is unusable on all ranks and must be
+ * formed again. docs/reference/errors.md has the remedy for each code.
  */
 export abstract class CollectiveError extends CircletError {
   abstract override readonly code: `CIRCLET_COLLECTIVE_${string}`;
 
   constructor(message: string) {
-    super(readable(message, MOST_CHARACTERS));
+    super(readable(message, MAX_CHARACTERS));
   }
 }
 
-/** Where a rank stood when a collective failed. */
-export interface Whereabouts {
+/** The rank, op and phase in which a failure was noticed. */
+export interface FailureSite {
   readonly rank: number;
   readonly name: string;
   readonly phase: string;
 }
 
-const at = ({ rank, name, phase }: Whereabouts): string => `rank ${rank}, in ${phase} of '${name}'`;
+const describeSite = ({ rank, name, phase }: FailureSite): string => `rank ${rank}, in ${phase} of '${name}'`;
 
-/** The connection to a neighbour ended. */
+/** The connection to a neighbor was closed. */
 export class PeerLostError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_PEER_LOST';
   readonly peer: number;
 
-  constructor(peer: number, where: Whereabouts) {
+  constructor(peer: number, site: FailureSite) {
     super(
-      `the connection to rank ${peer} was lost (seen by ${at(where)}); the process group must be formed again without it`,
+      `the connection to rank ${peer} was lost (seen by ${describeSite(site)}); the process group must be formed again without it`,
     );
     this.peer = peer;
   }
 }
 
-/** A neighbour is connected and sends nothing. */
+/** A neighbor is still connected, but has sent nothing within the timeout. */
 export class PeerSilentError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_PEER_SILENT';
   readonly peer: number;
 
-  constructor(peer: number, waitedMs: number, where: Whereabouts) {
+  constructor(peer: number, waitedMs: number, site: FailureSite) {
     super(
-      `rank ${peer} sent nothing for ${Math.round(waitedMs)} ms (seen by ${at(where)}); the process group must be formed again without it`,
+      `rank ${peer} sent nothing for ${Math.round(waitedMs)} ms (seen by ${describeSite(site)}); the process group must be formed again without it`,
     );
     this.peer = peer;
   }
 }
 
-/** Somebody ended the group; the reason is theirs. */
+/** A rank aborted the process group, for the given reason. */
 export class GroupAbortedError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_ABORTED';
-  /** The rank that ended it. */
+  /** The rank that aborted first. */
   readonly origin: number;
   readonly reason: string;
 
@@ -65,18 +65,18 @@ export class GroupAbortedError extends CollectiveError {
   }
 }
 
-/** Two neighbours are in different collectives: their programs differ. */
+/** Two neighbors called different collective ops. */
 export class CollectiveMismatchError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_MISMATCH';
 
-  constructor(rank: number, mine: string, peer: number, theirs: string) {
+  constructor(rank: number, localOp: string, peer: number, peerOp: string) {
     super(
-      `rank ${rank} is in ${mine}, rank ${peer} in ${theirs}; all ranks must run the same program with the same recipe`,
+      `rank ${rank} is in ${localOp}, rank ${peer} in ${peerOp}; all ranks must run the same program with the same recipe`,
     );
   }
 }
 
-/** Protected frames are missing or were changed on their way. */
+/** Authenticated or encrypted frames were lost or modified in transit. */
 export class FramesLostError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_FRAMES_LOST';
   readonly peer: number;
@@ -89,7 +89,7 @@ export class FramesLostError extends CollectiveError {
   }
 }
 
-/** Arguments that no schedule fits. */
+/** A collective op or a process group was given invalid arguments. */
 export class CollectiveArgumentError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_ARGUMENT';
 
@@ -98,7 +98,7 @@ export class CollectiveArgumentError extends CollectiveError {
   }
 }
 
-/** The ring could not be closed. */
+/** The ranks could not connect to each other. */
 export class ConnectError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_CONNECT';
   readonly peer: number;

@@ -29,11 +29,11 @@ export interface RingContext {
   /**
    * Records the step and chunk that this rank waits for. Ranks at later steps wait longer before they blame a neighbor.
    */
-  readonly awaits: (step: number, chunk: number) => void;
+  readonly setPosition: (step: number, chunk: number) => void;
   /** Aborts when the group fails, with the failure as its reason. */
   readonly signal: AbortSignal;
   /** Records an op in shared memory as a wait for all local ranks. `run` returns the milliseconds that it actually waited. */
-  readonly untilEverybody: (run: () => Promise<number>) => Promise<void>;
+  readonly trackLocalWait: (run: () => Promise<number>) => Promise<void>;
 }
 
 /**
@@ -50,7 +50,7 @@ export function subRing(context: RingContext, members: readonly number[], stepsB
     send: (header, payload) => successor.send(header, payload),
     receive: () => predecessor.receive(),
   };
-  return { ...context, rank, size, edge, awaits: (step, chunk) => context.awaits(stepsBefore + step, chunk) };
+  return { ...context, rank, size, edge, setPosition: (step, chunk) => context.setPosition(stepsBefore + step, chunk) };
 }
 
 /** A chunk to send. Its payload is computed when its turn comes. */
@@ -102,7 +102,7 @@ export async function expectFrame(
   chunk: Segment,
   bytesPerElement: number,
 ): Promise<Frame> {
-  context.awaits(step, chunk.begin);
+  context.setPosition(step, chunk.begin);
   const frame = await context.edge.receive();
   const { header, payload } = frame;
   const bytes = (chunk.end - chunk.begin) * bytesPerElement;

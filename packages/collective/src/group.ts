@@ -2,63 +2,69 @@ import type { CollectivePlan } from './plan/plan.ts';
 import type { Leaves } from './tree/subtree.ts';
 
 /**
- * The collective contract. A group is one generation's ranks; it does not survive the loss of a member.
+ * A process group, like `torch.distributed`'s. It has the ranks of one generation (one membership of an elastic run),
+ * and does not survive the loss of a member.
  *
- * All ranks must call the same collectives in the same order on each lane; collectives on different lanes may overlap.
- * Every rank ends with the same bits. When a promise resolves, the caller may overwrite the buffer at once.
+ * A lane is an ordered stream of collective ops. All ranks must call the same ops in the same order on each lane, and
+ * ops on different lanes may overlap. Every rank ends with the same bits. When an op's promise settles, the caller may
+ * overwrite the buffer at once.
  */
 export interface Group extends AsyncDisposable {
   readonly rank: number;
   readonly size: number;
   readonly generation: number;
-  /** Whether the ranks of this host reduce large buffers through memory that all of them map. The same on all of them. */
+  /** Whether this host's ranks reduce large buffers through shared memory. It is the same on all of them. */
   readonly sharesMemory: boolean;
-  /** Which algorithm and chunk all-reduces of a size have. The same on all ranks. */
+  /** The algorithm and chunk size for all-reduces of each size. It is the same on all ranks. */
   readonly plan: CollectivePlan;
   /**
-   * In place. Lengths, operation and wire type must be equal on all ranks; an empty buffer is allowed. Several buffers are
-   * reduced as if they lay end to end.
+   * Sums or averages a buffer over all ranks, in place. The lengths, operation and wire type must be equal on all
+   * ranks, and the buffer may be empty. A list of buffers is reduced as their concatenation.
    */
   allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions): Promise<void>;
   /**
-   * The sum over leaves that are dealt to ranks in contiguous runs, added up along a binary tree over all leaves: its bits follow from
-   * the leaves alone, however many ranks there are and whoever has which. In float32 on the wire.
+   * Sums leaves, such as micro-batch gradients, along a fixed binary tree. Each rank holds a contiguous run of leaves.
+   * The result's bits depend only on the leaves, and not on the number of ranks or on which rank holds which. Values
+   * travel as float32.
    *
-   * @param sums those of this rank's `subtreesOf`, in order, each in one or several buffers, as long as all others'. The result comes
-   *   to lie in the last of them; the others are used up
+   * @param sums - The sums of this rank's `subtreesOf`, in order. Each is a list of buffers, and all have the same
+   * total length. The last one receives the result, and the others are overwritten.
    */
   allReduceTree(sums: readonly (readonly Float32Array[])[], options: TreeOptions): Promise<void>;
-  /** Concatenation in rank order of `counts[rank]` elements (or bytes, for Uint8Array) from each rank; `local.length` is `counts[rank]`. */
+  /** Returns the concatenation of all ranks' `local` in rank order. Rank r must pass `counts[r]` elements. */
   allGather<T extends Float32Array | Int32Array | Uint8Array>(
     local: T,
     counts: readonly number[],
     options: CollectiveOptions,
   ): Promise<T>;
-  /** Rank r receives the sum of everyone's r-th segment; `counts` are the segment lengths and add up to `buffer.length`. */
+  /**
+   * Returns to rank r the sum of segment r over all ranks. `counts` are the segments' lengths, and add up to
+   * `buffer.length`.
+   */
   reduceScatter(buffer: Float32Array, counts: readonly number[], options: CollectiveOptions): Promise<Float32Array>;
-  /** In place: everyone's buffer becomes the root's. */
+  /** Overwrites the buffer on every rank with that of rank `root`. */
   broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions): Promise<void>;
   barrier(options: CollectiveOptions): Promise<void>;
-  /** Ends every pending and later collective on this rank, and tells the others, with a GroupAbortedError that carries the reason. */
+  /** Rejects all pending and later ops on all ranks with a GroupAbortedError that carries the reason. */
   abort(reason: string): void;
 }
 
 export interface CollectiveOptions {
-  /** For errors, metrics and logs: bucket or port name. */
+  /** The op's name in errors, metrics and logs, such as that of a gradient bucket. */
   readonly name: string;
-  /** Independent ordered stream. `urgent` never waits behind `bulk`. Default `bulk`. */
+  /** The ordered stream to run on. `urgent` never waits behind `bulk`, which is the default. */
   readonly lane?: 'bulk' | 'urgent';
   readonly signal?: AbortSignal;
 }
 
 export interface TreeOptions extends CollectiveOptions {
-  /** Of every rank, in rank order; together all leaves of the tree. */
+  /** The leaves of every rank, in rank order. Together they are all leaves of the tree. */
   readonly leaves: readonly Leaves[];
 }
 
 export interface AllReduceOptions extends CollectiveOptions {
   readonly operation?: 'sum' | 'mean';
-  /** Type on the wire; bf16 halves the bytes. Default fp32. */
+  /** The type on the wire. bf16 halves the bytes, and fp32 is the default. */
   readonly wire?: 'fp32' | 'bf16';
   /**
    * Whether each 32-bit word of the buffers holds two bfloat16 values. They are added in float32, and a sum is rounded whenever it

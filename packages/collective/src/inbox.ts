@@ -1,6 +1,6 @@
 import type { Frame } from './edge.ts';
 
-/** Frames that have arrived and nobody has asked for yet, or the one who waits for the next. */
+/** An asynchronous queue of received frames, with one consumer. */
 export class Inbox {
   readonly #frames: Frame[] = [];
   #waiting: { resolve(frame: Frame): void; reject(error: Error): void } | undefined;
@@ -20,7 +20,7 @@ export class Inbox {
     resolve(frame);
   }
 
-  /** At most one call may wait at a time. */
+  /** Returns the next frame. At most one call may be pending. */
   take(): Promise<Frame> {
     if (this.#failure !== undefined) {
       return Promise.reject(this.#failure);
@@ -34,7 +34,7 @@ export class Inbox {
     });
   }
 
-  /** Ends the waiting and all later calls. Frames that have arrived are dropped: their collective cannot end. */
+  /** Rejects the pending and all later calls. Queued frames are dropped, because their op cannot finish. */
   fail(error: Error): void {
     this.#failure ??= error;
     this.#frames.length = 0;

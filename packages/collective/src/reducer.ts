@@ -1,6 +1,7 @@
 /**
- * Adds received values to one's own, and makes bfloat16 of float32 and back (`packed`, as long as its values). Injected, so that a
- * faster device can take its place. Every implementation gives the same bits, save for what a NaN carries that comes out of a sum.
+ * The arithmetic of an all-reduce: it adds received values to local ones, and converts between float32 and bfloat16.
+ * `packed` holds one bfloat16 for each value. All implementations give the same bits, except for the payload of a NaN
+ * that a sum produces.
  */
 export interface Reducer {
   readonly name: string;
@@ -14,11 +15,11 @@ export interface Reducer {
   addPacked(target: Float32Array, packed: Uint16Array): void;
   /** sums ← packed + values, added in float32 and rounded; `sums` may be the first half of the values' own memory. */
   addAndPack(sums: Uint16Array, packed: Uint16Array, values: Float32Array): void;
-  /** packed ← values, then values ← packed: both sides of a wire hold the same. */
+  /** packed ← values, then values ← packed, so that the sender holds the same bits as the receiver. */
   roundAndPack(packed: Uint16Array, values: Float32Array): void;
 }
 
-/** Plain JavaScript. */
+/** The reducer in plain JavaScript. */
 export const scalarReducer: Reducer = {
   name: 'scalar',
   add(target, first, ...others) {
@@ -52,7 +53,7 @@ function accumulate(target: Float32Array, left: Float32Array, right: Float32Arra
   }
 }
 
-/** In place; each product is rounded to float32. */
+/** Multiplies values in place, and rounds each product to float32. */
 export function scale(values: Float32Array, factor: number): void {
   for (let index = 0; index < values.length; index++) {
     values[index] = (values[index] as number) * factor;
@@ -60,10 +61,9 @@ export function scale(values: Float32Array, factor: number): void {
 }
 
 /**
- * bfloat16 on the wire: float32 without its lower 16 bits, rounded to nearest even.
- * Relative rounding error at most 2⁻⁹.
+ * Rounds float32 values to the nearest bfloat16, with ties to even. The relative error is at most 2⁻⁹.
  *
- * @param packed receives as many as there are values; may be the first half of the values' own memory
+ * @param packed - Receives the results. It may be the first half of the values' own memory.
  */
 function packBfloat16(values: Float32Array, packed: Uint16Array): void {
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length);
@@ -75,10 +75,35 @@ function packBfloat16(values: Float32Array, packed: Uint16Array): void {
   }
 }
 
-/** Writes unpacked values over the target, which is as long. */
+/** Converts bfloat16 values to float32. */
 function unpackBfloat16(packed: Uint16Array, target: Float32Array): void {
   const bits = new Uint32Array(target.buffer, target.byteOffset, target.length);
   for (let index = 0; index < bits.length; index++) {
     bits[index] = (packed[index] as number) << 16;
   }
+}
+
+/** This many float32 sums stay in the CPU's cache between their terms. */
+const BLOCK_LENGTH = 16_384;
+
+/**
+ * Returns a reducer for buffers in which each 32-bit word holds two bfloat16 values. It accumulates all terms of one `add` in
+ * float32 and rounds once. Everything else in an all-reduce only copies words, so every algorithm works on such buffers.
+ */
+export function bfloat16PairReducer(reducer: Reducer): Reducer {
+  const block = new Float32Array(BLOCK_LENGTH);
+  return {
+    ...reducer,
+    add(target, first, ...others) {
+      if (first === undefined) return;
+      for (let begin = 0; begin < 2 * target.length; begin += BLOCK_LENGTH) {
+        const sums = block.subarray(0, Math.min(BLOCK_LENGTH, 2 * target.length - begin));
+        const valuesOf = ({ buffer, byteOffset }: Float32Array): Uint16Array =>
+          new Uint16Array(buffer, byteOffset + 2 * begin, sums.length);
+        reducer.unpack(sums, valuesOf(first));
+        for (const words of others) reducer.addPacked(sums, valuesOf(words));
+        reducer.addAndPack(valuesOf(target), valuesOf(target), sums);
+      }
+    },
+  };
 }

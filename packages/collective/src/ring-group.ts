@@ -1,15 +1,14 @@
 import type { CollectiveActivity, Wait } from './activity.ts';
 import { allReduceBy } from './all-reduce/dispatch.ts';
-import { mustBeCounts, mustBeLeaves, mustBeRoot, mustCover } from './arguments.ts';
-import { bfloat16PairReducer } from './bfloat16-pairs.ts';
+import { assertCounts, assertLeaves, assertRoot, assertCountsSumTo } from './arguments.ts';
 import { bfloat16Codec, bytesCodec, float32Codec } from './codec.ts';
 import type { Transport } from './edge.ts';
 import { CollectiveArgumentError, GroupAbortedError } from './errors.ts';
 import type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
-import { type CollectiveReport, LaneOrder } from './lane-order.ts';
-import { Parts } from './parts.ts';
+import { type CollectiveReport, Scheduler } from './scheduler.ts';
+import { TensorList } from './tensor-list.ts';
 import { choiceFor, type CollectivePlan, fixedPlan, type PlanOverrides } from './plan/plan.ts';
-import type { Reducer } from './reducer.ts';
+import { bfloat16PairReducer, type Reducer } from './reducer.ts';
 import { OPERATION, ringAllGather, ringBarrier, ringBroadcast, ringReduceScatter } from './ring.ts';
 import { segmentsOf } from './segments.ts';
 import type { SharedMemory } from './shared-memory/shared-memory.ts';
@@ -58,7 +57,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
   const codecs = { fp32: float32Codec(reducer), bf16: bfloat16Codec(reducer) };
   const pairReducer = bfloat16PairReducer(reducer);
   const peerFraction = (size - 1) / size;
-  const scheduler = new LaneOrder(transport, { generation, silenceMs, onCollective, onWait, onBegin });
+  const scheduler = new Scheduler(transport, { generation, silenceMs, onCollective, onWait, onBegin });
 
   return {
     rank,
@@ -77,7 +76,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         return Promise.reject(new CollectiveArgumentError(`allReduce: expected sum with bf16Pairs, got ${operation}`));
       }
       const codec = bf16Pairs ? float32Codec(pairReducer) : codecs[wire];
-      const parts = new Parts(buffer instanceof Float32Array ? [buffer] : buffer);
+      const parts = new TensorList(buffer instanceof Float32Array ? [buffer] : buffer);
       const bytes = 4 * parts.length;
       const { algorithm: chosen, chunkBytes } = choiceFor(plan(), parts.length * codec.bytesPerElement);
       // There is only one shared memory, and an all-reduce on the urgent lane may overlap one on the bulk lane.
@@ -96,15 +95,15 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codec.bytesPerElement,
         bytes,
         algorithm,
-        busShare: 2 * peerFraction,
+        busFraction: 2 * peerFraction,
         chunkBytes,
         body: (context) => reduce(context, parts, { codec, factor: operation === 'mean' ? 1 / size : 1 }),
       });
     },
 
     async allReduceTree(sums: readonly (readonly Float32Array[])[], { leaves, ...options }: TreeOptions) {
-      mustBeLeaves('allReduceTree', leaves, size, { rank, numSums: sums.length });
-      const localSums = sums.map((buffers) => new Parts(buffers));
+      assertLeaves('allReduceTree', leaves, size, { rank, numSums: sums.length });
+      const localSums = sums.map((buffers) => new TensorList(buffers));
       const total = localSums.at(-1)?.length ?? 0;
       await scheduler.run({
         options,
@@ -114,9 +113,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codecs.fp32.bytesPerElement,
         bytes: 4 * total,
         algorithm: 'tree',
-        busShare: 2 * peerFraction,
+        busFraction: 2 * peerFraction,
         chunkBytes: choiceFor(plan(), 4 * total).chunkBytes,
-        body: (context) => treeAllReduce(context, { leaves, own: localSums }, codecs.fp32),
+        body: (context) => treeAllReduce(context, { leaves, localSums }, codecs.fp32),
       });
     },
 
@@ -125,7 +124,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       counts: readonly number[],
       options: CollectiveOptions,
     ): Promise<T> {
-      mustBeCounts('allGather', counts, size, { rank, length: local.length });
+      assertCounts('allGather', counts, size, { rank, length: local.length });
       const segments = segmentsOf(counts);
       const total = segments.at(-1)?.end ?? 0;
       const gathered = new (local.constructor as new (length: number) => T)(total);
@@ -139,17 +138,18 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codec.bytesPerElement,
         bytes: gathered.byteLength,
         algorithm: 'all-gather',
-        busShare: peerFraction,
+        busFraction: peerFraction,
         chunkBytes: choiceFor(plan(), gathered.byteLength).chunkBytes,
         // An all-gather only copies bytes, so the element type does not matter.
-        body: (context) => ringAllGather(context, new Parts([gathered as unknown as Float32Array]), segments, codec, 0),
+        body: (context) =>
+          ringAllGather(context, new TensorList([gathered as unknown as Float32Array]), segments, codec, 0),
       });
       return gathered;
     },
 
     async reduceScatter(buffer: Float32Array, counts: readonly number[], options: CollectiveOptions) {
-      mustBeCounts('reduceScatter', counts, size);
-      mustCover('reduceScatter', counts, buffer.length);
+      assertCounts('reduceScatter', counts, size);
+      assertCountsSumTo('reduceScatter', counts, buffer.length);
       const segments = segmentsOf(counts);
       // The ring adds in place, and the caller's buffer must not change.
       const work = buffer.slice();
@@ -161,15 +161,15 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codecs.fp32.bytesPerElement,
         bytes: buffer.byteLength,
         algorithm: 'reduce-scatter',
-        busShare: peerFraction,
+        busFraction: peerFraction,
         chunkBytes: choiceFor(plan(), buffer.byteLength).chunkBytes,
-        body: (context) => ringReduceScatter(context, new Parts([work]), segments, codecs.fp32),
+        body: (context) => ringReduceScatter(context, new TensorList([work]), segments, codecs.fp32),
       });
       return work.slice(segments[rank]?.begin, segments[rank]?.end);
     },
 
     async broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions) {
-      mustBeRoot(root, size);
+      assertRoot(root, size);
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
       await scheduler.run({
         options,
@@ -179,7 +179,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: 1,
         bytes: bytes.length,
         algorithm: 'broadcast',
-        busShare: size > 1 ? 1 : 0,
+        busFraction: size > 1 ? 1 : 0,
         chunkBytes: choiceFor(plan(), bytes.length).chunkBytes,
         body: (context) => ringBroadcast(context, bytes, root),
       });
@@ -194,7 +194,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         bytesPerElement: codecs.fp32.bytesPerElement,
         bytes: 0,
         algorithm: 'barrier',
-        busShare: 0,
+        busFraction: 0,
         chunkBytes: choiceFor(plan(), 0).chunkBytes,
         body: (context) => ringBarrier(context),
       });

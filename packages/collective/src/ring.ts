@@ -1,10 +1,13 @@
 import type { Codec, GatherCodec } from './codec.ts';
 import type { Frame } from './edge.ts';
 import { copyOf, expectFrame, type RingContext, Sender } from './frames.ts';
-import type { Parts } from './parts.ts';
+import type { TensorList } from './tensor-list.ts';
 import { chunksOf, type Segment, wrap } from './segments.ts';
 
-/** Numbers of the collectives in frame headers. Sum and mean differ: ranks that disagree must not go on. */
+/**
+ * The codes of the collective ops in frame headers. Sum and mean have different codes, so that ranks that disagree
+ * fail.
+ */
 export const OPERATION: {
   readonly ALL_REDUCE_SUM: 1;
   readonly ALL_REDUCE_MEAN: 2;
@@ -23,24 +26,25 @@ export const OPERATION: {
   ALL_REDUCE_TREE: 7,
 };
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
-/** What can be copied in the time that a frame takes from one rank to the next, about 60 µs. */
+/** This many bytes can be copied in the 60 µs that a frame takes from one rank to the next. */
 const BYTES_COPIED_IN_A_HOP = 524_288;
 
 /**
- * Reduce-scatter on a ring (Patarasu & Yuan 2009), in chunks.
+ * The ring reduce-scatter (Patarasu & Yuan 2009), pipelined in chunks.
  *
- * In step s, rank r sends the partial sum of segment r − s − 1 and adds what it receives to its own part of segment
- * r − s − 2; after size − 1 steps rank r holds the whole sum of segment r. A chunk goes on as soon as its sum is made, so
- * all edges and adders work at once. Adding order along the ring is fixed: the result's bits depend on nothing but size.
+ * In step s, rank r sends the partial sum of segment r − s − 1, and adds what it receives to its own segment r − s − 2.
+ * After size − 1 steps, rank r holds the full sum of segment r. Each chunk is forwarded as soon as it is summed, so all
+ * links and ranks work at once. The order of additions is fixed, so the result's bits depend only on the number of
+ * ranks.
  *
- * Sent straight from the caller's memory, where bfloat16 is packed too: the region is next written when the finished sum of that
- * segment comes round, which has passed through the successor's addition of the very chunk sent here.
+ * Chunks are packed in and sent from the caller's memory. That is safe, because a segment is next written when its
+ * finished sum comes around, and the successor has added the chunk by then.
  */
 export async function ringReduceScatter(
   context: RingContext,
-  parts: Parts,
+  parts: TensorList,
   segments: readonly Segment[],
   codec: Codec,
 ): Promise<void> {
@@ -66,16 +70,16 @@ export async function ringReduceScatter(
   await outgoing.drained();
 }
 
-/** All-gather on a ring: rank r starts with segment r and passes on what it receives. */
+/** The ring all-gather. Rank r starts with segment r, and forwards the segments that it receives. */
 export async function ringAllGather(
   context: RingContext,
-  parts: Parts,
+  parts: TensorList,
   segments: readonly Segment[],
   codec: GatherCodec,
   firstStep: number,
 ): Promise<void> {
   const { rank, size, chunkLength } = context;
-  const gather = gathering(context, new Sender(context), parts, codec);
+  const gather = allGatherPhase(context, new Sender(context), parts, codec);
   const chunksAt = (segment: number) => parts.chunksOf(segments[wrap(segment, size)] as Segment, chunkLength);
   context.setPhase('all-gather');
   for (const chunk of chunksAt(rank)) gather.send(firstStep, chunk);
@@ -89,40 +93,49 @@ export async function ringAllGather(
 }
 
 /** Moves finished values around the ring, chunk by chunk. */
-interface Gathering {
+interface AllGatherPhase {
   /** Sends a chunk that this rank has finished. */
   send(step: number, chunk: Segment): void;
-  /** Puts a received chunk into place, and passes it on in `nextStep` unless that is null. */
+  /** Stores a received chunk, and forwards it in `nextStep` unless that is null. */
   receive(frame: Frame, chunk: Segment, nextStep: number | null): void;
   /** Resolves when the caller may overwrite the buffer. */
   finish(): Promise<void>;
 }
 
 /**
- * The caller may overwrite the buffer as soon as the collective ends, and nothing tells this rank when its successor has taken
- * the last frames. A small segment therefore leaves as a copy; where segments are large, a closing barrier is cheaper.
+ * Returns the sender and receiver of an all-gather phase. The caller may overwrite the buffer as soon as the op ends,
+ * but this rank cannot see when its successor has received the last frames. Small segments are therefore sent as
+ * copies. For large ones, a closing barrier is cheaper.
  */
-export function gathering(context: RingContext, outgoing: Sender, parts: Parts, codec: GatherCodec): Gathering {
+export function allGatherPhase(
+  context: RingContext,
+  outgoing: Sender,
+  parts: TensorList,
+  codec: GatherCodec,
+): AllGatherPhase {
   const { size } = context;
-  // By the mean, on which all ranks agree whatever their own segments are.
+  // The mean segment size decides, because all ranks agree on it.
   const isLarge = (parts.length * codec.bytesPerElement) / size > (size - 1) * BYTES_COPIED_IN_A_HOP;
-  const lent: Uint8Array[] = [];
-  const untilBarrier = (payload: Uint8Array): Uint8Array => {
-    lent.push(payload);
+  const pooled: Uint8Array[] = [];
+  const holdUntilBarrier = (payload: Uint8Array): Uint8Array => {
+    pooled.push(payload);
     return payload;
   };
   return {
     send(step, chunk) {
-      const own = parts.at(chunk);
-      const payload = isLarge ? () => untilBarrier(codec.roundAndEncode(own)) : () => codec.roundAndEncodeCopy(own);
+      const finished = parts.at(chunk);
+      const payload = isLarge
+        ? () => holdUntilBarrier(codec.roundAndEncode(finished))
+        : () => codec.roundAndEncodeCopy(finished);
       outgoing.push({ step, chunk, payload });
     },
     receive({ payload, free }, chunk, nextStep) {
       const values = parts.at(chunk);
       codec.decodeInto(values, payload);
       if (nextStep !== null) {
-        // Where the buffer must not be read later, the frame's own memory goes on; nobody writes there.
-        const kept = isLarge ? untilBarrier(codec.keep(values, payload)) : payload;
+        // Without a closing barrier the caller's buffer must not be read later, so the received frame itself is
+        // forwarded.
+        const kept = isLarge ? holdUntilBarrier(codec.keep(values, payload)) : payload;
         outgoing.push({ step: nextStep, chunk, payload: () => kept });
       }
       if (nextStep === null || isLarge) free();
@@ -131,12 +144,12 @@ export function gathering(context: RingContext, outgoing: Sender, parts: Parts, 
       await outgoing.drained();
       if (!isLarge) return;
       await ringBarrier(context);
-      codec.giveBack(lent);
+      codec.release(pooled);
     },
   };
 }
 
-/** From the root around the ring, chunk by chunk. */
+/** Passes the root's buffer around the ring, chunk by chunk. */
 export async function ringBroadcast(context: RingContext, buffer: Uint8Array, root: number): Promise<void> {
   const { rank, size, chunkLength } = context;
   const outgoing = new Sender(context);
@@ -162,10 +175,10 @@ export async function ringBroadcast(context: RingContext, buffer: Uint8Array, ro
 /** Resolves when this rank's `numSteps` predecessors have entered the barrier, which by default are all other ranks. */
 export async function ringBarrier(context: RingContext, numSteps: number = context.size - 1): Promise<void> {
   const outgoing = new Sender(context);
-  const nothing: Segment = { begin: 0, end: 0 };
+  const emptyChunk: Segment = { begin: 0, end: 0 };
   for (let step = 0; step < numSteps; step++) {
-    outgoing.push({ step, chunk: nothing, payload: () => NOTHING });
-    await expectFrame(context, step, nothing, 1);
+    outgoing.push({ step, chunk: emptyChunk, payload: () => EMPTY });
+    await expectFrame(context, step, emptyChunk, 1);
   }
   await outgoing.drained();
 }

@@ -1,12 +1,12 @@
-/** A run of elements of a buffer. */
+/** A range of a buffer's elements. `end` is exclusive. */
 export interface Segment {
   readonly begin: number;
   readonly end: number;
 }
 
 /**
- * Cuts `length` elements into one segment per rank, as evenly as whole elements allow: the first `length mod size` are one
- * longer. With fewer elements than ranks the last segments are empty.
+ * Splits `length` elements into one segment for each rank. The first `length mod size` segments have one more element.
+ * If there are fewer elements than ranks, the last segments are empty.
  */
 export function evenSegments(length: number, size: number): Segment[] {
   const short = Math.floor(length / size);
@@ -17,7 +17,7 @@ export function evenSegments(length: number, size: number): Segment[] {
   });
 }
 
-/** Segments of the given lengths, end to end. */
+/** Returns consecutive segments of the given lengths. */
 export function segmentsOf(counts: readonly number[]): Segment[] {
   let begin = 0;
   return counts.map((count) => {
@@ -27,7 +27,10 @@ export function segmentsOf(counts: readonly number[]): Segment[] {
   });
 }
 
-/** Chunks of at most `chunkLength` elements. An empty segment has one empty chunk, so that every step has a frame. */
+/**
+ * Splits a segment into chunks of at most `chunkLength` elements. An empty one gives one empty chunk, so that every
+ * step has a frame.
+ */
 export function chunksOf(segment: Segment, chunkLength: number): Segment[] {
   const chunks: Segment[] = [];
   for (let begin = segment.begin; begin < segment.end; begin += chunkLength) {
@@ -36,7 +39,7 @@ export function chunksOf(segment: Segment, chunkLength: number): Segment[] {
   return chunks.length === 0 ? [segment] : chunks;
 }
 
-/** Index on the ring, whatever the sign. */
+/** Returns `index` modulo `size`, which is never negative. */
 export function wrap(index: number, size: number): number {
   return ((index % size) + size) % size;
 }

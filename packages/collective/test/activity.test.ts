@@ -3,7 +3,7 @@ import type { CollectiveActivity, Group } from '../src/index.ts';
 import { type MakeGroups, onAllRanks, transports } from './support/groups.ts';
 
 describe.each(Object.entries(transports))('over %s', (_name, make: MakeGroups) => {
-  it('shows whom each rank waits for while one has not come, and is left as it was when all have', async () => {
+  it('shows which peer each rank waits for while one is late, and keeps its final state', async () => {
     const began: CollectiveActivity[] = [];
     const groups = await make(4, { onBegin: (activity) => began.push(activity) });
     began.length = 0;
@@ -27,7 +27,7 @@ describe.each(Object.entries(transports))('over %s', (_name, make: MakeGroups) =
     expect(began.slice(4).map(({ name, lane }) => `${name} ${lane}`)).toEqual(Array(4).fill('end urgent'));
   });
 
-  it('keeps what was waited for when the group ends', async () => {
+  it('keeps the pending wait when the group fails', async () => {
     const began: CollectiveActivity[] = [];
     const groups = await make(2, { onBegin: (activity) => began.push(activity) });
     began.length = 0;

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
-import { bfloat16PairReducer } from '../src/bfloat16-pairs.ts';
 import { memoryGroups } from '../src/index.ts';
-import { scalarReducer } from '../src/reducer.ts';
+import { bfloat16PairReducer, scalarReducer } from '../src/reducer.ts';
 import { defaultReducer } from '../src/wasm-reducer.ts';
 import { onAllRanks, transports } from './support/groups.ts';
 

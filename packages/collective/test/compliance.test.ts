@@ -7,7 +7,7 @@ import { bitsOf, cutAt, inPairs, onAllRanks, transports } from './support/groups
 describe.each(QUICK_ALGORITHMS)('%s', testCompliance);
 
 describe('any all-reduce', () => {
-  it('equals a plain sum for random algorithms, ranks, lengths, chunk sizes and places of the values, and leaves nothing behind', async () => {
+  it('equals a plain sum for random algorithms, world sizes, lengths, chunk sizes and tensor splits, without leaks', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.constantFrom(...ALGORITHMS),
@@ -68,7 +68,7 @@ describe('any all-reduce', () => {
     );
   });
 
-  it('of two ranks has the same bits by each algorithm', async () => {
+  it('gives the same bits with every algorithm for two ranks', async () => {
     const bits = await Promise.all(
       ALGORITHMS.map(async (algorithm) =>
         onAllRanks(await transports.memory(2, { algorithm, hosts: [[0], [1]] }), async (group) => {

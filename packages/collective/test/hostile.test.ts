@@ -9,7 +9,7 @@ import { openRegion } from '../src/shared-memory/region.ts';
 import { readLane } from '../src/zeromq/pull-lane.ts';
 
 describe.runIf(process.platform === 'linux')('the address of a region', () => {
-  it('that is the descriptor of a shorter file leads nowhere: a look behind its end would end the process', () => {
+  it('is rejected if it names a shorter file, whose mapping would crash the process', () => {
     const folder = mkdtempSync(join(tmpdir(), 'circlet-region-'));
     const [empty, zeros] = ['empty', 'zeros'].map((name) => join(folder, name)) as [string, string];
     writeFileSync(empty, '');

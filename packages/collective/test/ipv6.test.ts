@@ -4,7 +4,7 @@ import { bindLanes, connectGroup } from '../src/index.ts';
 
 const hasIPv6 = Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === '::1'));
 
-it.skipIf(!hasIPv6)('ranks with addresses of IPv6 sum', async () => {
+it.skipIf(!hasIPv6)('all-reduces over IPv6', async () => {
   const options = { host: '::1', sharedMemory: false, maxStreams: 1 };
   const bound = [await bindLanes(options), await bindLanes(options)];
   const endpoints = bound.map((own) => own.endpoints);

@@ -2,7 +2,7 @@ import { createConnection, createServer, type AddressInfo, type Socket } from 'n
 import { expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { bindLanes, connectGroup } from '../src/index.ts';
-import { LIVENESS_AT } from '../src/zeromq/lane-sockets.ts';
+import { LIVENESS_INDEX } from '../src/zeromq/lane-sockets.ts';
 
 const PEER_TIMEOUT_MS = 2_000;
 
@@ -67,7 +67,7 @@ it.concurrent(
 );
 
 it.concurrent('loses a peer whose liveness connection answers with heartbeats that are not encrypted', async () => {
-  await using pair = await pairWithProxy(LIVENESS_AT);
+  await using pair = await pairWithProxy(LIVENESS_INDEX);
   pair.dropAndAnswerHeartbeats();
   await expect(pair.groups[0]!.barrier({ name: 'alone' })).rejects.toThrow(
     failure({ code: 'CIRCLET_COLLECTIVE_PEER_LOST', peer: 1 }),

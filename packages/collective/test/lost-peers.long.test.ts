@@ -10,6 +10,6 @@ it.each<[NodeJS.Signals, string, string, number]>([
   ['SIGKILL', 'two-level', 'shared memory', 2],
   ['SIGSTOP', 'two-level', 'shared memory', 2],
 ])(
-  'ranks in processes of their own learn which one got %s, and in which bucket (%s, %s, hosts: %i)',
+  'ranks in separate processes report which one got %s, and in which bucket (%s, %s, hosts: %i)',
   (signal, algorithm, memory, hosts) => expectLostRankNamed(signal, { algorithm, memory, hosts }),
 );

@@ -10,7 +10,7 @@ import { expectLostRankNamed } from './support/rank-processes.ts';
 
 // lost-peers.long.test.ts has the other algorithms, and ranks that are stopped.
 it.each(['sockets', 'shared memory'])(
-  'ranks in processes of their own learn which one was killed, and in which bucket (%s)',
+  'ranks in separate processes report which one was killed, and in which bucket (%s)',
   (memory) => expectLostRankNamed('SIGKILL', { algorithm: 'auto', memory, hosts: 1 }),
 );
 
@@ -34,7 +34,7 @@ describe('ranks of one process', () => {
   });
 });
 
-describe.each(ALGORITHMS)('a rank that is there and stays silent in an all-reduce (%s)', (algorithm) => {
+describe.each(ALGORITHMS)('a connected rank that stays silent in an all-reduce (%s)', (algorithm) => {
   it.each([0, 1, 2, 3, 4])('is named by all, although others wait for their own neighbour (rank %i)', async (rank) => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     // Until each has got what it can get, or heard what is said: a frame takes one turn.
@@ -62,7 +62,7 @@ describe.each(ALGORITHMS)('a rank that is there and stays silent in an all-reduc
   });
 });
 
-describe('closing the ring', () => {
+describe('forming the ring', () => {
   it('names the neighbour that does not appear', async () => {
     const [own, absent] = [await bindLanes(), await bindLanes()];
     const endpoints = [own.endpoints, absent.endpoints];
@@ -88,7 +88,7 @@ describe('closing the ring', () => {
     expect(errors).not.toContain('connected');
   });
 
-  it('refuses what is no frame', async () => {
+  it('rejects a malformed frame', async () => {
     const [own, absent] = [await bindLanes(), await bindLanes()];
     const endpoints = [own.endpoints, absent.endpoints];
     using intruder = closing(new Push({ linger: 0 }));

@@ -30,7 +30,7 @@ const pairs = [
 ];
 
 describe('the cost model', () => {
-  it('is the plain formula where a step is one chunk: of IResNet100 at 10 Gb/s, by hand', () => {
+  it('matches a hand calculation for IResNet100 at 10 Gb/s when each step is one chunk', () => {
     const plain = { ...gigabit, secondsPerByte: 8 / 9.4e9, secondsPerFrame: 0, secondsPerSummedByte: 0 };
     // 2(N − 1)α + 2(N − 1)/N·Sβ and 2·log₂ N·α + 2(N − 1)/N·Sβ, S = 260.6 MB.
     for (const [size, ring, halving] of [
@@ -44,7 +44,7 @@ describe('the cost model', () => {
     }
   });
 
-  it('hides the latency of a step behind the chunks that are on their way', () => {
+  it('hides the latency of a step behind the chunks in flight', () => {
     const seconds = (chunkBytes: number) => predictSeconds('ring', 260.6e6, chunkBytes, gigabit, oneEach(64));
     expect(seconds(1e9) - seconds(MIB)).toBeGreaterThan(0.9 * 126 * gigabit.latencySeconds);
   });
@@ -60,13 +60,13 @@ describe('the cost model', () => {
 });
 
 describe('the plan', () => {
-  it('halves and doubles what is small, and sends what is large around the ring', () => {
+  it('chooses halving-doubling for small buffers and the ring for large ones', () => {
     const plan = choosePlan(gigabit, oneEach(8), {});
     expect(choiceFor(plan, 8).algorithm).toBe('halving-doubling');
     expect(choiceFor(plan, 100 * MIB).algorithm).toBe('ring');
   });
 
-  it('crosses between hosts once for all ranks of a host', () => {
+  it('chooses the two-level all-reduce for several ranks on each host', () => {
     expect(choiceFor(choosePlan(gigabit, pairs, {}), 64 * MIB).algorithm).toBe('two-level');
     expect(choosePlan(gigabit, oneEach(4), {}).rules.map(({ algorithm }) => algorithm)).not.toContain('two-level');
   });
@@ -78,7 +78,7 @@ describe('the plan', () => {
     }
   });
 
-  it('takes what the user named', () => {
+  it("follows the user's overrides", () => {
     const plan = choosePlan(gigabit, pairs, { algorithm: 'ring', chunkBytes: 4096 });
     expect(plan.rules).toEqual([{ fromBytes: 0, algorithm: 'ring', chunkBytes: 4096 }]);
   });
@@ -101,7 +101,7 @@ describe('the plan', () => {
 });
 
 describe('connected ranks', () => {
-  it('measure, and all come to the same plan', async () => {
+  it('calibrate, and all derive the same plan', async () => {
     const make = algorithms['what the cost model chooses'];
     const groups = await (make?.(4) ?? []);
     const [first, ...others] = await onAllRanks(groups, ({ plan }) => Promise.resolve(plan));
@@ -114,7 +114,7 @@ describe('connected ranks', () => {
     expect(first?.calibration?.secondsPerByte).toBeGreaterThan(0);
   });
 
-  it('measure nothing where all of them share memory', async () => {
+  it('skip the calibration if all of them share memory', async () => {
     const groups = await transports['shared memory'](2, { algorithm: 'auto' });
     const seen = await onAllRanks(groups, ({ sharesMemory, plan }) => Promise.resolve({ sharesMemory, plan }));
     for (const { sharesMemory, plan } of seen) {
@@ -124,13 +124,13 @@ describe('connected ranks', () => {
     }
   });
 
-  it('use as many streams as they are told and all have', async () => {
+  it('use the requested number of streams, up to what all ranks have', async () => {
     const make = algorithms['a ring over three streams of ZeroMQ'];
     const plans = await onAllRanks(await (make?.(3) ?? []), ({ plan }) => Promise.resolve(plan));
     expect(plans.map(({ streams }) => streams)).toEqual([3, 3, 3]);
   });
 
-  it('refuse to go on with different options, and name them', async () => {
+  it('reject different options on different ranks, and name them', async () => {
     const bound = await Promise.all([bindLanes(), bindLanes()]);
     const endpoints = bound.map((lanes) => lanes.endpoints);
     const outcomes = await Promise.allSettled(
@@ -147,7 +147,7 @@ describe('connected ranks', () => {
     expect(messages.join()).toMatch(/auto, 4096, auto/);
   });
 
-  it('refuse options that mean nothing, all at once', async () => {
+  it('report all invalid options at once', async () => {
     using lanes = await bindLanes();
     const options = { job: 'a', generation: 1, rank: 0, endpoints: [lanes.endpoints] };
     await expect(connectGroup(lanes, { ...options, chunkBytes: 0, streams: 1.5 })).rejects.toThrow(

@@ -80,7 +80,7 @@ describe('over 1 to 17 ranks', () => {
     );
   });
 
-  it('all-gather, reduce-scatter and broadcast give every rank what is its own, of parts that may be empty', async () => {
+  it('all-gather, reduce-scatter and broadcast give every rank the right result, even with empty segments', async () => {
     const parts = ranks.chain((size) => fc.array(fc.nat(40), { minLength: size, maxLength: size }));
     await fc.assert(
       fc.asyncProperty(parts, chunkBytes, fc.nat(), async (counts, bytes, anyRoot) => {

@@ -1,7 +1,7 @@
 import { readFileSync, readSync, writeSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { bfloat16PairReducer } from '../src/bfloat16-pairs.ts';
+import { bfloat16PairReducer } from '../src/reducer.ts';
 import { bindLanes, connectGroup, type Group, scalarReducer } from '../src/index.ts';
 import { evenSegments } from '../src/segments.ts';
 import { createRegion, openRegion } from '../src/shared-memory/region.ts';
@@ -123,13 +123,13 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
       context,
       ...rest
     ) {
-      const untilEverybody: typeof context.untilEverybody = async (begin) => {
+      const trackLocalWait: typeof context.trackLocalWait = async (begin) => {
         if (context.rank === 1) return;
-        const running = context.untilEverybody(begin);
+        const running = context.trackLocalWait(begin);
         onStarted();
         await running;
       };
-      return run.call(this, { ...context, untilEverybody }, ...rest);
+      return run.call(this, { ...context, trackLocalWait }, ...rest);
     });
     const outcome = waiting.allReduce(new Float32Array(1_000_000), { name: 'stuck' }).catch((error: unknown) => error);
     await Promise.all([started, stuck.allReduce(new Float32Array(1_000_000), { name: 'stuck' })]);

@@ -7,7 +7,7 @@ import { Context, Pull, Push, Router } from 'zeromq';
 import { failure } from '../../../vitest.matchers.ts';
 import { beforeDeadline } from '../../../vitest.waits.ts';
 import { bindLanes, connectGroup, type Group } from '../src/index.ts';
-import { KEY_AT } from '../src/zeromq/lane-sockets.ts';
+import { KEY_INDEX } from '../src/zeromq/lane-sockets.ts';
 
 // Two ranks that all-reduce over real sockets, and somebody else who has found their addresses.
 
@@ -152,7 +152,7 @@ const frame = encodeFrame({ ...header, name: 'bucket' });
 const abort = encodeFrame({ ...header, kind: FRAME.ABORT, name: 'stop it' });
 
 describe('authenticated connections', () => {
-  it('are made with members alone: a flood of strangers does not come into the memory of a rank that reads nothing yet', async () => {
+  it('accept only members, so a flood of unauthorized peers takes no memory from a rank that is not reading yet', async () => {
     const strangers: StrangerReason[] = [];
     const security = {
       mode: 'authenticated',
@@ -168,7 +168,7 @@ describe('authenticated connections', () => {
     const { publicKey } = newKeyPair();
     const kinds = {
       'without a name': {},
-      'with the name of a member': { plainUsername: bound[0].endpoints[KEY_AT], plainPassword: 'a guess' },
+      'with the name of a member': { plainUsername: bound[0].endpoints[KEY_INDEX], plainPassword: 'a guess' },
       'of another job': passwordOptions(newKeyPair(), publicKey),
       'with a key that is none': { plainUsername: '0'.repeat(40), plainPassword: '0'.repeat(40) },
     };
@@ -190,8 +190,8 @@ describe('authenticated connections', () => {
 });
 
 // Who reads along on the network learns how a member is let in. His frames get nowhere all the same.
-describe('sealed frames', () => {
-  it('are the only ones that count: junk, forgeries and workers of other jobs get nowhere, and the run goes on', async () => {
+describe('authenticated frames', () => {
+  it('are the only ones accepted: junk, forgeries and workers of other jobs are dropped, and the run continues', async () => {
     using relay = await startRelay();
     await using run = await pair('authenticated', 1, relay);
     const ofAnotherJob = frameSealer(noise(32)).seal(frame, Buffer.alloc(0));
@@ -209,7 +209,7 @@ describe('sealed frames', () => {
     }
   });
 
-  it('count once: a frame that was recorded and comes again is dropped', async () => {
+  it('are accepted once, and a replayed frame is dropped', async () => {
     using relay = await startRelay();
     await using run = await pair('authenticated', 1, relay);
     await run.mustSum();
@@ -220,7 +220,7 @@ describe('sealed frames', () => {
     await run.mustSum();
   });
 
-  it('are of one generation', async () => {
+  it('are valid in only one generation', async () => {
     using relay = await startRelay();
     {
       await using earlier = await pair('authenticated', 1, relay);
@@ -249,7 +249,7 @@ describe('sealed frames', () => {
   it.each<[string, (message: Message) => Message | null]>([
     ['changed', ([head = Buffer.alloc(0), payload = Buffer.alloc(0)]) => [head, Buffer.from(payload).fill(1, 0, 1)]],
     ['taken out', () => null],
-  ])('end the group when one is %s on its way: never a wrong sum', async (_, change) => {
+  ])('fail the group instead of giving a wrong sum when one is %s in transit', async (_, change) => {
     using relay = await startRelay();
     await using run = await pair('authenticated', 1, relay);
     await run.mustSum();
@@ -277,7 +277,7 @@ describe('sealed frames', () => {
 });
 
 describe('encrypted connections', () => {
-  it('are made with members alone: who has no keys, or others, gets nowhere, and the run goes on', async () => {
+  it('reject peers with missing or wrong keys, and the run continues', async () => {
     await using run = await pair('encrypted');
     const [address = ''] = run.endpoints;
     using _withoutKeys = stranger(address);
@@ -285,7 +285,7 @@ describe('encrypted connections', () => {
     using _ofAnotherJob = stranger(address, passwordOptions(newKeyPair(), newKeyPair().publicKey, 0));
     await run.counted(2);
     // The public key of a rank is no secret.
-    using _withOwnKeys = stranger(address, passwordOptions(newKeyPair(), run.endpoints[KEY_AT] ?? '', 0));
+    using _withOwnKeys = stranger(address, passwordOptions(newKeyPair(), run.endpoints[KEY_INDEX] ?? '', 0));
     await run.counted(3);
     const [, port = ''] = /:(\d+)$/.exec(address) ?? [];
     const connection = createConnection(Number(port), '127.0.0.1');
@@ -297,7 +297,7 @@ describe('encrypted connections', () => {
     await run.mustSum();
   });
 
-  it('show neither values nor names to a reader, whose copy of the password opens nothing', async () => {
+  it('hide values and names from an eavesdropper, who cannot reuse the password', async () => {
     using relay = await startRelay();
     await using run = await pair('encrypted', 1, relay);
     await run.mustSum();
@@ -330,7 +330,7 @@ describe('encrypted connections', () => {
     expect(run.strangers).toEqual(['forged']);
   });
 
-  it('wait for a rank that is told later who the members are', async () => {
+  it('wait for a rank that learns the member list later', async () => {
     const security = { mode: 'encrypted', onStranger: () => undefined } as const;
     const bound = [await bindLanes({ security }), await bindLanes({ security })] as const;
     const endpoints = bound.map((lanes) => lanes.endpoints);

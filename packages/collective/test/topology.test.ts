@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { halvingDoublingSchedule } from '../src/all-reduce/halving-doubling.ts';
-import { directPeers, hasTwoLevels, hostsOf, neighbourhood } from '../src/topology.ts';
+import { directPeers, hasTwoLevels, hostsOf, ringsOf } from '../src/topology.ts';
 
 describe('hosts', () => {
-  it('are the addresses that ranks receive on', () => {
+  it('group ranks by their IP address', () => {
     expect(hostsOf(['tcp://10.0.0.1:1', 'tcp://10.0.0.2:1', 'tcp://10.0.0.1:2', 'tcp://[fe80::1]:3'])).toEqual([
       [0, 2],
       [1],
@@ -19,13 +19,13 @@ describe('hosts', () => {
     expect(hasTwoLevels([[0, 1], [2]])).toBe(true);
   });
 
-  it('connect ranks of the same place; surplus ranks of a larger host with nobody', () => {
+  it('connect ranks of the same local rank, and leave out the surplus ranks of a larger host', () => {
     const hosts = [
       [0, 2, 4],
       [1, 3],
     ];
-    expect(neighbourhood(hosts, 2)).toEqual({ local: [0, 2, 4], across: [2, 3] });
-    expect(neighbourhood(hosts, 4)).toEqual({ local: [0, 2, 4], across: [] });
+    expect(ringsOf(hosts, 2)).toEqual({ local: [0, 2, 4], across: [2, 3] });
+    expect(ringsOf(hosts, 4)).toEqual({ local: [0, 2, 4], across: [] });
   });
 
   it('give every pair of ranks a connection both ways or none', () => {
@@ -43,18 +43,18 @@ describe('hosts', () => {
 });
 
 describe('halving and doubling', () => {
-  it('leaves each place to one rank, in exchanges that both sides see alike', () => {
+  it('assigns each element to one rank, with exchanges on which both sides agree', () => {
     fc.assert(
       fc.property(fc.integer({ min: 2, max: 40 }), fc.nat(100), (size, length) => {
         const schedules = Array.from({ length: size }, (_, rank) => halvingDoublingSchedule(rank, size, length));
         const owners = new Array<number>(length).fill(0);
-        schedules.forEach(({ giveTo, takeFrom, exchanges }, rank) => {
-          if (giveTo !== null) expect(schedules[giveTo]?.takeFrom).toBe(rank);
-          if (takeFrom !== null) expect(schedules[takeFrom]?.giveTo).toBe(rank);
-          exchanges.forEach(({ peer, gives, takes }, index) => {
-            expect(schedules[peer]?.exchanges[index]).toEqual({ peer: rank, gives: takes, takes: gives });
+        schedules.forEach(({ sendAllTo, receiveAllFrom, exchanges }, rank) => {
+          if (sendAllTo !== null) expect(schedules[sendAllTo]?.receiveAllFrom).toBe(rank);
+          if (receiveAllFrom !== null) expect(schedules[receiveAllFrom]?.sendAllTo).toBe(rank);
+          exchanges.forEach(({ peer, sent, kept }, index) => {
+            expect(schedules[peer]?.exchanges[index]).toEqual({ peer: rank, sent: kept, kept: sent });
           });
-          const own = exchanges.at(-1)?.takes;
+          const own = exchanges.at(-1)?.kept;
           for (let index = own?.begin ?? 0; index < (own?.end ?? 0); index++) owners[index] = (owners[index] ?? 0) + 1;
         });
         expect(owners.every((count) => count === 1)).toBe(true);

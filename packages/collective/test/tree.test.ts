@@ -61,7 +61,7 @@ async function reducedBy(groups: readonly Group[], leaves: readonly Leaves[], le
 }
 
 describe('an all-reduce along a tree', () => {
-  it('gives the bits of the tree on all ranks, however its leaves are dealt', async () => {
+  it('gives all ranks the bits of the tree, however its leaves are distributed', async () => {
     const runs = fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 9 });
     await fc.assert(
       fc.asyncProperty(runs, fc.nat(60), fc.integer({ min: 4, max: 64 }), async (counts, length, chunkBytes) => {
@@ -85,7 +85,7 @@ describe('an all-reduce along a tree', () => {
     }
   });
 
-  it('would show another order of additions', () => {
+  it('is tested with values whose sum depends on the order of additions', () => {
     const [length, numLeaves] = [64, 8];
     let inARow = valuesOf(0, length);
     for (let leaf = 1; leaf < numLeaves; leaf++) inARow = sumOf(inARow, valuesOf(leaf, length));
@@ -102,7 +102,7 @@ describe('an all-reduce along a tree', () => {
     expect(subtreesOf(6, [{ first: 4, count: 2 }])).toEqual([{ begin: 4, end: 6 }]);
   });
 
-  it('refuses leaves that are not dealt end to end, and sums that are not of them', async () => {
+  it('rejects leaves that are not contiguous, and the wrong number of sums', async () => {
     const [group] = memoryGroups(1, { generation: 1 });
     const sums = [[new Float32Array(1)]];
     const reduce = (leaves: readonly Leaves[], own = sums) => group?.allReduceTree(own, { name: 'x', leaves });

@@ -3,7 +3,7 @@ import type { CollectiveReport, Wait } from '../src/index.ts';
 import { type MakeGroups, onAllRanks, transports } from './support/groups.ts';
 
 describe.each(Object.entries(transports))('over %s', (name, make: MakeGroups) => {
-  it('tells of each collective and of the waits inside it, for the neighbours of a rank', async () => {
+  it('reports each collective op and its waits for neighbors', async () => {
     const reports: CollectiveReport[] = [];
     const waits: Wait[] = [];
     const groups = await make(3, {

@@ -7,57 +7,66 @@ import type { StoredLedger } from './format.ts';
 import { planOf } from './plan.ts';
 import type { PositionPlan, Range, RecordOf } from './record.ts';
 import { type GenerationHistory, type History, replay } from './replay.ts';
-import type { Stretch } from './surviving.ts';
+import type { BatchSpan } from './batch-spans.ts';
 
-/** What a ledger proves of a plan, or why it does not. */
+/**
+ * The result of checking that a job trained every planned sample exactly once. A position is a sample's index in the
+ * global order.
+ */
 export interface Audit {
-  /** Every planned position was trained exactly once, but for those refused: there is no finding. */
+  /**
+   * Whether every planned position was trained exactly once, apart from skipped batches. There are then no findings.
+   */
   readonly isProven: boolean;
   readonly findings: readonly Finding[];
-  /** Null where no generation has begun. */
+  /** This is null if no generation began. */
   readonly plan: PositionPlan | null;
   readonly generations: readonly GenerationHistory[];
-  /** Steps whose effect is in the weights. */
+  /** The number of steps whose updates are in the weights. */
   readonly steps: number;
   readonly trainedPositions: number;
   readonly abandonedPositions: number;
-  /** Planned, but applied by no rank; a batch each. As many more at the end of the order were trained in their place. */
+  /**
+   * The batches that were skipped because they were not finite. Each is made up for by one more batch at the end of the
+   * order.
+   */
   readonly refused: readonly RecordOf<'refused'>[];
-  /** Broken images of what survives, each with what was trained in its place. */
+  /** The corrupt images in surviving steps, each with the image that was trained instead. */
   readonly replaced: readonly RecordOf<'replaced'>[];
-  /** Bytes of a record that was being written when its writer was killed: stepped over. */
+  /** The size of an incomplete last record, whose writer was killed. The audit ignores it. */
   readonly tornBytes: number;
 }
 
-/** How a plan ends: what is to be covered, and where. */
-interface Aim {
+/** The position up to which the plan must be covered, and a finding if training stopped short of the plan. */
+interface ExpectedCoverage {
   readonly end: number;
   readonly findings: readonly Finding[];
 }
 
 /**
- * Holds a ledger to the plan: recipe, and what the ledger itself says of the data, give the planned positions; each must be in
- * exactly one surviving step, or have been refused. Pure: reads nothing, so that any history can be put before it.
+ * Checks a ledger against its plan. The recipe and the ledger's description of the data give the planned positions.
+ * Each must be in exactly one surviving step, which is one that was not rolled back, or in a skipped batch. The
+ * function does no I/O.
  */
 export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: StoredLedger): Audit {
   const history = replay(records);
   const { generations, surviving } = history;
-  const broken: Finding[] =
+  const damageFindings: Finding[] =
     damage === null ? [] : [{ kind: 'damaged', text: `record ${damage.record}: ${damage.problem}` }];
   const [first] = generations;
   const plan = first === undefined ? null : planOf(recipe, first.plan);
   const findings =
     plan === null
-      ? [...broken, { kind: 'unfinished' as const, text: 'no generation has begun to train' }]
+      ? [...damageFindings, { kind: 'unfinished' as const, text: 'no generation has begun to train' }]
       : [
-          ...broken,
+          ...damageFindings,
           ...planFindings(plan, generations, damage === null),
           ...history.findings,
           ...coverageFindings(recipe, plan, history),
         ];
   return {
     isProven: findings.length === 0,
-    // Names of images and of what trained them are whatever stands in the file.
+    // The texts quote names from the file, so they are escaped and truncated.
     findings: findings.map((finding) => ({ ...finding, text: readable(finding.text, 800) })),
     plan,
     generations,
@@ -65,55 +74,60 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
     trainedPositions: sizeOf(surviving.filter(({ kind }) => kind === 'trained').map(({ positions }) => positions)),
     abandonedPositions: sizeOf(generations.flatMap(({ abandoned }) => (abandoned === null ? [] : [abandoned]))),
     refused: history.refused.filter((batch) => isSurviving(surviving, batch)),
-    replaced: history.replaced.filter((image) => holderOf(surviving, image) !== undefined),
+    replaced: history.replaced.filter((image) => spanOf(surviving, image) !== undefined),
     tornBytes,
   };
 }
 
 /**
- * All runs must have taken the same order of the same data; the length of training may change from run to run.
+ * Checks that all runs used the same order of the same data. The number of steps may change from run to run.
  *
- * @param hasLast whether the last generation of the job is among them: no damage hides it
+ * @param hasLast - Whether the job's last generation is in the list, which damage to the file could prevent.
  */
 function planFindings(plan: PositionPlan, generations: readonly GenerationHistory[], hasLast: boolean): Finding[] {
-  const findings = generations.flatMap(({ run, generation, plan: own }, index): Finding[] => {
+  const findings = generations.flatMap(({ run, generation, plan: entry }, index): Finding[] => {
     const isLast = hasLast && index === generations.length - 1;
     return Object.entries(plan).flatMap(([name, expected]): Finding[] => {
-      const got = own[name as keyof PositionPlan];
+      const got = entry[name as keyof PositionPlan];
       if (isDeepStrictEqual(got, expected) || (name === 'totalSteps' && !isLast)) return [];
       const text = `generation ${generation} of run ${run} trained with ${name} ${JSON.stringify(got)}, the recipe and its first run say ${JSON.stringify(expected)}`;
       return [{ kind: 'plan', text }];
     });
   });
   const { numImages, globalBatch, stepsPerEpoch } = plan;
-  const wholeBatches = Math.max(1, Math.floor(numImages / globalBatch));
-  if (stepsPerEpoch === wholeBatches) return findings;
-  const text = `expected ${wholeBatches} steps an epoch, ${numImages} images in whole batches of ${globalBatch}, got ${stepsPerEpoch}`;
+  const fullBatches = Math.max(1, Math.floor(numImages / globalBatch));
+  if (stepsPerEpoch === fullBatches) return findings;
+  const text = `expected ${fullBatches} steps an epoch, ${numImages} images in whole batches of ${globalBatch}, got ${stepsPerEpoch}`;
   return [...findings, { kind: 'plan', text }];
 }
 
 function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History): Finding[] {
   const { surviving, generations } = history;
   const refused = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
-  const aim = aimOf(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(refused));
+  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(refused));
   const { gaps, duplicates, beyond } = coverageOf(
     surviving.map(({ positions }) => positions),
-    aim.end,
+    expected.end,
   );
-  const named = (kind: Finding['kind'], ranges: readonly Range[], what: string): Finding[] =>
+  const findingsOf = (kind: Finding['kind'], ranges: readonly Range[], what: string): Finding[] =>
     ranges.map((positions) => ({ kind, positions, text: `${describePositions(plan, positions)} ${what}` }));
   return [
-    ...named('gap', gaps, 'were trained by no surviving step'),
-    ...named('duplicate', duplicates, 'were trained more than once'),
-    ...named('foreign', beyond, 'are not in the plan'),
+    ...findingsOf('gap', gaps, 'were trained by no surviving step'),
+    ...findingsOf('duplicate', duplicates, 'were trained more than once'),
+    ...findingsOf('foreign', beyond, 'are not in the plan'),
     ...stepFindings(surviving),
     ...replacementFindings(plan, history),
-    ...aim.findings,
+    ...expected.findings,
   ];
 }
 
-/** A refused batch is made up for by one more at the end of the order. An early stop ends the plan where it came. */
-function aimOf(recipe: Recipe, plan: PositionPlan, last: GenerationHistory, numRefused: number): Aim {
+/** Each skipped batch extends the plan by one batch. An early stop ends the plan at the position that it reached. */
+function expectedCoverage(
+  recipe: Recipe,
+  plan: PositionPlan,
+  last: GenerationHistory,
+  numRefused: number,
+): ExpectedCoverage {
   const end = plan.totalSteps * plan.globalBatch + numRefused;
   const { ended, endStep, endPosition } = last;
   if (ended === 'complete' && endStep >= plan.totalSteps) return { end, findings: [] };
@@ -126,15 +140,18 @@ function aimOf(recipe: Recipe, plan: PositionPlan, last: GenerationHistory, numR
         : `the last run ${ended === 'stopped' ? 'was stopped' : 'failed'}`;
   const text = `${how}: ${endStep} of ${plan.totalSteps} steps were trained`;
   const rest: Range = [endPosition, end];
-  const isLong = rest[0] < rest[1];
+  const hasRest = rest[0] < rest[1];
   return {
     end: Math.min(end, endPosition),
-    findings: [isLong ? { kind: 'unfinished', text, positions: rest } : { kind: 'unfinished', text }],
+    findings: [hasRest ? { kind: 'unfinished', text, positions: rest } : { kind: 'unfinished', text }],
   };
 }
 
-/** In the order of positions, steps count up without a hole; a refused batch leaves its step to the next one. */
-function stepFindings(surviving: readonly Stretch[]): Finding[] {
+/**
+ * Checks that the steps are consecutive in the order of their positions. After a skipped batch, the next batch takes
+ * its step.
+ */
+function stepFindings(surviving: readonly BatchSpan[]): Finding[] {
   const inOrder = surviving.toSorted((a, b) => a.positions[0] - b.positions[0]);
   return inOrder.flatMap(({ steps, positions }, index): Finding[] => {
     const expected = inOrder[index - 1]?.steps[1] ?? 0;
@@ -150,32 +167,32 @@ function replacementFindings(plan: PositionPlan, { replaced, generations, surviv
     const key = `${run} ${generation} ${position}`;
     const isTwice = seen.has(key);
     seen.add(key);
-    const began = generations.find((own) => own.run === run && own.generation === generation);
-    // Of a batch that the generation lost again there is nothing to hold it to.
-    const isOwn = holderOf(surviving, image) !== undefined || isLost(image, began, generations);
-    if (isOwn && !isTwice) return [];
+    const began = generations.find((entry) => entry.run === run && entry.generation === generation);
+    // A replacement in a batch that was rolled back cannot be checked against a surviving step.
+    const wasTrainedThere = spanOf(surviving, image) !== undefined || wasRolledBack(image, began, generations);
+    if (wasTrainedThere && !isTwice) return [];
     const text = `${describePositions(plan, [position, position + 1])}: ${image.image} was replaced there ${isTwice ? 'twice' : 'by a generation that did not train it'}`;
     return [{ kind: isTwice ? 'duplicate' : 'foreign', text, positions: [position, position + 1] }];
   });
 }
 
-/** Whether a refused batch was not tried again by a later generation. */
+/** Whether a skipped batch still counts, which it does unless a later generation tried it again. */
 function isSurviving(
-  surviving: readonly Stretch[],
+  surviving: readonly BatchSpan[],
   { run, generation, positions: [begin, end] }: RecordOf<'refused'>,
 ): boolean {
   return surviving.some(
-    (stretch) =>
-      stretch.kind === 'refused' &&
-      stretch.run === run &&
-      stretch.generation === generation &&
-      stretch.positions[0] <= begin &&
-      end <= stretch.positions[1],
+    (span) =>
+      span.kind === 'refused' &&
+      span.run === run &&
+      span.generation === generation &&
+      span.positions[0] <= begin &&
+      end <= span.positions[1],
   );
 }
 
-/** The surviving stretch that a replacement belongs to. */
-function holderOf(surviving: readonly Stretch[], image: RecordOf<'replaced'>): Stretch | undefined {
+/** Returns the surviving span that contains a replaced image. */
+function spanOf(surviving: readonly BatchSpan[], image: RecordOf<'replaced'>): BatchSpan | undefined {
   const { run, generation, position } = image;
   return surviving.find(
     ({ run: r, generation: g, positions }) =>
@@ -183,15 +200,18 @@ function holderOf(surviving: readonly Stretch[], image: RecordOf<'replaced'>): S
   );
 }
 
-/** Whether a later generation went on from before this position, so that what was done there is gone. */
-function isLost(
+/**
+ * Whether the work at this position was lost, because a later generation resumed from before it or the last run did not
+ * complete.
+ */
+function wasRolledBack(
   { position }: RecordOf<'replaced'>,
-  own: GenerationHistory | undefined,
+  entry: GenerationHistory | undefined,
   generations: readonly GenerationHistory[],
 ): boolean {
-  if (own === undefined || position < own.position) return false;
-  const later = generations.slice(generations.indexOf(own) + 1);
-  return later.some((next) => next.position <= position) || (later.length === 0 && own.ended !== 'complete');
+  if (entry === undefined || position < entry.position) return false;
+  const later = generations.slice(generations.indexOf(entry) + 1);
+  return later.some((next) => next.position <= position) || (later.length === 0 && entry.ended !== 'complete');
 }
 
 function sizeOf(ranges: readonly Range[]): number {

@@ -1,16 +1,19 @@
 import type { Range } from './record.ts';
 
-/** How often positions are covered. All ranges in order, none adjacent to another of its list. */
+/** The positions that are not covered exactly once. Each list is sorted, and adjacent ranges are merged. */
 export interface Coverage {
-  /** From 0 to the end of what is planned: covered by none. */
+  /** These planned positions are not covered. */
   readonly gaps: readonly Range[];
-  /** Covered twice or more. */
+  /** These positions are covered more than once. */
   readonly duplicates: readonly Range[];
-  /** At or after the end of what is planned. */
+  /** These covered positions are beyond the plan. */
   readonly beyond: readonly Range[];
 }
 
-/** Sweeps over ranges in any order, overlapping or not. O(n log n), whatever the lengths of the ranges. */
+/**
+ * Compares ranges, in any order, with the planned positions 0 … plannedEnd − 1. The sweep takes O(n log n) for n ranges
+ * of any length.
+ */
 export function coverageOf(ranges: readonly Range[], plannedEnd: number): Coverage {
   const changes = new Map<number, number>([
     [0, 0],
@@ -20,20 +23,20 @@ export function coverageOf(ranges: readonly Range[], plannedEnd: number): Covera
     changes.set(begin, (changes.get(begin) ?? 0) + 1);
     changes.set(end, (changes.get(end) ?? 0) - 1);
   }
-  const places = [...changes.keys()].sort((a, b) => a - b);
+  const bounds = [...changes.keys()].sort((a, b) => a - b);
   const found = { gaps: [] as Range[], duplicates: [] as Range[], beyond: [] as Range[] };
   let depth = 0;
-  places.slice(0, -1).forEach((begin, index) => {
+  bounds.slice(0, -1).forEach((begin, index) => {
     depth += changes.get(begin) ?? 0;
-    const range: Range = [begin, places[index + 1] as number];
-    if (depth > 1) join(found.duplicates, range);
-    if (depth === 0 && begin < plannedEnd) join(found.gaps, range);
-    if (depth > 0 && begin >= plannedEnd) join(found.beyond, range);
+    const range: Range = [begin, bounds[index + 1] as number];
+    if (depth > 1) appendRange(found.duplicates, range);
+    if (depth === 0 && begin < plannedEnd) appendRange(found.gaps, range);
+    if (depth > 0 && begin >= plannedEnd) appendRange(found.beyond, range);
   });
   return found;
 }
 
-function join(list: Range[], range: Range): void {
+function appendRange(list: Range[], range: Range): void {
   const last = list.at(-1);
   if (last?.[1] === range[0]) last[1] = range[1];
   else list.push(range);

@@ -1,6 +1,6 @@
 import { CircletError } from '@circlet/common';
 
-/** Written by a later release, in a format that this one does not know. */
+/** The ledger was written by a later release, in a format that this one cannot read. */
 export class LedgerVersionError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_LEDGER_VERSION';
 

@@ -1,28 +1,28 @@
-import { placeOf } from './plan.ts';
+import { locatePosition } from './plan.ts';
 import type { PositionPlan, Range } from './record.ts';
 
-/** One reason why a ledger does not prove its plan. */
+/** One problem that the audit of a ledger found. A position is a sample's index in the global training order. */
 export interface Finding {
   readonly kind:
-    /** Bytes that are not what was written. */
+    /** The file's bytes differ from those that were written. */
     | 'damaged'
-    /** Recipe, data or seed are not those that were trained on. */
+    /** The recipe, data or seed differ from those that were trained on. */
     | 'plan'
-    /** A record that cannot follow the one before it. */
+    /** A record cannot follow the one before it. */
     | 'order'
-    /** Planned positions that no surviving step has trained. */
+    /** No surviving step trained these planned positions. */
     | 'gap'
-    /** Positions whose training survives more than once. */
+    /** Several surviving steps trained these positions. */
     | 'duplicate'
-    /** Positions outside the plan, or of a generation that did not train them. */
+    /** The positions are outside the plan, or attributed to a generation that did not train them. */
     | 'foreign'
-    /** Training has not come to its end. */
+    /** Training has not finished. */
     | 'unfinished';
   readonly text: string;
   readonly positions?: Range;
 }
 
-/** `positions 120 to 143 (epoch 3, batch 0 to epoch 3, batch 2)`. */
+/** Returns text such as `positions 120 to 143 (epoch 3, batch 0 to epoch 3, batch 2)`. */
 export function describePositions(plan: PositionPlan, [begin, end]: Range): string {
   const from = batchName(plan, begin);
   const to = batchName(plan, end - 1);
@@ -31,6 +31,6 @@ export function describePositions(plan: PositionPlan, [begin, end]: Range): stri
 }
 
 function batchName(plan: PositionPlan, position: number): string {
-  const { epoch, step } = placeOf(plan, position);
+  const { epoch, step } = locatePosition(plan, position);
   return `epoch ${epoch}, batch ${step}`;
 }

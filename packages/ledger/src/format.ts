@@ -3,30 +3,30 @@ import { LedgerVersionError } from './errors.ts';
 import { MAX_RECORD_BYTES } from './limits.ts';
 import { checkRecord, LEDGER_FORMAT, type LedgerRecord } from './record.ts';
 
-/** What a ledger's bytes hold. */
+/** The parsed contents of a ledger file, which is a hash chain of JSON lines. */
 export interface StoredLedger {
   readonly records: readonly LedgerRecord[];
-  /** Checksum of the last record: what the next one's begins with. */
+  /** The checksum of the last record, which the next record's checksum includes. */
   readonly chain: string;
-  /** The records' own bytes: what follows is torn or damaged. */
+  /** The size of the intact records. Any bytes after them are incomplete or damaged. */
   readonly wholeBytes: number;
-  /** Of a last record that was being written when its writer was killed: it has no end of line. */
+  /** The size of a last record without a line end, whose writer was killed. */
   readonly tornBytes: number;
-  /** The first record that is not what was written, from 1; nothing from there on can be trusted. */
+  /** The first damaged record, counted from 1. No record from there on can be trusted. */
   readonly damage: { readonly record: number; readonly problem: string } | null;
 }
 
-/** Before the first record. */
+/** The value of the chain before the first record. */
 export const NO_CHAIN = '';
 
 const CHECKSUM = /^\{"chain":"([0-9a-f]{16})",/;
 const PREFIX_BYTES = '{"chain":"0123456789abcdef",'.length;
 
 /**
- * A record as one line of JSON. Its checksum is over the checksum before it and its own bytes, so that a line that was changed,
- * left out, put in or moved breaks the chain.
+ * Encodes a record as one line of JSON. Its checksum covers the previous checksum and its own bytes, so changing,
+ * removing, inserting or moving a line breaks the chain.
  *
- * @param chain checksum of the record before; {@link NO_CHAIN} for the first
+ * @param chain - The previous record's checksum, or {@link NO_CHAIN} for the first record.
  */
 export function encodeRecord(chain: string, record: LedgerRecord): { readonly line: string; readonly chain: string } {
   const body = JSON.stringify(record);
@@ -35,9 +35,9 @@ export function encodeRecord(chain: string, record: LedgerRecord): { readonly li
 }
 
 /**
- * Reads whatever is there: foreign bytes are damage, never an exception.
+ * Parses a ledger. Invalid bytes are reported as `damage` instead of thrown.
  *
- * @throws LedgerVersionError when a later release wrote it
+ * @throws LedgerVersionError if a later release wrote it
  */
 export function readLedger(path: string, bytes: Buffer): StoredLedger {
   const records: LedgerRecord[] = [];
@@ -47,9 +47,9 @@ export function readLedger(path: string, bytes: Buffer): StoredLedger {
     const end = bytes.indexOf(0x0a, wholeBytes);
     if (end < 0) return { records, chain, wholeBytes, tornBytes: bytes.length - wholeBytes, damage: null };
     const line = bytes.subarray(wholeBytes, end);
-    if (records.length === 0) mustBeReadable(path, line);
+    if (records.length === 0) assertKnownFormat(path, line);
     const decoded = decodeLine(chain, line);
-    const problem = 'problem' in decoded ? decoded.problem : misplaced(records.length, decoded.record);
+    const problem = 'problem' in decoded ? decoded.problem : headerProblem(records.length, decoded.record);
     if ('problem' in decoded || problem !== null) {
       const damage = { record: records.length + 1, problem: problem ?? '' };
       return { records, chain, wholeBytes, tornBytes: 0, damage };
@@ -61,7 +61,7 @@ export function readLedger(path: string, bytes: Buffer): StoredLedger {
 }
 
 function decodeLine(
-  before: string,
+  previousChain: string,
   line: Buffer,
 ): { readonly record: LedgerRecord; readonly chain: string } | { readonly problem: string } {
   if (line.length > MAX_RECORD_BYTES) {
@@ -70,22 +70,22 @@ function decodeLine(
   const [, chain] = CHECKSUM.exec(line.toString('latin1', 0, PREFIX_BYTES)) ?? [];
   if (chain === undefined) return { problem: 'expected a line of JSON that begins with its checksum' };
   const body = Buffer.concat([Buffer.from('{'), line.subarray(PREFIX_BYTES)]);
-  const expected = checksum(before, body);
+  const expected = checksum(previousChain, body);
   if (chain !== expected) {
     return { problem: `its checksum should be ${expected} after the record before it, it is ${chain}` };
   }
-  const record = checkRecord(parsed(body));
+  const record = checkRecord(parseJson(body));
   return 'problem' in record ? record : { record, chain };
 }
 
-function misplaced(index: number, { kind }: LedgerRecord): string | null {
+function headerProblem(index: number, { kind }: LedgerRecord): string | null {
   if ((index === 0) === (kind === 'ledger')) return null;
   return `expected ${index === 0 ? 'the format first' : 'the format in the first record alone'}, got ${kind}`;
 }
 
-/** A later format is told by its number, whatever its checksums are. */
-function mustBeReadable(path: string, line: Buffer): void {
-  const first = line.length > MAX_RECORD_BYTES ? undefined : parsed(line);
+/** Recognizes a later format by its number alone, because it may compute checksums differently. */
+function assertKnownFormat(path: string, line: Buffer): void {
+  const first = line.length > MAX_RECORD_BYTES ? undefined : parseJson(line);
   if (typeof first !== 'object' || first === null) return;
   const { kind, format } = first as Record<string, unknown>;
   if (kind === 'ledger' && typeof format === 'number' && format > LEDGER_FORMAT) {
@@ -93,7 +93,7 @@ function mustBeReadable(path: string, line: Buffer): void {
   }
 }
 
-function parsed(bytes: Buffer): unknown {
+function parseJson(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch {
@@ -101,7 +101,7 @@ function parsed(bytes: Buffer): unknown {
   }
 }
 
-/** 64 bits of SHA-256: two records with the same one are not met by chance. */
-function checksum(before: string, body: Buffer): string {
-  return createHash('sha256').update(before).update(body).digest('hex').slice(0, 16);
+/** Returns 64 bits of SHA-256, which makes an accidental collision negligible. */
+function checksum(previousChain: string, body: Buffer): string {
+  return createHash('sha256').update(previousChain).update(body).digest('hex').slice(0, 16);
 }

@@ -10,24 +10,33 @@ import {
   type RecordOf,
 } from './record.ts';
 import { type GenerationHistory, type History, replay } from './replay.ts';
-import { abandonedBy, addStretch, joined, type Stretch, withoutPositions } from './surviving.ts';
+import { abandonedBy, appendSpan, mergeSpans, type BatchSpan, withoutPositions } from './batch-spans.ts';
 
-/** Writes down what the workers say of steps. Consecutive steps become one record. */
+/**
+ * Writes the ledger, the log of which samples a job has trained, from the workers' reports. Consecutive steps become
+ * one record.
+ */
 export interface LedgerKeeper {
-  /** A generation begins to train. Everything said afterwards is its own. Said again, it adds nothing. */
+  /**
+   * Records that a generation (one membership of the process group) starts to train. Later reports belong to it.
+   * Repeats are ignored.
+   */
   begin(beginning: Beginning): void;
-  /** Some replica has applied a step. Another one's word for the same step adds nothing. */
+  /** Records a step that a rank has applied. Further reports of the same step are ignored. */
   trained(step: Pick<ControlBodies['progress'], 'step' | 'batch'>): void;
+  /** Records a batch that was skipped because its loss or gradient was not finite. */
   refused(step: Pick<ControlBodies['batchRefused'], 'step' | 'batch' | 'loss' | 'gradientNorm'>): void;
-  /** A position's image is replaced once in a generation: what is said again adds nothing. */
+  /** Records the replacements of corrupt images. Only the first for each position of a generation counts. */
   replaced(images: ControlBodies['imagesReplaced']['images']): void;
-  /** Where the survivors of a generation stand: whatever they did and nobody lived to tell is written down. */
+  /**
+   * Catches up with a surviving worker's progress, by recording the steps whose reports were lost with a failed rank.
+   */
   account(standing: Pick<ControlBodies['available'], 'batches' | 'refused'>): void;
-  /** Steps are not held back for ever: called now and then. */
+  /** Writes buffered steps that are older than ten minutes. Call it periodically. */
   tick(): void;
-  /** Brings everything said so far to the disk. */
+  /** Writes all buffered steps, and syncs the file to disk. */
   record(): void;
-  /** The last word of a run; without a generation there is nothing to say. */
+  /** Records the end of the run, unless no generation began. */
   end(how: RecordOf<'ended'>['how']): void;
 }
 
@@ -36,36 +45,38 @@ export interface Beginning {
   readonly workers: number;
   readonly generation: number;
   readonly step: number;
-  /** Batches of the global order before its first one. */
+  /** The number of batches of the global order that precede the generation's first. */
   readonly batches: number;
   readonly plan: PositionPlan;
 }
 
 export interface LedgerKeeperDependencies {
   readonly store: LedgerStore;
-  /** Of the run that is gone on with; null: there is none. Its whole records are in the store. */
+  /** The ledger of the run that is resumed, or null. Its intact records are already in the store. */
   readonly previous: StoredLedger | null;
-  /** Whether that is this very run, whose coordinator was killed. Default: an earlier one. */
+  /**
+   * Whether `previous` belongs to this same run, whose coordinator was killed. By default it belongs to an earlier run.
+   */
   readonly isSameRun?: boolean;
   readonly nowMs: () => number;
-  /** Where the ledger is, and how many applied steps were abandoned now. */
+  /** Called with the ledger's new position, and the number of applied steps that have just been rolled back. */
   readonly told?: (position: number, abandonedSteps: number) => void;
 }
 
 /**
- * Of steps between checkpoints, a coordinator that is killed has told at least those up to ten minutes ago. Nothing depends on
- * it: before every checkpoint all is written, and steps after the last one are lost with their workers.
+ * Steps between checkpoints are buffered for at most this long. Correctness does not depend on it, because all steps
+ * are written before each checkpoint, and later ones are lost with their workers.
  */
-const HOLD_MS = 600_000;
-/** Reasons come from libraries and may be long. */
+const MAX_BUFFER_MS = 600_000;
+/** A decoder's error message is cut to this length. */
 const REASON_CHARACTERS = 300;
 
-interface Current {
+interface ActiveGeneration {
   readonly generation: number;
   readonly globalBatch: number;
   step: number;
   position: number;
-  /** Positions whose image was replaced. */
+  /** The positions whose image was replaced. */
   readonly replaced: Set<number>;
 }
 
@@ -74,44 +85,45 @@ export function keepLedger({
   previous,
   isSameRun = false,
   nowMs,
-  told = () => undefined,
+  told: onProgress = () => undefined,
 }: LedgerKeeperDependencies): LedgerKeeper {
-  const past = replay(previous?.records ?? []);
-  const surviving = [...past.surviving];
-  const last = past.generations.at(-1);
+  const history = replay(previous?.records ?? []);
+  const surviving = [...history.surviving];
+  const last = history.generations.at(-1);
   const run = (last?.run ?? 0) + (isSameRun ? 0 : 1);
   let chain = previous?.chain ?? NO_CHAIN;
-  let current: Current | null = isSameRun && last !== undefined ? goingOn(last, past.replaced) : null;
-  let held: { readonly stretch: Stretch; readonly sinceMs: number } | null = null;
-  let numReplaced = past.replaced.filter((replaced) => replaced.run === run).length;
+  let current: ActiveGeneration | null =
+    isSameRun && last !== undefined ? resumeGeneration(last, history.replaced) : null;
+  let buffered: { readonly span: BatchSpan; readonly sinceMs: number } | null = null;
+  let numReplaced = history.replaced.filter((replaced) => replaced.run === run).length;
 
   const write = (record: LedgerRecord): void => {
     const encoded = encodeRecord(chain, record);
     chain = encoded.chain;
     store.append(encoded.line);
   };
-  const release = (): void => {
-    if (held === null) return;
-    const { generation, steps, positions } = held.stretch;
+  const flushSteps = (): void => {
+    if (buffered === null) return;
+    const { generation, steps, positions } = buffered.span;
     write({ kind: 'trained', run, generation, steps, positions });
-    held = null;
+    buffered = null;
   };
 
   const keeper: LedgerKeeper = {
     begin({ folder, workers, generation, step, batches, plan }) {
       if (current?.generation === generation) return;
-      release();
+      flushSteps();
       const position = batches * plan.globalBatch;
       if (chain === NO_CHAIN) write({ kind: 'ledger', format: LEDGER_FORMAT });
       write({ kind: 'began', run, generation, folder, workers, step, position, plan });
       const abandoned = abandonedBy(surviving, { run, generation, step, position });
       if (abandoned !== null) {
         write(abandoned);
-        surviving.splice(0, surviving.length, ...withoutPositions(surviving, abandoned.positions).left);
+        surviving.splice(0, surviving.length, ...withoutPositions(surviving, abandoned.positions).remaining);
       }
       current = { generation, globalBatch: plan.globalBatch, step, position, replaced: new Set() };
       const [first, end] = abandoned?.steps ?? [0, 0];
-      told(position, end - first);
+      onProgress(position, end - first);
     },
     trained({ step, batch }) {
       if (current === null) return;
@@ -119,24 +131,24 @@ export function keepLedger({
       if (begin < current.position) return;
       const steps: Range = [step, step + 1];
       const positions: Range = [begin, begin + current.globalBatch];
-      const next: Stretch = { kind: 'trained', run, generation: current.generation, steps, positions };
-      const both = held === null ? null : joined(held.stretch, next);
-      if (both === null) release();
-      held = { stretch: both ?? next, sinceMs: held?.sinceMs ?? nowMs() };
-      addStretch(surviving, next);
+      const next: BatchSpan = { kind: 'trained', run, generation: current.generation, steps, positions };
+      const merged = buffered === null ? null : mergeSpans(buffered.span, next);
+      if (merged === null) flushSteps();
+      buffered = { span: merged ?? next, sinceMs: buffered?.sinceMs ?? nowMs() };
+      appendSpan(surviving, next);
       [current.step, current.position] = [steps[1], positions[1]];
-      told(current.position, 0);
+      onProgress(current.position, 0);
     },
     refused(refused) {
       const { step, batch } = refused;
       if (current === null || batch * current.globalBatch < current.position) return;
-      release();
+      flushSteps();
       const { generation, globalBatch } = current;
       const positions: Range = [batch * globalBatch, (batch + 1) * globalBatch];
       write({ kind: 'refused', run, generation, step, positions, notFinite: notFiniteOf(refused) });
-      addStretch(surviving, { kind: 'refused', run, generation, steps: [step, step], positions });
+      appendSpan(surviving, { kind: 'refused', run, generation, steps: [step, step], positions });
       current.position = positions[1];
-      told(current.position, 0);
+      onProgress(current.position, 0);
     },
     replaced(images) {
       if (current === null) return;
@@ -158,15 +170,15 @@ export function keepLedger({
       }
     },
     tick() {
-      if (held !== null && nowMs() - held.sinceMs >= HOLD_MS) release();
+      if (buffered !== null && nowMs() - buffered.sinceMs >= MAX_BUFFER_MS) flushSteps();
     },
     record() {
-      release();
+      flushSteps();
       store.sync();
     },
     end(how) {
       if (current === null) return;
-      release();
+      flushSteps();
       const { generation, step, position } = current;
       write({ kind: 'ended', run, generation, how, step, position, replaced: numReplaced });
       store.sync();
@@ -176,16 +188,16 @@ export function keepLedger({
   return keeper;
 }
 
-/** Where a run stands whose coordinator was killed; null where it had ended. */
-function goingOn(last: GenerationHistory, replaced: History['replaced']): Current | null {
+/** Restores the active generation of a run whose coordinator was killed. Returns null if the run had ended. */
+function resumeGeneration(last: GenerationHistory, replaced: History['replaced']): ActiveGeneration | null {
   if (last.ended !== null) return null;
-  const own = replaced.filter(({ run, generation }) => run === last.run && generation === last.generation);
+  const ofGeneration = replaced.filter(({ run, generation }) => run === last.run && generation === last.generation);
   const { generation, plan, endStep, endPosition } = last;
   const where = { step: endStep, position: endPosition };
   return {
     generation,
     globalBatch: plan.globalBatch,
     ...where,
-    replaced: new Set(own.map(({ position }) => position)),
+    replaced: new Set(ofGeneration.map(({ position }) => position)),
   };
 }

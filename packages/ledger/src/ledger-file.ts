@@ -4,37 +4,40 @@ import { syncFolder, UsageError } from '@circlet/common';
 import { readLedger, type StoredLedger } from './format.ts';
 import { MAX_LEDGER_BYTES } from './limits.ts';
 
-/** Of a run's folder. */
+/** The ledger's file name in a run's folder. */
 export const LEDGER_FILE = 'ledger.jsonl';
 
-/** Where records go. Never fails: training goes on without a disk, and what could not be written is tried again with the next. */
+/**
+ * Stores a ledger's lines. It never throws: training continues without a disk, and a failed write is retried with the
+ * next one.
+ */
 export interface LedgerStore extends Disposable {
   append(text: string): void;
-  /** Returns when all that was appended is on the disk, or has been warned of. */
+  /** Returns when all appended lines are on the disk, or after a warning that they are not. */
   sync(): void;
 }
 
 /**
- * The ledger's file in a run's folder. It is made with the first record.
+ * Returns the store for the ledger in a run's folder. The file is created with the first record.
  *
- * @param history whole records of the run that is gone on with: they come first
- * @param warn told once when writing begins to fail
- * @param isThere whether the file is there and begins with them: its coordinator was killed
+ * @param history - The intact records of the run that is resumed, which come first in the file.
+ * @param warn - Called once when writes begin to fail.
+ * @param fileExists - Whether the file already begins with `history`, because this run's coordinator was killed.
  */
 export function ledgerFile(
   folder: string,
   history: Buffer,
   warn: (text: string) => void,
-  isThere = false,
+  fileExists = false,
 ): LedgerStore {
   const path = join(folder, LEDGER_FILE);
   let file: number | null = null;
-  let waiting = isThere ? Buffer.alloc(0) : history;
-  /** Of what is whole in the file: a piece that a full disk cut off is written over. */
-  let length = isThere ? history.length : 0;
+  let pending = fileExists ? Buffer.alloc(0) : history;
+  /** The size of the complete records in the file. A write that a full disk cut short is overwritten from here. */
+  let length = fileExists ? history.length : 0;
   let isFailing = false;
   let isDirty = false;
-  let isNamed = false;
+  let isFolderSynced = false;
 
   const attempt = (write: () => void): void => {
     try {
@@ -50,18 +53,18 @@ export function ledgerFile(
     }
   };
   const flush = (): void => {
-    if (waiting.length === 0) return;
+    if (pending.length === 0) return;
     isDirty = true;
-    file ??= opened(path, isThere ? length : null);
-    for (let written = 0; written < waiting.length;) {
-      written += writeSync(file, waiting, written, waiting.length - written, length + written);
+    file ??= openLedger(path, fileExists ? length : null);
+    for (let written = 0; written < pending.length;) {
+      written += writeSync(file, pending, written, pending.length - written, length + written);
     }
-    length += waiting.length;
-    waiting = Buffer.alloc(0);
+    length += pending.length;
+    pending = Buffer.alloc(0);
   };
   return {
     append(text) {
-      waiting = Buffer.concat([waiting, Buffer.from(text)]);
+      pending = Buffer.concat([pending, Buffer.from(text)]);
       attempt(flush);
     },
     sync() {
@@ -70,13 +73,13 @@ export function ledgerFile(
         if (!isDirty || file === null) return;
         fsyncSync(file);
         isDirty = false;
-        if (!isNamed) syncFolder(folder);
-        isNamed = true;
+        if (!isFolderSynced) syncFolder(folder);
+        isFolderSynced = true;
       });
     },
     [Symbol.dispose]() {
       if (file === null) return;
-      // Nothing of a piece that was cut off may be left behind the last record.
+      // This removes the remains of a write that was cut short.
       attempt(() => ftruncateSync(file as number, length));
       closeSync(file);
       file = null;
@@ -84,8 +87,11 @@ export function ledgerFile(
   };
 }
 
-/** @param keptBytes of the file that is there; what follows them was being written or is damaged. null: a new file */
-function opened(path: string, keptBytes: number | null): number {
+/**
+ * Opens the file and truncates it to `keptBytes`, which drops incomplete or damaged records. With null it creates a new
+ * file.
+ */
+function openLedger(path: string, keptBytes: number | null): number {
   if (keptBytes === null) return openSync(path, 'w');
   const file = openSync(path, 'r+');
   ftruncateSync(file, keptBytes);
@@ -97,7 +103,7 @@ export interface FoundLedger {
   readonly bytes: Buffer;
 }
 
-/** The ledger in a run's folder; null where there is none. @throws UsageError, LedgerVersionError */
+/** Reads the ledger in a run's folder, or returns null if there is none. @throws UsageError, LedgerVersionError */
 export function ledgerOf(folder: string): FoundLedger | null {
   const path = join(folder, LEDGER_FILE);
   if (!existsSync(path) || !statSync(path).isFile()) return null;

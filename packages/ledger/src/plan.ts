@@ -1,11 +1,11 @@
 import { type Recipe, totalSteps } from '@circlet/recipe';
 import type { PositionPlan } from './record.ts';
 
-/** What only the data tells: the recipe says the rest. */
-type DataFacts = Pick<PositionPlan, 'dataFingerprint' | 'numImages' | 'stepsPerEpoch'>;
+/** The part of a plan that comes from the data set. The rest comes from the recipe. */
+type DatasetInfo = Pick<PositionPlan, 'dataFingerprint' | 'numImages' | 'stepsPerEpoch'>;
 
-/** Which positions a recipe has trained on this data: the order that (seed, sampler, data) fix, cut off after `totalSteps`. */
-export function planOf(recipe: Recipe, { dataFingerprint, numImages, stepsPerEpoch }: DataFacts): PositionPlan {
+/** Returns a recipe's plan: the sample order that the seed, sampler and data determine, up to `totalSteps`. */
+export function planOf(recipe: Recipe, { dataFingerprint, numImages, stepsPerEpoch }: DatasetInfo): PositionPlan {
   return {
     seed: recipe.seed,
     sampler: recipe.data.sampler,
@@ -19,8 +19,8 @@ export function planOf(recipe: Recipe, { dataFingerprint, numImages, stepsPerEpo
   };
 }
 
-/** Where a position lies: its epoch, the step of the epoch, and its place in that step's global batch; all from 0. */
-export function placeOf(
+/** Returns a position's epoch, its step in that epoch, and its index in that step's global batch. All count from 0. */
+export function locatePosition(
   { globalBatch, stepsPerEpoch }: PositionPlan,
   position: number,
 ): { readonly epoch: number; readonly step: number; readonly index: number } {

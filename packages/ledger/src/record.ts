@@ -1,13 +1,16 @@
 import { readable } from '@circlet/protocol';
 import * as z from 'zod';
 
-/** Raised when a reader of the old format would misread the new one. */
+/** Increment this when a reader of the old format would misread the new one. */
 export const LEDGER_FORMAT = 1;
 
-/** Holds its begin and not its end. */
+/** A range that includes `begin` and excludes `end`. */
 export type Range = [begin: number, end: number];
 
-/** All that the order of positions depends on, and how much of it is to be trained. */
+/**
+ * Determines the global order of the training samples, and how much of it is trained. A position is an index into that
+ * order.
+ */
 export interface PositionPlan {
   readonly seed: number;
   readonly sampler:
@@ -19,21 +22,21 @@ export interface PositionPlan {
         readonly cameras?: boolean | undefined;
         readonly everyImage?: boolean | undefined;
       };
-  /** Positions of one step. */
+  /** The number of positions in one step. */
   readonly globalBatch: number;
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'folder' | 'image';
   readonly dataFingerprint: string;
-  /** Of the training classes. */
+  /** The number of images in the training classes. */
   readonly numImages: number;
   readonly stepsPerEpoch: number;
   readonly totalSteps: number;
 }
 
-/** Over the global batch. */
+/** The value of a global batch that was NaN or infinite. */
 export type NotFinite = 'loss' | 'gradient';
 
-/** Which of the two kept a batch from being applied. */
+/** Returns which of the loss and the gradient made a batch be skipped. */
 export function notFiniteOf(refused: { readonly loss: number; readonly gradientNorm: number }): NotFinite[] {
   return [
     ...(Number.isFinite(refused.loss) ? [] : (['loss'] as const)),
@@ -42,23 +45,23 @@ export function notFiniteOf(refused: { readonly loss: number; readonly gradientN
 }
 
 /**
- * Whose record it is. Runs are those that a job took, from 1: each resume is a new one. Generations count up in their run; one that
- * could not form has no record.
+ * The run and generation that wrote a record. Runs count from 1, and each resume starts a new one. A generation is one
+ * membership of a run's process group. Generations that failed to form have no records.
  */
-interface Owned {
+interface RecordOrigin {
   readonly run: number;
   readonly generation: number;
 }
 
 /**
- * One line of the ledger. Positions count the global order since the start of training (its epochs laid end to end), steps the
- * updates of the weights.
+ * One line of the ledger. Positions count samples since the start of training, across epochs. Steps count updates of
+ * the weights.
  */
 export type LedgerRecord =
-  /** The first one. */
+  /** The header, which is the first record. */
   | { readonly kind: 'ledger'; readonly format: typeof LEDGER_FORMAT }
-  /** A generation begins to train, with the weights after `step` steps; its first batch begins at `position`. */
-  | (Owned & {
+  /** A generation starts to train from the weights after `step` steps. Its first batch begins at `position`. */
+  | (RecordOrigin & {
       readonly kind: 'began';
       readonly folder: string;
       readonly workers: number;
@@ -66,27 +69,27 @@ export type LedgerRecord =
       readonly position: number;
       readonly plan: PositionPlan;
     })
-  /** Weights that had these steps in them are gone: the effect of these positions with them. No steps: all were refused. */
-  | (Owned & { readonly kind: 'abandoned'; readonly steps: Range; readonly positions: Range })
-  /** Steps that some replica has applied. All ranks had voted for each of them. */
-  | (Owned & { readonly kind: 'trained'; readonly steps: Range; readonly positions: Range })
-  /** A batch that no rank applied, because its loss or gradient was not finite. */
-  | (Owned & {
+  /** These steps and positions were rolled back. The range of steps is empty if all their batches had been skipped. */
+  | (RecordOrigin & { readonly kind: 'abandoned'; readonly steps: Range; readonly positions: Range })
+  /** At least one rank applied these steps, after all ranks had agreed to each. */
+  | (RecordOrigin & { readonly kind: 'trained'; readonly steps: Range; readonly positions: Range })
+  /** All ranks skipped this batch, because its loss or gradient was not finite. */
+  | (RecordOrigin & {
       readonly kind: 'refused';
       readonly step: number;
       readonly positions: Range;
       readonly notFinite: readonly NotFinite[];
     })
-  /** A broken image, and the one that stood in for it at this position. */
-  | (Owned & {
+  /** The image at this position was corrupt, and another was trained instead. */
+  | (RecordOrigin & {
       readonly kind: 'replaced';
       readonly position: number;
       readonly image: string;
       readonly replacement: string;
       readonly reason: string;
     })
-  /** The run ended, and its coordinator lived to say so. `replaced` counts the run's records of that kind. */
-  | (Owned & {
+  /** The run ended without a crash of its coordinator. `replaced` counts the run's records of that kind. */
+  | (RecordOrigin & {
       readonly kind: 'ended';
       readonly how: 'complete' | 'stopped' | 'failed';
       readonly step: number;
@@ -96,7 +99,7 @@ export type LedgerRecord =
 
 export type RecordOf<K extends LedgerRecord['kind']> = Extract<LedgerRecord, { readonly kind: K }>;
 
-/** @returns the record, or what is wrong with it */
+/** Validates a parsed line, and returns the record or its first problem. */
 export function checkRecord(value: unknown): LedgerRecord | { readonly problem: string } {
   const result = record.safeParse(value);
   if (result.success) return result.data;
@@ -104,49 +107,53 @@ export function checkRecord(value: unknown): LedgerRecord | { readonly problem: 
   return { problem: readable(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'no record'}`, 300) };
 }
 
-const whole = z.int().min(0);
-const ordinal = z.int().min(1);
-const range = z.tuple([whole, whole]).refine(([begin, end]) => begin < end, 'expected its begin before its end');
-const steps = z.tuple([whole, whole]).refine(([begin, end]) => begin <= end, 'expected its end not before its begin');
-const of = { run: ordinal, generation: ordinal };
+const nonNegative = z.int().min(0);
+const positive = z.int().min(1);
+const range = z
+  .tuple([nonNegative, nonNegative])
+  .refine(([begin, end]) => begin < end, 'expected its begin before its end');
+const steps = z
+  .tuple([nonNegative, nonNegative])
+  .refine(([begin, end]) => begin <= end, 'expected its end not before its begin');
+const origin = { run: positive, generation: positive };
 
 const plan = z.strictObject({
-  seed: whole,
+  seed: nonNegative,
   sampler: z.union([
     z.enum(['shuffled', 'class-balanced']),
-    z.strictObject({ P: ordinal, K: ordinal, cameras: z.boolean().optional(), everyImage: z.boolean().optional() }),
+    z.strictObject({ P: positive, K: positive, cameras: z.boolean().optional(), everyImage: z.boolean().optional() }),
   ]),
-  globalBatch: ordinal,
-  unseenEvery: whole,
-  // Ledgers from before there was a choice.
+  globalBatch: positive,
+  unseenEvery: nonNegative,
+  // Ledgers of earlier releases lack this field.
   unseenBy: z.enum(['class', 'folder', 'image']).default('class'),
   dataFingerprint: z.string(),
-  numImages: whole,
-  stepsPerEpoch: ordinal,
-  totalSteps: ordinal,
+  numImages: nonNegative,
+  stepsPerEpoch: positive,
+  totalSteps: positive,
 });
 
-/** A batch without a reason would be a hole with an excuse. */
+/** A skipped batch must give a reason, or such a record could hide any gap. */
 const notFinite = z
   .array(z.enum(['loss', 'gradient']))
   .min(1)
   .max(2);
 
-const where = { step: whole, position: whole };
+const where = { step: nonNegative, position: nonNegative };
 const names = { image: z.string(), replacement: z.string(), reason: z.string() };
 
 const record: z.ZodType<LedgerRecord> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('ledger'), format: z.literal(LEDGER_FORMAT) }),
-  z.strictObject({ kind: z.literal('began'), ...of, folder: z.string(), workers: ordinal, ...where, plan }),
-  z.strictObject({ kind: z.literal('abandoned'), ...of, steps, positions: range }),
-  z.strictObject({ kind: z.literal('trained'), ...of, steps: range, positions: range }),
-  z.strictObject({ kind: z.literal('refused'), ...of, step: whole, positions: range, notFinite }),
-  z.strictObject({ kind: z.literal('replaced'), ...of, position: whole, ...names }),
+  z.strictObject({ kind: z.literal('began'), ...origin, folder: z.string(), workers: positive, ...where, plan }),
+  z.strictObject({ kind: z.literal('abandoned'), ...origin, steps, positions: range }),
+  z.strictObject({ kind: z.literal('trained'), ...origin, steps: range, positions: range }),
+  z.strictObject({ kind: z.literal('refused'), ...origin, step: nonNegative, positions: range, notFinite }),
+  z.strictObject({ kind: z.literal('replaced'), ...origin, position: nonNegative, ...names }),
   z.strictObject({
     kind: z.literal('ended'),
-    ...of,
+    ...origin,
     how: z.enum(['complete', 'stopped', 'failed']),
     ...where,
-    replaced: whole,
+    replaced: nonNegative,
   }),
 ]);

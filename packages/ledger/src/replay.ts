@@ -1,48 +1,52 @@
 import type { Finding } from './finding.ts';
 import type { LedgerRecord, PositionPlan, Range, RecordOf } from './record.ts';
-import { addStretch, type Stretch, withoutPositions } from './surviving.ts';
+import { appendSpan, type BatchSpan, withoutPositions } from './batch-spans.ts';
 
-/** What a generation did, as far as the ledger says. */
+/** What the ledger records about one generation, which is one membership of a run's process group. */
 export interface GenerationHistory {
   readonly run: number;
   readonly generation: number;
-  /** Of the run: the name of its folder. */
+  /** The name of the run's folder. */
   readonly folder: string;
   readonly workers: number;
-  /** Where it began. */
+  /** The step and the position in the sample order at which the generation began. */
   readonly step: number;
   readonly position: number;
   readonly plan: PositionPlan;
-  /** After its last step: the next one. */
+  /** The step and position that follow its last batch. */
   endStep: number;
   endPosition: number;
-  /** Positions that it left behind when it began. */
+  /** The positions that were rolled back when it began. */
   abandoned: Range | null;
-  /** How the run ended with it; null: nobody lived to say, or another generation followed. */
+  /** How the run ended. This is null if the coordinator crashed, or if another generation followed. */
   ended: RecordOf<'ended'>['how'] | null;
 }
 
 export interface History {
   readonly generations: readonly GenerationHistory[];
-  /** Batches whose effect is in the weights, and refused ones that were not tried again; in the order of the ledger. */
-  readonly surviving: readonly Stretch[];
+  /**
+   * The batches whose updates are in the weights, and the skipped ones that were not tried again, in the ledger's
+   * order.
+   */
+  readonly surviving: readonly BatchSpan[];
   readonly replaced: readonly RecordOf<'replaced'>[];
-  /** As they were told, those of abandoned positions too. */
+  /** All skipped batches, including those that were rolled back. */
   readonly refused: readonly RecordOf<'refused'>[];
-  /** Records that cannot follow each other. */
+  /** The records that are inconsistent with those before them. */
   readonly findings: readonly Finding[];
 }
 
-type GrowingHistory = { -readonly [K in keyof History]: History[K] extends readonly (infer E)[] ? E[] : never };
+type MutableHistory = { -readonly [K in keyof History]: History[K] extends readonly (infer E)[] ? E[] : never };
 
-/** Goes through the records in their order and sees what is left of training in the end. */
+/** Replays a ledger's records in order, and returns which batches survive in the final weights. */
 export function replay(records: readonly LedgerRecord[]): History {
-  const history: GrowingHistory = { generations: [], surviving: [], replaced: [], refused: [], findings: [] };
+  const history: MutableHistory = { generations: [], surviving: [], replaced: [], refused: [], findings: [] };
   records.forEach((record, index) => {
-    // What a generation leaves behind stands right after its beginning: then it must stand where the rest of history ends.
+    // A rollback is recorded right after its generation begins. After that, the generation must start where the
+    // surviving batches end.
     const hasBegun = records[index - 1]?.kind === 'abandoned' || records[index - 1]?.kind === 'began';
-    const place = hasBegun && record.kind !== 'abandoned' ? misplaced(history) : null;
-    for (const problem of [place, follow(history, record)]) {
+    const resumeProblem = hasBegun && record.kind !== 'abandoned' ? checkResumePosition(history) : null;
+    for (const problem of [resumeProblem, applyRecord(history, record)]) {
       if (problem === null) continue;
       const finding = { kind: problem.kind, text: `record ${index + 1} (${record.kind}): ${problem.text}` } as const;
       history.findings.push('positions' in record ? { ...finding, positions: record.positions } : finding);
@@ -53,22 +57,22 @@ export function replay(records: readonly LedgerRecord[]): History {
 
 type Problem = Pick<Finding, 'kind' | 'text'> | null;
 
-function follow(history: GrowingHistory, record: LedgerRecord): Problem {
+function applyRecord(history: MutableHistory, record: LedgerRecord): Problem {
   if (record.kind === 'ledger') return null;
   const current = history.generations.at(-1);
   if (record.kind === 'began') return begin(history, current, record);
-  if (current === undefined) return order('expected a generation to begin first');
+  if (current === undefined) return orderProblem('expected a generation to begin first');
   if (record.run !== current.run || record.generation !== current.generation) {
     const text = `expected ${nameOf(current)}, got ${nameOf(record)}`;
     return { kind: 'foreign', text };
   }
-  if (current.ended !== null) return order(`${nameOf(current)} had ended`);
+  if (current.ended !== null) return orderProblem(`${nameOf(current)} had ended`);
   switch (record.kind) {
     case 'refused':
       history.refused.push(record);
-      return take(history, current, record);
+      return applyBatches(history, current, record);
     case 'trained':
-      return take(history, current, record);
+      return applyBatches(history, current, record);
     case 'abandoned':
       return abandon(history, current, record);
     case 'replaced':
@@ -79,16 +83,16 @@ function follow(history: GrowingHistory, record: LedgerRecord): Problem {
   }
 }
 
-/** Whether a generation goes on from another place than where history ends. */
-function misplaced({ generations, surviving }: GrowingHistory): Problem {
-  const own = generations.at(-1);
-  if (own === undefined) return null;
+/** Returns a problem if the latest generation does not start where the surviving batches end. */
+function checkResumePosition({ generations, surviving }: MutableHistory): Problem {
+  const latest = generations.at(-1);
+  if (latest === undefined) return null;
   const end = surviving.reduce((last, { positions }) => Math.max(last, positions[1]), 0);
-  if (end === own.position) return null;
-  return order(`${nameOf(own)} resumed from position ${own.position}, where the ledger reaches ${end}`);
+  if (end === latest.position) return null;
+  return orderProblem(`${nameOf(latest)} resumed from position ${latest.position}, where the ledger reaches ${end}`);
 }
 
-function begin(history: GrowingHistory, current: GenerationHistory | undefined, record: RecordOf<'began'>): Problem {
+function begin(history: MutableHistory, current: GenerationHistory | undefined, record: RecordOf<'began'>): Problem {
   const { kind: _, ...began } = record;
   history.generations.push({
     ...began,
@@ -97,26 +101,26 @@ function begin(history: GrowingHistory, current: GenerationHistory | undefined, 
     abandoned: null,
     ended: null,
   });
-  // Generations that were prepared and could not train have left no record.
+  // Generations that failed to form leave no record, so numbers may be skipped.
   const isNextRun = record.run === (current?.run ?? 0) + 1;
   const isNextGeneration = record.run === current?.run && record.generation > current.generation;
   return isNextRun || (isNextGeneration && current.ended === null)
     ? null
-    : order(`${nameOf(record)} cannot follow ${current === undefined ? 'nothing' : nameOf(current)}`);
+    : orderProblem(`${nameOf(record)} cannot follow ${current === undefined ? 'nothing' : nameOf(current)}`);
 }
 
-function take(
-  history: GrowingHistory,
+function applyBatches(
+  history: MutableHistory,
   current: GenerationHistory,
   record: RecordOf<'trained'> | RecordOf<'refused'>,
 ): Problem {
   const { kind, run, generation, positions } = record;
   const steps: Range = record.kind === 'trained' ? record.steps : [record.step, record.step];
   const { endStep, endPosition } = current;
-  addStretch(history.surviving, { kind, run, generation, positions, steps });
+  appendSpan(history.surviving, { kind, run, generation, positions, steps });
   [current.endStep, current.endPosition] = [steps[1], positions[1]];
   if (steps[0] !== endStep || positions[0] !== endPosition) {
-    return order(
+    return orderProblem(
       `expected step ${endStep} at position ${endPosition}, got step ${steps[0]} at position ${positions[0]}`,
     );
   }
@@ -127,43 +131,43 @@ function take(
   return { kind: 'foreign', text };
 }
 
-function abandon(history: GrowingHistory, current: GenerationHistory, record: RecordOf<'abandoned'>): Problem {
+function abandon(history: MutableHistory, current: GenerationHistory, record: RecordOf<'abandoned'>): Problem {
   const { positions, steps } = record;
-  const { left, cut } = withoutPositions(history.surviving, positions);
+  const { remaining, removed } = withoutPositions(history.surviving, positions);
   const hasJustBegun = current.abandoned === null && current.endPosition === current.position;
-  history.surviving = left;
+  history.surviving = remaining;
   current.abandoned = positions;
-  const numCut = cut.reduce((sum, stretch) => sum + (stretch.positions[1] - stretch.positions[0]), 0);
-  if (numCut < positions[1] - positions[0]) {
+  const numRemoved = removed.reduce((sum, span) => sum + (span.positions[1] - span.positions[0]), 0);
+  if (numRemoved < positions[1] - positions[0]) {
     return { kind: 'foreign', text: 'some of these positions had not been trained' };
   }
   if (!hasJustBegun || positions[0] !== current.position) {
-    return order(`expected right after its generation began, from position ${current.position} on`);
+    return orderProblem(`expected right after its generation began, from position ${current.position} on`);
   }
-  // A loop instead of a spread: a foreign file may hold more of them than a call takes arguments.
-  const firstStep = cut.reduce((first, stretch) => Math.min(first, stretch.steps[0]), Infinity);
-  const lastStep = cut.reduce((last, stretch) => Math.max(last, stretch.steps[1]), 0);
+  // A spread would overflow the stack for a file with very many spans.
+  const firstStep = removed.reduce((first, span) => Math.min(first, span.steps[0]), Infinity);
+  const lastStep = removed.reduce((last, span) => Math.max(last, span.steps[1]), 0);
   return steps[0] === firstStep && steps[1] === lastStep
     ? null
-    : order(`expected steps ${firstStep} to ${lastStep} at these positions, got ${steps[0]} to ${steps[1]}`);
+    : orderProblem(`expected steps ${firstStep} to ${lastStep} at these positions, got ${steps[0]} to ${steps[1]}`);
 }
 
-function end({ replaced }: GrowingHistory, current: GenerationHistory, record: RecordOf<'ended'>): Problem {
+function end({ replaced }: MutableHistory, current: GenerationHistory, record: RecordOf<'ended'>): Problem {
   current.ended = record.how;
   const numReplaced = replaced.filter(({ run }) => run === record.run).length;
   if (record.step !== current.endStep || record.position !== current.endPosition) {
     const there = `step ${current.endStep} at position ${current.endPosition}`;
-    return order(`expected to end before ${there}, got step ${record.step} at position ${record.position}`);
+    return orderProblem(`expected to end before ${there}, got step ${record.step} at position ${record.position}`);
   }
   return record.replaced === numReplaced
     ? null
-    : order(`expected ${record.replaced} replaced images in run ${record.run}, got ${numReplaced}`);
+    : orderProblem(`expected ${record.replaced} replaced images in run ${record.run}, got ${numReplaced}`);
 }
 
 function nameOf({ run, generation }: { readonly run: number; readonly generation: number }): string {
   return `generation ${generation} of run ${run}`;
 }
 
-function order(text: string): Problem {
+function orderProblem(text: string): Problem {
   return { kind: 'order', text };
 }

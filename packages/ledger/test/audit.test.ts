@@ -79,7 +79,7 @@ const withRefusals = fc.array(
 );
 
 describe('auditLedger', () => {
-  it('proves every job that came to its end, however often it was killed and resumed', () => {
+  it('proves every finished job, however often it was killed and resumed', () => {
     fc.assert(
       fc.property(scripts, (runs) => {
         const { text, counts } = live(runs, true);
@@ -96,7 +96,7 @@ describe('auditLedger', () => {
     );
   });
 
-  it('says of a job that has not come to its end how far it got, and nothing else', () => {
+  it('reports only the progress of an unfinished job', () => {
     fc.assert(
       fc.property(scripts, (runs) => {
         const { text, counts } = live(runs, false);
@@ -108,7 +108,7 @@ describe('auditLedger', () => {
     );
   });
 
-  it('names refused batches, which nobody trained, and proves the others', () => {
+  it('lists skipped batches, and proves the others', () => {
     fc.assert(
       fc.property(withRefusals, (runs) => {
         const { text, counts, numRefused } = live(runs, true);
@@ -128,7 +128,7 @@ describe('auditLedger', () => {
     );
   });
 
-  describe('a ledger that was doctored, with right checksums', () => {
+  describe('a tampered ledger with valid checksums', () => {
     /** Every record but the first, which is never at stake. */
     const place = (records: readonly LedgerRecord[]) => fc.integer({ min: 1, max: records.length - 1 });
     const doctorings: readonly [
@@ -191,7 +191,7 @@ describe('auditLedger', () => {
     });
   });
 
-  it('is not proven by a file of which any bit is another', () => {
+  it('is not proven if any bit of the file is flipped', () => {
     const bytes = Buffer.from(live([{ steps: 5, end: 'killed', lost: 2, refusedBefore: [] }], true).text);
     fc.assert(
       fc.property(fc.nat(8 * bytes.length - 1), (bit) => {
@@ -235,7 +235,7 @@ describe('auditLedger', () => {
       position: TOTAL * 4,
       replaced: 0,
     };
-    it('a generation that comes back', () => {
+    it('a generation that appears twice', () => {
       expect(
         textsOf([trained(0, 1), { ...began, step: 1, position: GLOBAL_BATCH }, trained(1, TOTAL)], 'order'),
       ).toEqual([naming('record 4', 'began')]);
@@ -252,11 +252,11 @@ describe('auditLedger', () => {
       ]);
     });
 
-    it('what was trained twice', () => {
+    it('positions that were trained twice', () => {
       expect(textsOf([trained(0, 5), trained(4, TOTAL)], 'duplicate')).toEqual([naming(16, 19, 'epoch 1, batch 1')]);
     });
 
-    it('what is in no plan', () => {
+    it('positions outside the plan', () => {
       expect(textsOf([trained(0, TOTAL), trained(TOTAL, TOTAL + 1)], 'foreign')).toEqual([
         naming(80, 83, 'epoch 6, batch 2'),
       ]);
@@ -267,12 +267,12 @@ describe('auditLedger', () => {
       expect(textsOf([odd], 'foreign')[0]).toEqual(naming('record 3', 4, 5));
     });
 
-    it('an abandonment of what had not been trained', () => {
+    it('a rollback of positions that were not trained', () => {
       const abandoned: LedgerRecord = { ...of, kind: 'abandoned', steps: [0, 2], positions: [0, 8] };
       expect(textsOf([abandoned, trained(0, TOTAL)], 'foreign')[0]).toEqual(naming('record 3', 'abandoned'));
     });
 
-    it('an abandonment with which no generation began', () => {
+    it('a rollback that does not follow the start of a generation', () => {
       const abandoned: LedgerRecord = { ...of, kind: 'abandoned', steps: [1, 2], positions: [4, 8] };
       const [text] = textsOf([trained(0, 2), abandoned], 'order');
       expect(text).toEqual(naming('record 4', 'abandoned', 0));
@@ -320,7 +320,7 @@ describe('auditLedger', () => {
     expect(audit(text, early)).toMatchObject({ isProven: true, steps: 7 });
   });
 
-  it('allows several generations within a run, each going on from what the survivors have', () => {
+  it('allows several generations in a run, each resuming from the surviving workers', () => {
     const job = new Job(recipe);
     const keeper = job.begin(0, 0, { workers: 3 });
     for (let step = 0; step < 6; step++) keeper.trained({ step, batch: step });

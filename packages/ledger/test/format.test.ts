@@ -17,7 +17,7 @@ const records: readonly LedgerRecord[] = [
 const text = rechained(records);
 
 describe('readLedger', () => {
-  it('gives back what was written', () => {
+  it('returns the records that were written', () => {
     const whole = Buffer.byteLength(text);
     expect(stored(text)).toMatchObject({ records, wholeBytes: whole, tornBytes: 0, damage: null });
   });
@@ -27,7 +27,7 @@ describe('readLedger', () => {
     expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject(records);
   });
 
-  it('steps over a last record that was being written, wherever it was cut off', () => {
+  it('ignores an incomplete last record, wherever it was cut off', () => {
     const bytes = Buffer.from(text);
     const ends = [...bytes.keys()].filter((index) => bytes[index] === 0x0a);
     for (let length = 0; length < bytes.length; length++) {
@@ -38,7 +38,7 @@ describe('readLedger', () => {
     }
   });
 
-  it('goes on behind the last whole record as if nothing had been torn', () => {
+  it('continues the chain after the last intact record', () => {
     const { chain } = stored(text);
     const record: LedgerRecord = { kind: 'trained', ...of, steps: [2, 3], positions: [12, 16] };
     expect(stored(text + encodeRecord(chain, record).line).records.at(-1)).toEqual(record);
@@ -91,7 +91,7 @@ describe('readLedger', () => {
     );
   });
 
-  it('takes any bytes without an exception, and believes none', () => {
+  it('accepts no record from random bytes, and does not throw', () => {
     const junk = fc.oneof(
       fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes)),
       fc.json().map((json) => Buffer.from(`${json}\n`)),
@@ -107,7 +107,7 @@ describe('readLedger', () => {
     );
   });
 
-  it('begins with no checksum before it', () => {
+  it('starts the chain with an empty checksum', () => {
     expect(stored('')).toEqual({ records: [], chain: NO_CHAIN, wholeBytes: 0, tornBytes: 0, damage: null });
   });
 });

@@ -22,7 +22,7 @@ function kept() {
 }
 
 describe('keepLedger', () => {
-  it('makes one record of consecutive steps, and brings it to the disk before a checkpoint', () => {
+  it('merges consecutive steps into one record, and syncs it before a checkpoint', () => {
     const { store, keeper } = kept();
     keeper.begin(beginning);
     for (let step = 0; step < 5; step++) keeper.trained({ step, batch: step });
@@ -31,7 +31,7 @@ describe('keepLedger', () => {
     expect(trainedIn(store.text)).toMatchObject([{ steps: [0, 5], positions: [0, 20] }]);
   });
 
-  it('takes the word of one replica for a step, whoever it is', () => {
+  it('records a step once, whichever rank reports it', () => {
     const { store, keeper } = kept();
     keeper.begin(beginning);
     for (const step of [0, 0, 1, 0, 1, 2, 2]) keeper.trained({ step, batch: step });
@@ -39,7 +39,7 @@ describe('keepLedger', () => {
     expect(trainedIn(store.text)).toMatchObject([{ steps: [0, 3] }]);
   });
 
-  it('records what it was told and nothing in between', () => {
+  it('records only reported steps, without filling gaps', () => {
     const { store, keeper } = kept();
     keeper.begin(beginning);
     for (const step of [0, 1, 3]) keeper.trained({ step, batch: step });
@@ -47,7 +47,7 @@ describe('keepLedger', () => {
     expect(trainedIn(store.text)).toMatchObject([{ steps: [0, 2] }, { steps: [3, 4], positions: [12, 16] }]);
   });
 
-  it('counts a refused batch in positions and not in steps', () => {
+  it('counts a skipped batch in positions and not in steps', () => {
     const { store, keeper } = kept();
     keeper.begin(beginning);
     keeper.trained({ step: 0, batch: 0 });
@@ -62,7 +62,7 @@ describe('keepLedger', () => {
     ]);
   });
 
-  it('holds steps back for ten minutes at most', () => {
+  it('buffers steps for at most ten minutes', () => {
     const { clock, store, keeper } = kept();
     keeper.begin(beginning);
     keeper.trained({ step: 0, batch: 0 });
@@ -74,7 +74,7 @@ describe('keepLedger', () => {
     expect(trainedIn(store.text)).toMatchObject([{ steps: [0, 1] }]);
   });
 
-  it('says nothing before a generation has begun and after its end', () => {
+  it('writes nothing before a generation begins or after the run ends', () => {
     const { store, keeper } = kept();
     keeper.trained({ step: 0, batch: 0 });
     keeper.replaced([{ position: 0, image: 'a', replacement: 'b', reason: '' }]);

@@ -1,19 +1,20 @@
 import type { ControlBodies } from './control.ts';
 
-/** One clock read beside another. */
+/** A worker's clock and the coordinator's at the same moment, with the uncertainty. */
 export type ClockReading = ControlBodies['trace']['readings'][number];
 
 /**
- * What a question and its answer tell. As in NTP, the answer was given at some time between question and arrival: half-way, give
- * or take half of the round trip.
+ * Relates the two clocks from one request and its reply. As in NTP, the reply is assumed to be written halfway through
+ * the round trip, give or take half of it.
  *
- * @param askedMs and heardMs: on the asking side's clock
- * @param answeredMs on the other's
+ * @param askedMs - When the worker sent the request, on its clock.
+ * @param answeredMs - When the coordinator replied, on its clock.
+ * @param receivedMs - When the worker received the reply, on its clock.
  */
-export function clockReading(askedMs: number, answeredMs: number, heardMs: number): ClockReading {
+export function clockReading(askedMs: number, answeredMs: number, receivedMs: number): ClockReading {
   return {
-    workerMs: (askedMs + heardMs) / 2,
+    workerMs: (askedMs + receivedMs) / 2,
     coordinatorMs: answeredMs,
-    uncertaintyMs: (heardMs - askedMs) / 2,
+    uncertaintyMs: (receivedMs - askedMs) / 2,
   };
 }

@@ -1,17 +1,18 @@
-/** How a field's value is written (protobuf's wire types). Groups, 3 and 4, are long gone from the format. */
+/** Protobuf's wire types. Types 3 and 4, for groups, are obsolete. */
 const VARINT = 0;
 const EIGHT_BYTES = 1;
 const LENGTH_DELIMITED = 2;
 const FOUR_BYTES = 5;
 
-/** Bodies have lists of messages that have lists of messages; nothing is made of what lies deeper. */
+/** The deepest body has lists of messages with lists of messages. The decoder allocates nothing for deeper data. */
 const MAX_DEPTH = 4;
 
 /**
- * How many fields a message has, with those of all messages in it and each entry of a list its own: known before anything is made of
- * them. Whether bytes are a message or a text only the schema knows: those that could be one are counted as one, which a text seldom can.
+ * Counts a message's fields without decoding it, so that its memory can be bounded first. Nested fields and list
+ * entries count too. Only the schema distinguishes a nested message from a string, so bytes that parse as a message are
+ * counted as one. Strings seldom do.
  *
- * @returns null where the bytes are no message
+ * @returns Null if the bytes are not a protobuf message.
  */
 export function numFields(bytes: Uint8Array): number | null {
   return count(bytes, 0, bytes.length, MAX_DEPTH);
@@ -20,8 +21,11 @@ export function numFields(bytes: Uint8Array): number | null {
 function count(bytes: Uint8Array, begin: number, end: number, depth: number): number | null {
   let fields = 0;
   let at = begin;
-  /** Of the varint at `at`, which ends before `at` then; up to 32 bits, more are no length that fits. */
-  const varint = (): number => {
+  /**
+   * Reads the varint at `at` and advances past it. Only its low bits are kept, because no valid length needs more than
+   * 32.
+   */
+  const readVarint = (): number => {
     let value = 0;
     for (let shift = 0; at < end && shift < 70; shift += 7) {
       const byte = bytes[at++] as number;
@@ -32,14 +36,14 @@ function count(bytes: Uint8Array, begin: number, end: number, depth: number): nu
     return 0;
   };
   while (at < end) {
-    const tag = varint();
+    const tag = readVarint();
     const wire = tag % 8;
     if (tag < 8) return null;
-    if (wire === VARINT) varint();
+    if (wire === VARINT) readVarint();
     else if (wire === EIGHT_BYTES) at += 8;
     else if (wire === FOUR_BYTES) at += 4;
     else if (wire === LENGTH_DELIMITED) {
-      const length = varint();
+      const length = readVarint();
       if (at + length > end) return null;
       if (depth > 0) fields += count(bytes, at, at + length, depth - 1) ?? 0;
       at += length;

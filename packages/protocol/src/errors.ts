@@ -1,11 +1,11 @@
 import { CircletError } from '@circlet/common';
 
-/** What every failure of this package has; docs/reference/errors.md has what to do for each code. */
+/** The base class of this package's errors. docs/reference/errors.md has the remedy for each code. */
 export abstract class ProtocolError extends CircletError {
   abstract override readonly code: `CIRCLET_PROTOCOL_${string}`;
 }
 
-/** The other side speaks another version of the protocol. */
+/** The peer uses another version of the protocol. */
 export class ProtocolVersionError extends ProtocolError {
   readonly code = 'CIRCLET_PROTOCOL_VERSION';
   readonly received: number;
@@ -16,7 +16,7 @@ export class ProtocolVersionError extends ProtocolError {
   }
 }
 
-/** Bytes that are no message of the protocol. */
+/** The received bytes are not a valid message. */
 export class ProtocolMessageError extends ProtocolError {
   readonly code = 'CIRCLET_PROTOCOL_MESSAGE';
 
@@ -25,7 +25,7 @@ export class ProtocolMessageError extends ProtocolError {
   }
 }
 
-/** A message about to be sent has a field that its type cannot hold: a bug of the sender. */
+/** An outgoing message has a value that its field's type cannot hold, which is a bug in the sender. */
 export class ProtocolBodyError extends ProtocolError {
   readonly code = 'CIRCLET_PROTOCOL_BODY';
 

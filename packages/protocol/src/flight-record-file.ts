@@ -1,11 +1,14 @@
 import type { ControlBodies } from './control.ts';
 
-/** What workers did last: a file of a run's folder. docs/troubleshooting.md says when it is written. */
+/**
+ * The workers' most recent activity, like PyTorch's flight recorder dump. docs/troubleshooting.md says when a run
+ * writes this file.
+ */
 export interface FlightRecordFile {
   readonly format: 1;
-  /** ISO 8601. */
+  /** The time of writing, in ISO 8601. */
   readonly time: string;
-  /** In a sentence. */
+  /** A sentence that says why the file was written. */
   readonly cause: string;
   readonly workers: readonly WorkerFlight[];
 }
@@ -14,9 +17,9 @@ export interface WorkerFlight {
   readonly rank: number;
   readonly host: string;
   readonly pid: number;
-  /** The last that was heard of it; null: nothing. */
+  /** The worker's latest report of its phase and waits, or null if there was none. */
   readonly whereabouts: (SecondsAgo & ControlBodies['whereabouts']) | null;
-  /** Null: it never told. */
+  /** The worker's recent phases and collective ops, or null if it never sent them. */
   readonly record: (SecondsAgo & ControlBodies['flightRecord']) | null;
 }
 
@@ -24,7 +27,7 @@ interface SecondsAgo {
   readonly secondsAgo: number;
 }
 
-/** Whether a worker that tells this has trained: before its first step there is nothing to explain. */
+/** Whether a flight record includes a training step. Before the first step there is nothing to diagnose. */
 export function tellsOfTraining({ entries }: ControlBodies['flightRecord']): boolean {
   return entries.some(({ kind }) => kind === 'phase');
 }

@@ -1,36 +1,39 @@
 import { ProtocolMessageError, ProtocolVersionError } from './errors.ts';
 import { MAX_FRAME_NAME_BYTES } from './limits.ts';
 
-/** What a data frame carries. */
+/** The kinds of frame between two ranks. */
 export const FRAME: { readonly HELLO: 1; readonly DATA: 2; readonly ABORT: 3 } = { HELLO: 1, DATA: 2, ABORT: 3 };
 
-/** Raised when the header's layout or the collectives' schedule changes. */
+/** Increment this when the header's layout or the schedule of the collective ops changes. */
 export const FRAME_VERSION = 2;
 
-/** Header of a frame between two ranks; the payload travels as a ZeroMQ frame of its own, never inside protobuf. */
+/**
+ * The header of a frame between two ranks. The payload is a separate part of the ZeroMQ message, because protobuf would
+ * copy it.
+ */
 export interface FrameHeader {
   readonly kind: number;
   readonly generation: number;
-  /** Rank that sends. */
+  /** The sender's rank. */
   readonly rank: number;
-  /** Number of the collective on this lane. */
+  /** The collective op's number on its lane (ordered stream). */
   readonly sequence: number;
-  /** Which collective: equal on both sides or the frame belongs to another program. */
+  /** The kind of collective op. A difference between sender and receiver means that they called different ops. */
   readonly operation: number;
-  /** Ring step. */
+  /** The step of the algorithm. */
   readonly step: number;
-  /** First element of the chunk, counted from the start of the whole buffer. */
+  /** The index of the chunk's first element in the whole buffer. */
   readonly offset: number;
-  /** Elements in the whole buffer. */
+  /** The number of elements in the whole buffer. */
   readonly total: number;
-  /** Bucket or port, or for HELLO the job, for ABORT the reason. */
+  /** The name of the collective op. A HELLO carries the job's name here, and an ABORT its reason. */
   readonly name: string;
 }
 
 const MAGIC = 0x31_46_4c_43; // "CLF1", little-endian
 const FIXED_BYTES = 36;
 
-/** 36 bytes, little-endian, then the name in UTF-8. */
+/** Encodes a header as 36 little-endian bytes, followed by the name in UTF-8. */
 export function encodeFrame(header: FrameHeader): Uint8Array {
   const name = Buffer.from(header.name, 'utf8').subarray(0, MAX_FRAME_NAME_BYTES);
   const bytes = Buffer.alloc(FIXED_BYTES + name.length);

@@ -21,6 +21,13 @@ export {
 } from './flight-record-file.ts';
 export { decodeFrame, encodeFrame, FRAME, FRAME_VERSION, type FrameHeader } from './frame.ts';
 export { MAX_CONTROL_BYTES } from './limits.ts';
-export { hasTrainedClasses, SCORE_NAMES, SELECTION, STEP_PHASES, type StepPhase, TRAINED_CLASSES } from './names.ts';
-export { SIMILARITY_QUANTILES } from './quantiles.ts';
+export {
+  hasTrainedClasses,
+  SCORE_NAMES,
+  SELECTION,
+  SIMILARITY_QUANTILES,
+  STEP_PHASES,
+  type StepPhase,
+  TRAINED_CLASSES,
+} from './names.ts';
 export { readable } from '@circlet/common';

@@ -1,6 +1,7 @@
-// Names that workers send and the coordinator's metrics have as labels: no others, or each would be a series of its own for ever.
+// Workers send these names, and the coordinator uses them as metric labels. The lists are fixed, because each value
+// makes a time series.
 
-/** What the time of a step goes to. */
+/** The phases into which a step's time is divided. */
 export const STEP_PHASES = [
   'waiting for data',
   'gradients',
@@ -11,7 +12,7 @@ export const STEP_PHASES = [
 ] as const;
 export type StepPhase = (typeof STEP_PHASES)[number];
 
-/** Of unseen classes, as @circlet/evaluation computes them. */
+/** The retrieval metrics on held-out classes, as @circlet/evaluation computes them. */
 export const SCORE_NAMES = ['recallAt1', 'recallAt2', 'recallAt4', 'recallAt8', 'map', 'mapAtR', 'rPrecision'] as const;
 
 /** An evaluation has a convention of this name if some of its classes were also trained. Its scores are then not held-out scores. */
@@ -23,3 +24,6 @@ export function hasTrainedClasses(conventions: readonly string[]): boolean {
 
 /** The final evaluation has a convention of this name if its images helped to choose the weights. */
 export const SELECTION = 'selection';
+
+/** Workers report the similarities of pairs at these quantiles. */
+export const SIMILARITY_QUANTILES: readonly number[] = [0.05, 0.25, 0.5, 0.75, 0.95];

@@ -17,7 +17,7 @@ const header = fc.record({
 });
 
 describe('frame header', () => {
-  it('comes back as it was sent', () => {
+  it('survives encoding and decoding', () => {
     fc.assert(
       fc.property(header, (h: FrameHeader) => {
         expect(decodeFrame(encodeFrame(h))).toEqual(h);
@@ -25,7 +25,7 @@ describe('frame header', () => {
     );
   });
 
-  it('is refused when cut off, too long, of another version or no header at all', () => {
+  it('is rejected if it is truncated, too long, of another version or malformed', () => {
     const bytes = encodeFrame({
       kind: FRAME.DATA,
       operation: 1,

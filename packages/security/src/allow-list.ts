@@ -9,38 +9,42 @@ const KEY_CHARACTERS = 40;
 /** Decides, by the public key that a client has proven to own, whether its connection is accepted. */
 export type Admit = (publicKey: string) => boolean | Promise<boolean>;
 
-/** Of the sockets that accept connections by one list. */
+/** Controls which clients may connect to the sockets that use its `socketOptions`. */
 export interface AllowList extends Disposable {
   readonly socketOptions: ZapDomain['socketOptions'] &
     ({ readonly curveServer: true } | { readonly plainServer: true });
 }
 
-/** A list for sockets that are bound after this call, have a secret key and encrypt their connections. */
+/**
+ * Creates an allow-list for CURVE sockets, which have a secret key and encrypt their connections. Bind them after this
+ * call.
+ */
 export async function allowList(admit: Admit): Promise<AllowList> {
   const domain = await zapDomain('CURVE', async ([key]) => await admit(encodeZ85(key as Buffer)));
   return { ...domain, socketOptions: { curveServer: true, ...domain.socketOptions } };
 }
 
 export interface PasswordListOptions {
-  /** Of whoever listens. */
+  /** The server's key pair. */
   readonly keys: KeyPair;
   readonly admit: Admit;
-  /** Somebody has no key pair, or has not been told the public key of this one. He was turned away. */
+  /** Called when a client is rejected because it has no key pair, or does not know the server's public key. */
   readonly onUnproven: () => void;
   /** Accepts each password for one connection only. Clients then number their connections. Default: false. */
   readonly isSingleUse?: boolean;
 }
 
 /**
- * The same for connections that are not encrypted: clients prove their key by a password (`passwordOptions`). Nothing that they send
- * is kept before. Whoever reads along learns the password. Unless it is single-use, they can connect with it while the keys are in use.
+ * Creates an allow-list for unencrypted sockets, whose clients prove their key with a password (`passwordOptions`).
+ * Nothing that a client sends is queued before that. An eavesdropper learns the password, and unless it is single-use
+ * can connect with it while the keys are in use.
  */
 export async function passwordList({ keys, admit, onUnproven, isSingleUse }: PasswordListOptions): Promise<AllowList> {
   const used = new Set<string>();
   const domain = await zapDomain('PLAIN', async ([user, password]) => {
     const name = String(user);
-    // At once, so that strangers do not wait among members until it is known who these are.
-    if (isProven(name, String(password), keys)) {
+    // Wrong passwords are rejected at once, so that unauthorized clients do not wait until the members are known.
+    if (isValidPassword(name, String(password), keys)) {
       if (!(await admit(name.slice(0, KEY_CHARACTERS)))) return false;
       const isReused = used.has(name);
       if (isSingleUse === true) used.add(name);
@@ -53,36 +57,36 @@ export async function passwordList({ keys, admit, onUnproven, isSingleUse }: Pas
 }
 
 /**
- * Options of a socket that connects to one with a `passwordList`.
+ * Returns the options of a socket that connects to one with a `passwordList`.
  *
  * @param connection - A number that makes the password differ from those of the client's other connections.
  */
 export function passwordOptions(
-  own: KeyPair,
+  localKeys: KeyPair,
   serverKey: string,
   connection?: number,
 ): { plainUsername: string; plainPassword: string } {
-  const name = `${own.publicKey}${connection ?? ''}`;
+  const name = `${localKeys.publicKey}${connection ?? ''}`;
   return {
     plainUsername: name,
-    plainPassword: encodeZ85(commonSecret(own, serverKey, passwordPurpose(name, serverKey))),
+    plainPassword: encodeZ85(commonSecret(localKeys, serverKey, passwordPurpose(name, serverKey))),
   };
 }
 
-function isProven(name: string, password: string, own: KeyPair): boolean {
+function isValidPassword(name: string, password: string, localKeys: KeyPair): boolean {
   const publicKey = name.slice(0, KEY_CHARACTERS);
   if (!isPublicKey(publicKey)) return false;
   try {
-    const expected = commonSecret(own, publicKey, passwordPurpose(name, own.publicKey));
+    const expected = commonSecret(localKeys, publicKey, passwordPurpose(name, localKeys.publicKey));
     const given = Buffer.from(password);
     return given.length === 40 && timingSafeEqual(given, Buffer.from(encodeZ85(expected)));
   } catch {
-    // A point of small order (RFC 7748, section 6.1): no key pair has it.
+    // The key is a point of small order (RFC 7748, section 6.1), which no real key pair has.
     return false;
   }
 }
 
-/** Of one direction: a server that is told a password cannot come back with it. */
+/** The password depends on the direction, so a server cannot use it to connect back to its client. */
 function passwordPurpose(client: string, server: string): string[] {
   return ['circlet connection', client, server];
 }

@@ -1,74 +1,83 @@
 import type { Socket } from 'zeromq';
 import type { OnStranger } from './stranger.ts';
 
-/** Tells the connections of a bound socket apart, as far as ZeroMQ does: its events do not say whose they are. */
+/**
+ * Infers when a bound socket loses its authorized peers. ZeroMQ's events do not identify their connection, so this
+ * counts them.
+ */
 export interface ConnectionWatch {
-  /** Called when the last connection that was accepted has ended. A stranger that comes and goes does not end it. */
+  /**
+   * Registers a listener for the closing of the last accepted connection. An unauthorized peer that comes and goes does
+   * not trigger it.
+   */
   onLast(listener: () => void): void;
 }
 
-/** Whoever has keys comes to the end of the handshake within this time, on a busy host as well. */
+/** A peer with valid keys finishes its handshake within this time, even on a busy host. */
 const HANDSHAKE_MS = 2_000;
 
 /**
- * Before the socket is bound, so that nothing is missed.
+ * Starts watching a socket. Call it before binding, so that no event is missed.
  *
- * Where strangers can be accepted (mode `plain`), one that stays hides that the member has gone, until it goes as well: whoever needs to
- * know at once has another way, his own connection to that member.
+ * The mode `plain` accepts any peer, and one that stays connected hides a member's disconnect. A caller that must know
+ * at once should also watch its own outgoing connection to that member.
  */
 export function watchConnections(socket: Pick<Socket, 'events'>, onStranger: OnStranger): ConnectionWatch {
-  let numShakingHands = 0;
-  let numTurnedAway = 0;
+  let numHandshakes = 0;
+  let numRejected = 0;
   let numAccepted = 0;
-  /** For each end of which it is not known yet whether it was that of a stranger, or of a member that is back: when it is taken for the first. */
-  const unknown: NodeJS.Timeout[] = [];
+  /**
+   * Has a timer for each disconnect that may belong to an unauthorized peer or to a member that is reconnecting. A
+   * timeout means the former.
+   */
+  const undecided: NodeJS.Timeout[] = [];
   let onLast: () => void = () => undefined;
-  const acceptedEnded = (num: number): void => {
+  const onAcceptedClosed = (num: number): void => {
     numAccepted -= num;
     if (numAccepted <= 0) onLast();
   };
-  const handShaken = (): void => {
-    numShakingHands--;
-    // Fewer are shaking hands than have ended: the others had been accepted.
-    const ofAccepted = unknown.splice(0, unknown.length - numShakingHands);
-    ofAccepted.forEach((timer) => clearTimeout(timer));
-    if (ofAccepted.length > 0) acceptedEnded(ofAccepted.length);
+  const onHandshakeEnd = (): void => {
+    numHandshakes--;
+    // If there are more undecided disconnects than open handshakes, the surplus belongs to accepted connections.
+    const wereAccepted = undecided.splice(0, undecided.length - numHandshakes);
+    wereAccepted.forEach((timer) => clearTimeout(timer));
+    if (wereAccepted.length > 0) onAcceptedClosed(wereAccepted.length);
   };
-  const strangerEnded = (): void => {
-    // Something that does not speak ZeroMQ.
-    numShakingHands--;
+  const onUnauthorizedClosed = (): void => {
+    // The peer closed during the handshake, so it does not speak ZeroMQ.
+    numHandshakes--;
     onStranger('no-keys');
   };
-  const turnAway = (): void => {
-    numTurnedAway++;
-    handShaken();
+  const onRejected = (): void => {
+    numRejected++;
+    onHandshakeEnd();
   };
-  socket.events.on('accept', () => numShakingHands++);
+  socket.events.on('accept', () => numHandshakes++);
   socket.events.on('handshake', () => {
     numAccepted++;
-    handShaken();
+    onHandshakeEnd();
   });
-  // Whom the allow-list refuses, it has counted.
-  socket.events.on('handshake:error:auth', turnAway);
+  // The allow-list has already reported the peers that it rejects.
+  socket.events.on('handshake:error:auth', onRejected);
   for (const event of ['handshake:error:protocol', 'handshake:error:other'] as const) {
     socket.events.on(event, () => {
-      turnAway();
+      onRejected();
       onStranger('no-keys');
     });
   }
   socket.events.on('disconnect', () => {
-    if (numTurnedAway > 0) {
-      numTurnedAway--;
-    } else if (numShakingHands === 0) {
-      acceptedEnded(1);
+    if (numRejected > 0) {
+      numRejected--;
+    } else if (numHandshakes === 0) {
+      onAcceptedClosed(1);
     } else if (numAccepted === 0) {
-      strangerEnded();
+      onUnauthorizedClosed();
     } else {
-      const isStranger = (): void => {
-        unknown.shift();
-        strangerEnded();
+      const onTimeout = (): void => {
+        undecided.shift();
+        onUnauthorizedClosed();
       };
-      unknown.push(setTimeout(isStranger, HANDSHAKE_MS).unref());
+      undecided.push(setTimeout(onTimeout, HANDSHAKE_MS).unref());
     }
   });
   return { onLast: (listener) => (onLast = listener) };

@@ -1,11 +1,11 @@
 import { CircletError } from '@circlet/common';
 
-/** What every failure of this package has; docs/reference/errors.md has what to do for each code. */
+/** The base class of this package's errors. docs/reference/errors.md has the remedy for each code. */
 export abstract class SecurityError extends CircletError {
   abstract override readonly code: `CIRCLET_SECURITY_${string}`;
 }
 
-/** A text that should be a join token is none. The text itself is never in the message. */
+/** A join token is malformed. The message never quotes it, because it is a secret. */
 export class JoinTokenError extends SecurityError {
   readonly code = 'CIRCLET_SECURITY_JOIN_TOKEN';
 
@@ -14,7 +14,7 @@ export class JoinTokenError extends SecurityError {
   }
 }
 
-/** A page cannot be served as asked. */
+/** An HTTP server cannot start with the given options. */
 export class PageOptionsError extends SecurityError {
   readonly code = 'CIRCLET_SECURITY_PAGE';
 

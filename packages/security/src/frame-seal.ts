@@ -3,28 +3,31 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 const COUNTER_BYTES = 8;
 const TAG_BYTES = 16;
 
-/** What a seal adds to a header: the frame's number on its connection, and the tag. */
+/**
+ * A seal authenticates a frame. It follows the header, and consists of the frame's number on its connection and a GMAC
+ * tag.
+ */
 export const SEAL_BYTES: number = COUNTER_BYTES + TAG_BYTES;
 
-/** Puts seals on the frames of one connection, in the order they leave. */
+/** Authenticates the outgoing frames of one connection, in order. */
 export interface FrameSealer {
-  /** The header with its seal behind it. */
+  /** Returns the header with its seal appended. */
   seal(header: Uint8Array, payload: Uint8Array): Uint8Array;
 }
 
-/** Looks at the seals of one connection's frames as they come. */
+/** Verifies the seals of one connection's incoming frames. */
 export interface SealInspector {
   /**
-   * `next`: the frame that must come now. `lost`: a frame of this connection, but not all before it have come. The others get
-   * nowhere and change nothing.
+   * Returns `next` for the expected frame, and `lost` for a valid frame whose predecessors are missing. Forged and
+   * replayed frames do not change the state.
    */
   inspect(sealed: Uint8Array, payload: Uint8Array): 'next' | 'forged' | 'replayed' | 'lost';
 }
 
 /**
- * GMAC with AES-256 (NIST SP 800-38D): of all that Node has, the fastest by far (docs/design-notes.md). The frame's number is the nonce, so a
- * key must be of one connection in one direction, and never be used for a second one: commonSecret of keys that are made anew for
- * every generation.
+ * Returns a sealer that uses GMAC with AES-256 (NIST SP 800-38D), by far the fastest MAC in Node
+ * (docs/design-notes.md). The frame's number is the nonce, so a key must serve only one direction of one connection.
+ * Derive it with `commonSecret` from key pairs that are new in every generation.
  */
 export function frameSealer(key: Uint8Array): FrameSealer {
   let counter = 0n;
@@ -40,7 +43,7 @@ export function frameSealer(key: Uint8Array): FrameSealer {
   };
 }
 
-/** @param key of the sealer at the other end */
+/** @param key - The key of the sealer at the other end. */
 export function sealInspector(key: Uint8Array): SealInspector {
   let expected = 0n;
   return {
@@ -65,7 +68,7 @@ export function sealInspector(key: Uint8Array): SealInspector {
   };
 }
 
-/** Without its seal. */
+/** Returns a header without its seal. */
 export function unsealed(header: Uint8Array): Uint8Array {
   return header.subarray(0, Math.max(0, header.length - SEAL_BYTES));
 }

@@ -1,16 +1,16 @@
 /**
- * Options of a ZeroMQ socket by which its I/O thread, however busy the program is, notices that a peer was stopped or cannot be
- * reached: the connection ends.
+ * Returns the ZeroMQ socket options that close the connection to a stopped or unreachable peer. ZeroMQ's I/O thread
+ * sends the heartbeats, so a busy event loop does not delay them.
  *
- * They come with a receiving queue without a limit. At a limit ZeroMQ stops reading from the connection, and then a heartbeat that
- * falls due after the peer's death ends the whole process (`Assertion failed: !_io_error`, libzmq 4.3.5), and answers of a living
- * peer go unread until it is taken for dead. How much a peer may send before it is read is for the protocol above to bound.
+ * The options also remove the limit of the receive queue, because ZeroMQ stops reading a connection at that limit. A
+ * heartbeat after the peer's death would then abort the process (`Assertion failed: !_io_error`, libzmq 4.3.5), and a
+ * live peer's answers would go unread until it counted as dead. The protocol above must bound how much a peer sends.
  *
- * @param everyMs between two heartbeats
- * @param lostAfterMs without anything from the peer
+ * @param intervalMs - The time between two heartbeats.
+ * @param timeoutMs - The connection closes after this long without any message.
  */
-export function heartbeat(everyMs: number, lostAfterMs: number): HeartbeatOptions {
-  return { heartbeatInterval: everyMs, heartbeatTimeout: lostAfterMs, receiveHighWaterMark: 0 };
+export function heartbeat(intervalMs: number, timeoutMs: number): HeartbeatOptions {
+  return { heartbeatInterval: intervalMs, heartbeatTimeout: timeoutMs, receiveHighWaterMark: 0 };
 }
 
 export interface HeartbeatOptions {

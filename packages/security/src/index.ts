@@ -24,16 +24,16 @@ export {
   type OpenRoute,
   type Page,
   type PageHandler,
+  type PageLimits,
   type PageOptions,
   type PageRoutes,
   servePage,
   textPage,
-} from './page.ts';
-export { type PageAction } from './page-action.ts';
-export { type PageAccess, pageAccess, type PageFlags, pageWarning } from './page-access.ts';
-export type { PageLimits } from './page-limits.ts';
+} from './http/server.ts';
+export { type PageAction } from './http/actions.ts';
+export { type PageAccess, pageAccess, type PageFlags, pageWarning } from './http/access.ts';
 export { type PrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts';
-export { registryPage, registryText } from './registry-page.ts';
+export { registryPage, registryText } from './http/metrics.ts';
 export {
   countStrangers,
   type OnStranger,

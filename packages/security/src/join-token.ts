@@ -4,14 +4,14 @@ import { KEY_BYTES, type KeyPair } from './keys.ts';
 import { SECURITY_MODES, type SecurityMode } from './mode.ts';
 import { decodeZ85, encodeZ85 } from './z85.ts';
 
-/** What a worker needs in order to join a job: a secret. */
+/** The secret that a worker needs to join a job. */
 export interface JoinToken {
   readonly mode: Exclude<SecurityMode, 'plain'>;
-  /** Milliseconds since 1970. A connection made later is refused; one made before stays. */
+  /** The expiry, in milliseconds since 1970. Later connections are rejected, and existing ones stay open. */
   readonly expiresAtMs: number;
-  /** By it the worker knows that it talks to this job's coordinator and nobody else. */
+  /** The public key by which the worker authenticates the job's coordinator. */
   readonly coordinatorKey: string;
-  /** By it the coordinator knows that the worker was given this token. */
+  /** The key pair by which the coordinator authenticates the token's holder. */
   readonly joinKeys: KeyPair;
 }
 
@@ -19,7 +19,10 @@ const PREFIX = 'circlet1-';
 const CHECK_BYTES = 4;
 const BODY_BYTES = 1 + 6 + 3 * KEY_BYTES;
 
-/** One word, 152 characters: mode, expiry in seconds, coordinator's public key, join key pair, and a checksum against bad copies. */
+/**
+ * Encodes a token as one word of 152 characters: the mode, the expiry in seconds, the three keys, and a checksum for
+ * copying errors.
+ */
 export function encodeJoinToken({ mode, expiresAtMs, coordinatorKey, joinKeys }: JoinToken): string {
   const body = Buffer.alloc(BODY_BYTES);
   body.writeUInt8(SECURITY_MODES.indexOf(mode), 0);
@@ -30,7 +33,7 @@ export function encodeJoinToken({ mode, expiresAtMs, coordinatorKey, joinKeys }:
   return `${PREFIX}${Buffer.concat([body, checksum(body)]).toString('base64url')}`;
 }
 
-/** White space around it is passed over. @throws JoinTokenError */
+/** Decodes a token, ignoring white space around it. @throws JoinTokenError */
 export function decodeJoinToken(text: string): JoinToken {
   const word = text.trim();
   if (!word.startsWith(PREFIX)) {
@@ -39,8 +42,8 @@ export function decodeJoinToken(text: string): JoinToken {
   const bytes = Buffer.from(word.slice(PREFIX.length), 'base64url');
   const body = bytes.subarray(0, BODY_BYTES);
   const mode = SECURITY_MODES[body[0] ?? 0];
-  const isWhole = bytes.length === BODY_BYTES + CHECK_BYTES && checksum(body).equals(bytes.subarray(BODY_BYTES));
-  if (!isWhole || mode === undefined || mode === 'plain') {
+  const isIntact = bytes.length === BODY_BYTES + CHECK_BYTES && checksum(body).equals(bytes.subarray(BODY_BYTES));
+  if (!isIntact || mode === undefined || mode === 'plain') {
     throw new JoinTokenError(`expected a whole join token, got ${word.length} characters that are damaged`);
   }
   const key = (index: number): string => encodeZ85(body.subarray(7 + index * KEY_BYTES, 7 + (index + 1) * KEY_BYTES));

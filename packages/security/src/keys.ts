@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, diffieHellman, hkdfSync } from 'node
 import { curveKeyPair } from 'zeromq';
 import { decodeZ85 } from './z85.ts';
 
-/** A Curve25519 key pair as ZeroMQ writes it: 40 characters each. */
+/** A Curve25519 key pair in ZeroMQ's Z85 encoding, with 40 characters for each key. */
 export interface KeyPair {
   readonly publicKey: string;
   readonly secretKey: string;
@@ -20,37 +20,37 @@ export function isPublicKey(text: string): boolean {
 }
 
 /**
- * A secret of 32 bytes that the owners of two key pairs have in common and nobody else: X25519 (RFC 7748), then HKDF with SHA-256
- * (RFC 5869) over what it is for, so that every purpose has its own.
+ * Derives a 32-byte secret that only the owners of two key pairs share. It applies X25519 (RFC 7748) and then HKDF with
+ * SHA-256 (RFC 5869), so that each `purpose` gets a different secret.
  */
-export function commonSecret(own: KeyPair, other: string, purpose: readonly (string | number)[]): Buffer {
-  return Buffer.from(hkdfSync('sha256', sharedPoint(own, other), '', JSON.stringify(purpose), KEY_BYTES));
+export function commonSecret(localKeys: KeyPair, peerKey: string, purpose: readonly (string | number)[]): Buffer {
+  return Buffer.from(hkdfSync('sha256', sharedPoint(localKeys, peerKey), '', JSON.stringify(purpose), KEY_BYTES));
 }
 
 /**
- * By key pair and by the other's public key. All connections between two ranks ask for the same one, and X25519 takes longer than all else
- * in the forming of a group. Strangers ask too, so the oldest ones are forgotten.
+ * Caches X25519 results by local key pair and peer key. All connections between two ranks need the same one, and
+ * computing it is the slowest part of forming a group. Unauthorized peers add entries too, so the oldest are evicted.
  */
 const points = new WeakMap<KeyPair, Map<string, Buffer>>();
-const MOST_POINTS = 1_024;
+const MAX_POINTS = 1_024;
 
-function sharedPoint(own: KeyPair, other: string): Buffer {
-  const known = points.get(own) ?? new Map<string, Buffer>();
-  points.set(own, known);
-  const point = known.get(other) ?? x25519(own, other);
-  known.set(other, point);
-  const [oldest] = known.keys();
-  if (known.size > MOST_POINTS && oldest !== undefined) known.delete(oldest);
+function sharedPoint(localKeys: KeyPair, peerKey: string): Buffer {
+  const cache = points.get(localKeys) ?? new Map<string, Buffer>();
+  points.set(localKeys, cache);
+  const point = cache.get(peerKey) ?? x25519(localKeys, peerKey);
+  cache.set(peerKey, point);
+  const [oldest] = cache.keys();
+  if (cache.size > MAX_POINTS && oldest !== undefined) cache.delete(oldest);
   return point;
 }
 
-function x25519(own: KeyPair, other: string): Buffer {
+function x25519(localKeys: KeyPair, peerKey: string): Buffer {
   const jwk = { kty: 'OKP', crv: 'X25519' };
   const privateKey = createPrivateKey({
     format: 'jwk',
-    key: { ...jwk, x: base64url(own.publicKey), d: base64url(own.secretKey) },
+    key: { ...jwk, x: base64url(localKeys.publicKey), d: base64url(localKeys.secretKey) },
   });
-  const publicKey = createPublicKey({ format: 'jwk', key: { ...jwk, x: base64url(other) } });
+  const publicKey = createPublicKey({ format: 'jwk', key: { ...jwk, x: base64url(peerKey) } });
   return diffieHellman({ privateKey, publicKey });
 }
 

@@ -1,15 +1,16 @@
 /**
- * Why somebody got nowhere. Few and fixed, so that they can be the values of a metric's label.
+ * Why an unauthorized peer (a stranger) or its data was rejected. The list is fixed, because its values are metric
+ * labels.
  *
- * - `no-keys`: a connection that does not speak as this job's coordinator demands: no keys, another job's, or no ZeroMQ at all
- * - `unknown-key`: keys that nobody here has handed out, or that belong to no member
- * - `expired-token`: a join token after its time
- * - `junk`: bytes that are no frame and no message
- * - `forged`: a frame whose seal is not of the member it names, of this job and generation
- * - `replayed`: a frame of a member that has been here before
- * - `old-generation`: a frame of an earlier generation
- * - `not-a-member`: a control message from a connection that has not joined
- * - `http`: a request for a page without the right token, or beyond a limit
+ * - `no-keys`: the peer has no keys, has another job's, or does not speak ZeroMQ.
+ * - `unknown-key`: the key was never issued, or belongs to no member.
+ * - `expired-token`: the join token has expired.
+ * - `junk`: the bytes are neither a frame nor a control message.
+ * - `forged`: the frame's tag is not valid for its sender, job and generation.
+ * - `replayed`: the frame was received before.
+ * - `old-generation`: the frame belongs to an earlier generation.
+ * - `not-a-member`: a control message came from a connection that has not joined.
+ * - `http`: an HTTP request had the wrong token or exceeded a limit.
  */
 export type StrangerReason = (typeof STRANGER_REASONS)[number];
 
@@ -28,18 +29,18 @@ export const STRANGER_REASONS = [
 export type OnStranger = (reason: StrangerReason) => void;
 
 export interface StrangerListeners {
-  /** Each time: for a metric. */
+  /** Called for every rejection, to update a metric. */
   readonly count: OnStranger;
-  /** The 1st, 10th, 100th … of a reason: a flood of strangers must not become a flood of lines. */
+  /** Called for the 1st, 10th, 100th and so on of each reason, so that a flood of rejections does not flood the log. */
   readonly tell: (reason: StrangerReason, numSoFar: number) => void;
 }
 
-/** Counts whoever gets nowhere. */
+/** Returns a listener that counts rejections by reason. */
 export function countStrangers({ count, tell }: StrangerListeners): OnStranger {
-  const numOf = new Map<StrangerReason, number>();
+  const counts = new Map<StrangerReason, number>();
   return (reason) => {
-    const numSoFar = (numOf.get(reason) ?? 0) + 1;
-    numOf.set(reason, numSoFar);
+    const numSoFar = (counts.get(reason) ?? 0) + 1;
+    counts.set(reason, numSoFar);
     count(reason);
     if (Number.isInteger(Math.log10(numSoFar))) tell(reason, numSoFar);
   };
@@ -57,7 +58,7 @@ const SENTENCES: Readonly<Record<StrangerReason, string>> = {
   http: 'a request for a page was refused: wrong token, or beyond a limit',
 };
 
-/** For the user: `a frame that no member has sealed was dropped (10 so far)`. */
+/** Returns the log message of a rejection, such as `a replayed frame was dropped (10 so far)`. */
 export function strangerSentence(reason: StrangerReason, numSoFar: number): string {
   return `${SENTENCES[reason]}${numSoFar === 1 ? '' : ` (${numSoFar} so far)`}`;
 }

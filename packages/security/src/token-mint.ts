@@ -1,11 +1,11 @@
 import { encodeJoinToken, type JoinToken } from './join-token.ts';
 import { type KeyPair, newKeyPair } from './keys.ts';
 
-/** The keys of one job: whoever has them is its coordinator. */
+/** A job's secret keys, with which any process can act as its coordinator. */
 export interface JobKeys {
-  /** Of the control socket. */
+  /** The key pair of the control socket. */
   readonly coordinator: KeyPair;
-  /** Of every worker that has been let in, for coming again. */
+  /** The key pair with which admitted workers reconnect. */
   readonly member: KeyPair;
 }
 
@@ -18,32 +18,32 @@ export interface TokenMintOptions {
   readonly keys: JobKeys;
   readonly validMs: number;
   readonly nowMs: () => number;
-  /** Tokens that another mint of this job has made: they are worth what they were. */
+  /** The tokens that an earlier coordinator of this job issued. They stay valid. */
   readonly minted?: readonly MintedToken[];
-  /** Told of every token that is made, before anybody has it. */
+  /** Called with all known tokens whenever a new one is created, before it is handed out. */
   readonly onMint?: (minted: readonly MintedToken[]) => void;
 }
 
-/** By which a token is known again: no secret. */
+/** The public part of an issued token, by which it is recognized. */
 export interface MintedToken {
   readonly publicKey: string;
   readonly expiresAtMs: number;
 }
 
-/** Makes a job's join tokens, and knows them again by their public keys. */
+/** Issues a job's join tokens, and recognizes them by their public keys. */
 export interface TokenMint {
-  /** A token that is valid for at least half of `validMs` from now: the last one, or a new one. */
+  /** Returns a token that is valid for at least half of `validMs`. It reuses the previous one if it can. */
   current(): string;
-  /** One for a worker that has been let in: it may come again for as long as the run lasts. */
+  /** Returns a token that never expires, with which an admitted worker can rejoin. */
   forMember(): string;
-  /** What a public key that somebody proves to own is worth now. */
+  /** Decides whether the proven owner of a public key may connect now. */
   admits(publicKey: string): 'admitted' | 'expired-token' | 'unknown-key';
 }
 
-/** The last moment that a Date has. */
+/** The largest time that a Date can hold. */
 const NEVER_MS = 8.64e15;
-/** Tokens that have expired are remembered, so that their owners are told apart from strangers. */
-const REMEMBERED = 1_000;
+/** Expired tokens are remembered, so that their holders get a more helpful message than unknown peers. */
+const MAX_REMEMBERED_TOKENS = 1_000;
 
 export function tokenMint(options: TokenMintOptions): TokenMint {
   const { mode, keys, validMs, nowMs, minted = [], onMint } = options;
@@ -58,7 +58,7 @@ export function tokenMint(options: TokenMintOptions): TokenMint {
         const expiresAtMs = now + validMs;
         expiryOf.set(joinKeys.publicKey, expiresAtMs);
         const [oldest] = expiryOf.keys();
-        if (expiryOf.size > REMEMBERED && oldest !== undefined) expiryOf.delete(oldest);
+        if (expiryOf.size > MAX_REMEMBERED_TOKENS && oldest !== undefined) expiryOf.delete(oldest);
         onMint?.([...expiryOf].map(([publicKey, expiresAtMs]) => ({ publicKey, expiresAtMs })));
         const text = encodeJoinToken({ mode, expiresAtMs, coordinatorKey, joinKeys });
         last = { text, renewAtMs: now + validMs / 2 };

@@ -1,6 +1,9 @@
 const DIGITS = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#';
 
-/** ZeroMQ's text form of keys (RFC 32): five characters for four bytes. @param bytes a multiple of 4 */
+/**
+ * Encodes a multiple of four bytes in Z85, ZeroMQ's text format for keys (RFC 32), with five characters for every four
+ * bytes.
+ */
 export function encodeZ85(bytes: Uint8Array): string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let text = '';
@@ -16,7 +19,7 @@ export function encodeZ85(bytes: Uint8Array): string {
   return text;
 }
 
-/** Null for what is no such text. */
+/** Returns null if the text is not valid Z85. */
 export function decodeZ85(text: string): Buffer | null {
   if (text.length % 5 !== 0) return null;
   const bytes = Buffer.alloc((text.length / 5) * 4);

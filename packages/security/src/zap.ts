@@ -1,33 +1,35 @@
 import { randomBytes } from 'node:crypto';
 import { Router } from 'zeromq';
 
-/** How a client says who it is: by a key pair (RFC 26), or by a name and a password in the clear (RFC 24). */
+/** A client authenticates with a key pair (RFC 26), or with an unencrypted name and password (RFC 24). */
 export type Mechanism = 'CURVE' | 'PLAIN';
 
-/** Decides, by what the mechanism knows of a client, whether its connection is accepted: a key's 32 bytes; or name and password. */
+/**
+ * Decides whether to accept a connection. The credentials are a 32-byte public key for CURVE, and a name and password
+ * for PLAIN.
+ */
 export type Decide = (credentials: readonly Buffer[]) => Promise<boolean>;
 
-/** Of the sockets that accept connections by one decision. */
+/** A set of sockets that share one authentication rule in the ZeroMQ Authentication Protocol (ZAP, RFC 27). */
 export interface ZapDomain extends Disposable {
   readonly socketOptions: { readonly zapDomain: string; readonly zapEnforceDomain: true };
 }
 
-/** Where libzmq asks, in each context, whether a connection is wanted (ZAP, RFC 27). */
+/** libzmq sends its authentication requests to this address. */
 const ZAP_ADDRESS = 'inproc://zeromq.zap.01';
-/** Who waits for an answer is a connection that costs us something: strangers must not be able to pile them up. */
+/** Each pending request holds a connection, so unauthorized peers must not be able to pile them up. */
 const MAX_PENDING = 1_024;
 const REAPER_MS = 5_000;
 
-/**
- * libzmq knows one such handler for all sockets of a process's context, so there is one here too, for as long as anybody has a domain.
- */
+/** libzmq has one ZAP handler for all sockets of a process. It runs here while at least one domain exists. */
 const domains = new Map<string, { readonly mechanism: Mechanism; readonly decide: Decide }>();
 let handler: Promise<Router> | null = null;
 
 /**
- * A domain for sockets that are bound after this call.
+ * Creates a domain for sockets that are bound after this call.
  *
- * Fails closed: libzmq lets nobody in when nobody answers, and the handler refuses connections to sockets whose domain is gone.
+ * It fails closed: libzmq accepts no connection without an answer, and the handler rejects connections to a disposed
+ * domain.
  */
 export async function zapDomain(mechanism: Mechanism, decide: Decide): Promise<ZapDomain> {
   const name = `circlet-${randomBytes(12).toString('hex')}`;
@@ -53,16 +55,16 @@ export async function zapDomain(mechanism: Mechanism, decide: Decide): Promise<Z
 
 async function startHandler(): Promise<Router> {
   const socket = new Router({ linger: 0 });
-  await bindInTime(socket);
+  await bindWithRetry(socket);
   answerAll(socket).catch((error: unknown) => {
-    // Closing the socket ends the wait with an error, which is how it is meant to end. Anything else is a bug.
+    // Closing the socket ends the loop with an error, as intended. Any other error is a bug.
     if (!socket.closed) throw error;
   });
   return socket;
 }
 
-/** A socket that was closed keeps its address until libzmq's reaper thread has come to it. */
-async function bindInTime(socket: Router): Promise<void> {
+/** A closed socket keeps its address until libzmq's reaper thread has released it. */
+async function bindWithRetry(socket: Router): Promise<void> {
   const endMs = performance.now() + REAPER_MS;
   for (;;) {
     try {
@@ -86,16 +88,16 @@ async function answerAll(socket: Router): Promise<void> {
     name = '',
     ,
     ,
-    asked,
+    mechanismName,
     ...credentials
   ] of socket) {
     const answer = (isAdmitted: boolean): void => {
-      const words = isAdmitted ? ['200', 'OK'] : ['400', 'no member'];
-      // One send at a time per socket. Whoever has left meanwhile needs no answer.
-      tail = tail.then(() => socket.send([client, empty, version, request, ...words, '', ''])).catch(() => undefined);
+      const status = isAdmitted ? ['200', 'OK'] : ['400', 'no member'];
+      // A socket allows one send at a time. A send fails if the client has left, which then needs no answer.
+      tail = tail.then(() => socket.send([client, empty, version, request, ...status, '', ''])).catch(() => undefined);
     };
     const domain = domains.get(String(name));
-    if (domain === undefined || String(asked) !== domain.mechanism || numPending >= MAX_PENDING) {
+    if (domain === undefined || String(mechanismName) !== domain.mechanism || numPending >= MAX_PENDING) {
       answer(false);
       continue;
     }

@@ -58,7 +58,7 @@ function client(address: string, keys: KeyPair | null = newKeyPair(), curveServe
 }
 
 describe('an allow-list', () => {
-  it('lets in whom it names, and what they send', async () => {
+  it('accepts listed keys and delivers their messages', async () => {
     const keys = newKeyPair();
     using guard = await guarded((publicKey) => publicKey === keys.publicKey);
     using member = client(guard.address, keys);
@@ -66,13 +66,13 @@ describe('an allow-list', () => {
     expect(String((await guard.socket.receive())[0])).toBe('hello');
   });
 
-  it('turns away keys that it does not name', async () => {
+  it('rejects unlisted keys', async () => {
     using guard = await guarded(() => false);
     using stranger = client(guard.address);
     expect(await refusal(stranger.socket)).toBe('handshake:error:auth');
   });
 
-  it('takes its time: connections wait for the answer', async () => {
+  it('keeps connections waiting until it has decided', async () => {
     let asked: (admit: (isAdmitted: boolean) => void) => void = () => undefined;
     const question = new Promise<(isAdmitted: boolean) => void>((resolve) => (asked = resolve));
     using guard = await guarded(() => new Promise(asked));
@@ -83,7 +83,7 @@ describe('an allow-list', () => {
     expect(String((await guard.socket.receive())[0])).toBe('hello');
   });
 
-  it('counts who has no keys, those of another job, or does not speak ZeroMQ', async () => {
+  it('counts peers that have no keys, have those of another job, or do not speak ZeroMQ', async () => {
     using guard = await guarded(() => true);
     using _withoutKeys = client(guard.address, null);
     await guard.counted(1);
@@ -98,7 +98,7 @@ describe('an allow-list', () => {
     expect(guard.strangers).toEqual(['no-keys', 'no-keys', 'no-keys']);
   });
 
-  it('does not take the end of a stranger for the end of a member', async () => {
+  it('does not mistake the disconnect of an unauthorized peer for that of a member', async () => {
     const keys = newKeyPair();
     using guard = await guarded((publicKey) => publicKey === keys.publicKey);
     let hasEnded = false;
@@ -124,7 +124,7 @@ describe('an allow-list', () => {
     await beforeDeadline(ended, 'the end of the last connection');
   });
 
-  it('lets nobody in once it is gone, whether or not there are others', async () => {
+  it('rejects all peers after it is disposed, whether or not other lists exist', async () => {
     for (const others of [0, 1]) {
       // Where nobody answers, it is this that ends the wait.
       using guard = await guarded(() => true, { handshakeInterval: 200 });
@@ -136,7 +136,7 @@ describe('an allow-list', () => {
     }
   });
 
-  it('is one of several at a time, and its place is free again at once', async () => {
+  it('works beside other lists, and can be created again right after disposal', async () => {
     for (let round = 0; round < 20; round++) {
       const [ann, bob] = [newKeyPair(), newKeyPair()];
       using first = await guarded((publicKey) => publicKey === ann.publicKey);
@@ -150,8 +150,8 @@ describe('an allow-list', () => {
   });
 });
 
-describe('a list by passwords', () => {
-  it('lets in whom it names, and takes a password for that of one client and one server', async () => {
+describe('a password list', () => {
+  it('accepts listed keys, with a password that is valid for one client and one server', async () => {
     const [ann, bob] = [newKeyPair(), newKeyPair()];
     let numUnproven = 0;
     using list = await passwordList({

@@ -19,7 +19,7 @@ function watched() {
   };
 }
 
-it('a member that is back before the end of its old connection was seen is no stranger', () => {
+it('does not report a member that reconnects before its old connection is seen to close', () => {
   const { told, happens } = watched();
   // Of two, when this process was stopped for a while.
   happens('accept', 'accept', 'handshake', 'handshake');
@@ -32,7 +32,7 @@ it('a member that is back before the end of its old connection was seen is no st
   expect(told).toEqual(['last']);
 });
 
-it('a stranger that says nothing beside members is one, after a moment', () => {
+it('reports a silent unauthorized peer after a timeout if members are connected', () => {
   const { told, happens } = watched();
   happens('accept', 'handshake', 'accept', 'disconnect');
   expect(told).toEqual([]);
@@ -42,7 +42,7 @@ it('a stranger that says nothing beside members is one, after a moment', () => {
   expect(told).toEqual(['no-keys', 'last']);
 });
 
-it('a stranger where nobody else is, is one at once', () => {
+it('reports an unauthorized peer at once if no member is connected', () => {
   const { told, happens } = watched();
   happens('accept', 'disconnect');
   expect(told).toEqual(['no-keys']);

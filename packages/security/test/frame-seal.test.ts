@@ -7,7 +7,7 @@ const key = Buffer.alloc(32, 7);
 const bytes = fc.uint8Array({ maxLength: 300 });
 
 describe('a seal', () => {
-  it('fits the frames of its connection in their order, and each once', () => {
+  it('accepts the frames of its connection in order, and each only once', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(bytes, bytes), { minLength: 1, maxLength: 8 }), (frames) => {
         const sealer = frameSealer(key);
@@ -22,7 +22,7 @@ describe('a seal', () => {
     );
   });
 
-  it('tells that a frame before it has not come', () => {
+  it('detects a missing frame', () => {
     const sealer = frameSealer(key);
     const inspector = sealInspector(key);
     const [first, second] = [sealer.seal(Buffer.from('a'), Buffer.from('1')), sealer.seal(Buffer.from('b'), key)];
@@ -31,7 +31,7 @@ describe('a seal', () => {
     expect(inspector.inspect(second, key)).toBe('next');
   });
 
-  it('breaks with any bit of header, payload, number or tag, and between header and payload', () => {
+  it('detects any changed bit of the header, payload, number or tag, and a moved boundary between header and payload', () => {
     const [header, payload] = [Buffer.alloc(40, 'header'), Buffer.alloc(64, 'payload')];
     const sealed = frameSealer(key).seal(header, payload);
     expect(sealed).toHaveLength(header.length + SEAL_BYTES);
@@ -55,7 +55,7 @@ describe('a seal', () => {
     expect(inspector.inspect(sealed, payload)).toBe('next');
   });
 
-  it('is AES-256-GCM of nothing, with header and payload as its additional data', () => {
+  it('is AES-256-GCM with an empty plaintext, and the header and payload as associated data', () => {
     const [header, payload] = [Buffer.from('header'), Buffer.from('payload')];
     const mac = createCipheriv('aes-256-gcm', key, Buffer.alloc(12), { authTagLength: 16 });
     mac.setAAD(Buffer.concat([header, payload]));

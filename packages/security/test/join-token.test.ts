@@ -11,7 +11,7 @@ const token = {
 } as const;
 
 describe('a join token', () => {
-  it('comes back as it was made, with white space around it', () => {
+  it('survives encoding and decoding, with white space around it', () => {
     const text = encodeJoinToken(token);
     expect(text).toMatch(/^circlet1-[\w-]{143}$/);
     expect(decodeJoinToken(`\n ${text}\n`)).toEqual(token);
@@ -33,8 +33,8 @@ describe('a join token', () => {
   });
 });
 
-describe('a mint', () => {
-  it('renews tokens at half their time and tells expired ones from strangers', () => {
+describe('the token issuer', () => {
+  it('renews tokens at half their lifetime, and distinguishes expired from unknown ones', () => {
     let now = 1_000_000_000;
     const keys = newJobKeys();
     const mint = tokenMint({

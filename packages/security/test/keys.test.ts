@@ -11,7 +11,7 @@ describe('Z85', () => {
     expect(decodeZ85('HelloWorld')).toEqual(bytes);
   });
 
-  it('comes back as it went, and takes nothing else', () => {
+  it('survives encoding and decoding, and rejects invalid text', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
         expect(decodeZ85(encodeZ85(bytes))).toEqual(Buffer.from(bytes));
@@ -21,7 +21,7 @@ describe('Z85', () => {
       expect(decodeZ85(text)).toBe(null);
   });
 
-  it('is what ZeroMQ makes keys of', () => {
+  it('is the encoding of ZeroMQ keys', () => {
     const { publicKey } = newKeyPair();
     expect(isPublicKey(publicKey)).toBe(true);
     expect(isPublicKey(publicKey.slice(5))).toBe(false);
@@ -29,10 +29,10 @@ describe('Z85', () => {
   });
 });
 
-describe('a common secret', () => {
+describe('a shared secret', () => {
   const [ann, bob, eve] = [newKeyPair(), newKeyPair(), newKeyPair()];
 
-  it('is the same at both ends and another for everybody else and every other purpose', () => {
+  it('is the same at both ends, and differs for other peers and purposes', () => {
     const secret = commonSecret(ann, bob.publicKey, ['job', 1]);
     expect(secret).toHaveLength(32);
     expect(commonSecret(bob, ann.publicKey, ['job', 1])).toEqual(secret);
@@ -45,7 +45,7 @@ describe('a common secret', () => {
     others.forEach((other) => expect(other).not.toEqual(secret));
   });
 
-  it('is the one of RFC 7748, section 6.1, behind HKDF', () => {
+  it('is HKDF of the test vector in RFC 7748, section 6.1', () => {
     const key = (hex: string): string => encodeZ85(Buffer.from(hex, 'hex'));
     const bob = {
       publicKey: key('de9edb7d7b7dc1b4d35b61c2ece435373f8343c85b78674dadfc7e146f882b4f'),

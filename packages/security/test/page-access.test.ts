@@ -16,8 +16,8 @@ function file(text: string, mode = 0o600): string {
   return path;
 }
 
-describe('flags of a page', () => {
-  it('need nothing on this host', () => {
+describe('the flags of an HTTP server', () => {
+  it('need no token on loopback', () => {
     const access = pageAccess({ metricsHost: '127.0.0.1' }, 0);
     expect(access).toEqual({ host: '127.0.0.1', port: 0, token: null, tls: null });
     expect(pageWarning(access)).toBe(null);
@@ -47,7 +47,7 @@ describe('flags of a page', () => {
     expect(read).not.toThrow(text);
   });
 
-  it('refuse what cannot be read, and a certificate without its key', () => {
+  it('reject unreadable files, and a certificate without its key', () => {
     const missing = join(folder, 'missing');
     expect(() => pageAccess({ metricsHost: '::1', metricsTokenFile: missing }, 0)).toThrow(
       failure('CIRCLET_SECURITY_PAGE', '--metrics-token-file', missing, 'ENOENT'),
@@ -61,7 +61,7 @@ describe('flags of a page', () => {
   });
 });
 
-it('a private file is its owner’s alone, whatever was there before', () => {
+it('a private file is readable only by its owner, even if it replaces another', () => {
   const path = join(folder, 'new', 'private');
   writePrivateFile(path, 'first');
   chmodSync(path, 0o666);
@@ -73,7 +73,7 @@ it('a private file is its owner’s alone, whatever was there before', () => {
   expect(readPrivateFile(path).isOpenToOthers).toBe(true);
 });
 
-it('knows the addresses of this host alone', () => {
+it('recognizes loopback addresses', () => {
   for (const host of ['127.0.0.1', '127.8.9.10', 'localhost', '::1', '[::1]']) expect(isLoopback(host)).toBe(true);
   for (const host of ['0.0.0.0', '*', '::', '10.0.0.1', '127.0.0.1.example.org', 'localhost.example.org', '']) {
     expect(isLoopback(host), host).toBe(false);

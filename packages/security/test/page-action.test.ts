@@ -53,8 +53,8 @@ async function served(options: Partial<PageOptions> = {}) {
   };
 }
 
-describe('an action of a page', () => {
-  it('is done for the page itself, with the token', async () => {
+describe('an HTTP action', () => {
+  it('runs for a same-origin request with the token', async () => {
     await using page = await served();
     const response = await page.act();
     expect([response.status, await response.text(), page.done]).toEqual([200, 'done\n', [{ id: '7' }]]);
@@ -99,15 +99,15 @@ describe('an action of a page', () => {
     expect(page.done).toEqual([]);
   });
 
-  it('tells nothing of why it failed', async () => {
+  it('does not reveal why it failed', async () => {
     await using page = await served();
     const response = await page.act({}, { body: '{"fails":true}' });
     expect([response.status, await response.text()]).toEqual([500, 'this action is unavailable at the moment\n']);
   });
 });
 
-describe('an open path of a page that needs a token', () => {
-  it('is read without one, and nothing else is', async () => {
+describe('an open route of a server with a token', () => {
+  it('needs no token, unlike all other routes', async () => {
     await using page = await served({ token: TOKEN });
     expect(await (await fetch(`${page.origin}/`)).text()).toBe('open');
     expect((await fetch(`${page.origin}/metrics`)).status).toBe(401);

@@ -53,7 +53,7 @@ function raw(port: number, text: string): Promise<string> {
 
 const statusOf = (answer: string): string => /^HTTP\/1\.1 (\d+)/.exec(answer)?.[1] ?? answer;
 
-describe('a page for this host', () => {
+describe('an HTTP server on loopback', () => {
   it('is read without a token, by GET and HEAD', async () => {
     await using page = await served();
     const response = await fetch(page.address);
@@ -77,7 +77,7 @@ describe('a page for this host', () => {
     expect(page.numRefused).toBe(1);
   });
 
-  it('is not read by a web page whose name points here', async () => {
+  it('rejects DNS rebinding', async () => {
     await using page = await served();
     const answer = await raw(page.port, 'GET /metrics HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n');
     expect(statusOf(answer)).toBe('421');
@@ -86,7 +86,7 @@ describe('a page for this host', () => {
     expect(statusOf(named)).toBe('200');
   });
 
-  it('says nothing of why it cannot be read', async () => {
+  it('does not reveal why a handler failed', async () => {
     const broken = { '/metrics': textPage('text/plain', () => Promise.reject(new Error('ENOENT /home/ann/secret'))) };
     await using page = await servePage(broken, {
       ...{ port: 0, host: '127.0.0.1', token: null, tls: null },
@@ -98,14 +98,14 @@ describe('a page for this host', () => {
 });
 
 describe('limits', () => {
-  it('ends headers that are too large', async () => {
+  it('rejects headers that are too large', async () => {
     await using page = await served();
     const answer = await raw(page.port, `GET /metrics HTTP/1.1\r\nHost: localhost\r\nX: ${'x'.repeat(9_000)}\r\n\r\n`);
     expect(statusOf(answer)).toBe('431');
     expect(page.numRefused).toBe(1);
   });
 
-  it('ends headers that come a byte at a time', async () => {
+  it('times out headers that arrive a byte at a time', async () => {
     await using page = await served({ limits: { headerMs: 200 } });
     const answer = await raw(page.port, 'GET /metrics HTTP/1.1\r\nHost: loc');
     expect(statusOf(answer)).toBe('408');
@@ -119,14 +119,14 @@ describe('limits', () => {
     expect(page.numRefused).toBe(1);
   });
 
-  it('answers so many requests and no more', async () => {
+  it('limits the request rate', async () => {
     await using page = await served({ limits: { burst: 3, requestsPerSecond: 0.001 } });
     const statuses = [];
     for (let request = 0; request < 5; request++) statuses.push((await fetch(page.address)).status);
     expect(statuses).toEqual([200, 200, 200, 429, 429]);
   });
 
-  it('keeps so many connections and no more, and is there for others afterwards', async () => {
+  it('limits the number of connections, and accepts new ones afterwards', async () => {
     await using page = await served({ limits: { connections: 2 } });
     const idle = [0, 1].map(() => createConnection(page.port, '127.0.0.1'));
     await beforeDeadline(Promise.all(idle.map((connection) => once(connection, 'connect'))), 'two connections');
@@ -140,13 +140,13 @@ describe('limits', () => {
     ['CONNECT 10.0.0.1:22 HTTP/1.1\r\nHost: localhost\r\n\r\n', ''],
     ['GET /metrics HTTP/1.1\r\nHost: localhost\r\nExpect: gold\r\n\r\n', '417'],
     ['GET /metrics HTTP/1.1\r\n\r\n', '421'],
-  ])('counts who gets nowhere with %j', async (request, status) => {
+  ])('counts the rejection of %j', async (request, status) => {
     await using page = await served();
     expect(statusOf(await raw(page.port, request))).toBe(status);
     expect(page.numRefused).toBe(1);
   });
 
-  it('survives what is no HTTP at all', async () => {
+  it('survives bytes that are not HTTP', async () => {
     await using page = await served();
     for (const junk of ['\0\0\0\0', 'SSH-2.0-OpenSSH_9\r\n\r\n', 'GET /metrics\r\n\r\n', '\xff\xff'.repeat(5_000)]) {
       expect(statusOf(await raw(page.port, junk))).toMatch(/^4/);
@@ -155,12 +155,12 @@ describe('limits', () => {
   });
 });
 
-describe('a page with a token', () => {
+describe('an HTTP server with a token', () => {
   const host = Object.values(networkInterfaces())
     .flat()
     .find((address) => address?.family === 'IPv4' && !address.internal)?.address;
 
-  it('is read with it alone', async () => {
+  it('answers only requests with that token', async () => {
     await using page = await served({ token: TOKEN });
     const status = async (authorization?: string): Promise<number> =>
       (await fetch(page.address, authorization === undefined ? {} : { headers: { authorization } })).status;
@@ -181,7 +181,7 @@ describe('a page with a token', () => {
     expect((await fetch(page.address.replace('/metrics', '/'))).status).toBe(401);
   });
 
-  it('is needed where other hosts reach it', async () => {
+  it('must have one if other hosts can reach it', async () => {
     await expect(served({ host: '0.0.0.0' })).rejects.toThrow(failure('CIRCLET_SECURITY_PAGE', 'token', '0.0.0.0'));
   });
 
@@ -193,7 +193,7 @@ describe('a page with a token', () => {
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 
-describe.skipIf(!hasOpenssl)('a page with TLS', () => {
+describe.skipIf(!hasOpenssl)('an HTTP server with TLS', () => {
   let folder = '';
   let tls = { cert: '', key: '' };
 
@@ -208,7 +208,7 @@ describe.skipIf(!hasOpenssl)('a page with TLS', () => {
 
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('is read by who trusts its certificate', async () => {
+  it('answers a client that trusts its certificate', async () => {
     await using page = await served({ token: TOKEN, tls });
     expect(page.address).toMatch(/^https:/);
     const text = await new Promise((resolve, reject) => {
@@ -223,7 +223,7 @@ describe.skipIf(!hasOpenssl)('a page with TLS', () => {
     expect(await raw(page.port, 'GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n')).not.toContain('circlet');
   });
 
-  it('is not served with a certificate of another key', async () => {
+  it('does not start if the certificate and key do not match', async () => {
     await expect(served({ tls: { ...tls, key: 'none' } })).rejects.toMatchObject({ code: 'CIRCLET_SECURITY_PAGE' });
   });
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import { countStrangers, STRANGER_REASONS, strangerSentence } from '../src/index.ts';
 
-it('counts every stranger and tells of the 1st, 10th, 100th of each kind', () => {
+it('counts every rejection, and logs the 1st, 10th and 100th of each reason', () => {
   const counted: string[] = [];
   const told: [string, number][] = [];
   const stranger = countStrangers({
@@ -20,7 +20,7 @@ it('counts every stranger and tells of the 1st, 10th, 100th of each kind', () =>
   ]);
 });
 
-it('has a sentence of its own for every reason, which names the count', () => {
+it('has a distinct message for every reason, which includes the count', () => {
   const sentences = STRANGER_REASONS.map((reason) => strangerSentence(reason, 100));
   expect(new Set(sentences).size).toBe(STRANGER_REASONS.length);
   for (const sentence of sentences) expect(sentence).toEqual(naming(100));

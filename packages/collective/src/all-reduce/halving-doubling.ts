@@ -1,66 +1,73 @@
 import { expectFrame, type RingContext, Sender } from '../frames.ts';
-import type { Parts } from '../parts.ts';
+import type { TensorList } from '../tensor-list.ts';
 import { scale } from '../reducer.ts';
 import type { Segment } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
-/** One exchange on the way down: this rank gives its sums of one half of what it has, and takes the peer's of the other. */
+/**
+ * One step of the halving phase. This rank sends the peer one half of its range, and adds the peer's values to the
+ * other.
+ */
 export interface Exchange {
   readonly peer: number;
-  readonly gives: Segment;
-  readonly takes: Segment;
+  readonly sent: Segment;
+  readonly kept: Segment;
 }
 
 export interface HalvingDoublingSchedule {
-  /** The rank that works for this one, which gives it everything and waits for the result. */
-  readonly giveTo: number | null;
-  /** The rank for which this one works too. */
-  readonly takeFrom: number | null;
-  /** Halving; doubling is the same backwards, with `takes` given and `gives` taken. Empty for a rank that gives all away. */
+  /** If this is an extra rank, it sends its whole buffer to this rank and waits for the result. */
+  readonly sendAllTo: number | null;
+  /** The extra rank whose buffer this rank adds to its own first, or null. */
+  readonly receiveAllFrom: number | null;
+  /** The halving steps, which an extra rank has none of. Doubling runs them backwards, with the two halves swapped. */
   readonly exchanges: readonly Exchange[];
 }
 
 /**
- * Recursive halving and doubling (Thakur, Rabenseifner & Gropp 2005) for any number of ranks.
+ * Returns one rank's schedule of recursive halving and doubling (Thakur, Rabenseifner & Gropp 2005), for any number of
+ * ranks.
  *
- * P, the largest power of two in `size`, ranks take part. Each of the R = size − P others, the even ones among the first 2R, is
- * worked for by the rank after it. Distances double, so that the first, largest halves go between ranks that are close
- * and probably on one host; each place's sum is made by one rank, so all have the same bits.
+ * P ranks are active, where P is the largest power of two up to `size`. The R = size − P extra ranks are the even ones
+ * among the first 2R, and each hands its buffer to the next rank. The distance between peers doubles in each step, so
+ * the largest halves travel between close ranks, which probably share a host. Each element is summed by one rank, so
+ * all ranks get the same bits.
  */
 export function halvingDoublingSchedule(rank: number, size: number, length: number): HalvingDoublingSchedule {
-  const numTakingPart = 2 ** Math.floor(Math.log2(size));
-  const numOthers = size - numTakingPart;
-  const isPaired = rank < 2 * numOthers;
-  if (isPaired && rank % 2 === 0) return { giveTo: rank + 1, takeFrom: null, exchanges: [] };
-  const place = isPaired ? (rank - 1) / 2 : rank - numOthers;
+  const numActive = 2 ** Math.floor(Math.log2(size));
+  const numExtra = size - numActive;
+  const isPaired = rank < 2 * numExtra;
+  if (isPaired && rank % 2 === 0) return { sendAllTo: rank + 1, receiveAllFrom: null, exchanges: [] };
+  const activeRank = isPaired ? (rank - 1) / 2 : rank - numExtra;
   const exchanges: Exchange[] = [];
   let [begin, end] = [0, length];
-  for (let distance = 1; distance < numTakingPart; distance *= 2) {
-    const peerPlace = place ^ distance;
-    const peer = peerPlace < numOthers ? 2 * peerPlace + 1 : peerPlace + numOthers;
+  for (let distance = 1; distance < numActive; distance *= 2) {
+    const peerActiveRank = activeRank ^ distance;
+    const peer = peerActiveRank < numExtra ? 2 * peerActiveRank + 1 : peerActiveRank + numExtra;
     const middle = begin + Math.ceil((end - begin) / 2);
     const halves = [
       { begin, end: middle },
       { begin: middle, end },
     ] as const;
-    const [takes, gives] = (place & distance) === 0 ? halves : [halves[1], halves[0]];
-    exchanges.push({ peer, gives, takes });
-    ({ begin, end } = takes);
+    const [kept, sent] = (activeRank & distance) === 0 ? halves : [halves[1], halves[0]];
+    exchanges.push({ peer, sent, kept });
+    ({ begin, end } = kept);
   }
-  return { giveTo: null, takeFrom: isPaired ? rank - 1 : null, exchanges };
+  return { sendAllTo: null, receiveAllFrom: isPaired ? rank - 1 : null, exchanges };
 }
 
 /**
- * With P ranks 2·log₂ P steps, in which each rank sends 2(P − 1)/P of the buffer; where the number of ranks is no power of two, 2
- * steps and 2 buffers more. For buffers so small that the number of steps counts.
+ * The all-reduce for small buffers, where latency dominates. With P ranks it takes 2·log₂ P steps, in which each rank
+ * sends 2(P − 1)/P of the buffer. If the number of ranks is not a power of two, it takes two more steps and sends two
+ * more buffers.
  *
- * Sums on the way down are sent from where they lie: their place is next written when their peer, which has added them by then,
- * sends the result. What goes out on the way up leaves as a copy, because the caller may overwrite it any time after the end.
+ * Partial sums are sent without a copy, because their memory is next written when the peer, which has added them by
+ * then, returns the result. Results are sent as copies, because the caller may overwrite the buffer as soon as the op
+ * ends.
  */
 export const halvingDoublingAllReduce: AllReduce = async (context, parts, { codec, factor }) => {
-  const { giveTo, takeFrom, exchanges } = halvingDoublingSchedule(context.self, context.size, parts.length);
+  const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(context.self, context.size, parts.length);
   const lastStep = 2 * Math.floor(Math.log2(context.size)) + 1;
-  const everything: Segment = { begin: 0, end: parts.length };
+  const wholeBuffer: Segment = { begin: 0, end: parts.length };
   const links = new Map<number, Link>();
   const to = (peer: number): Link => {
     const link = links.get(peer) ?? linkTo(context, parts, peer);
@@ -73,30 +80,30 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
     to(peer).send(step, segment, (chunk) => codec.roundAndEncodeCopy(parts.at(chunk)));
   const add = (peer: number, step: number, segment: Segment): Promise<void> =>
     to(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) => codec.addInto(parts.at(chunk), payload));
-  const take = (peer: number, step: number, segment: Segment): Promise<void> =>
+  const receiveResult = (peer: number, step: number, segment: Segment): Promise<void> =>
     to(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
       codec.decodeInto(parts.at(chunk), payload),
     );
 
   context.setPhase('halving');
-  if (takeFrom !== null) await add(takeFrom, 0, everything);
-  for (const [index, { peer, gives, takes }] of exchanges.entries()) {
-    sendSums(peer, 1 + index, gives);
-    await add(peer, 1 + index, takes);
+  if (receiveAllFrom !== null) await add(receiveAllFrom, 0, wholeBuffer);
+  for (const [index, { peer, sent, kept }] of exchanges.entries()) {
+    sendSums(peer, 1 + index, sent);
+    await add(peer, 1 + index, kept);
   }
-  if (giveTo === null) {
-    // Rounded as they go out; there are two ranks at least, so they do.
-    if (factor !== 1) parts.slices(exchanges.at(-1)?.takes ?? everything).forEach((own) => scale(own, factor));
+  if (sendAllTo === null) {
+    // The results are rounded when they are sent, which always happens with two or more ranks.
+    if (factor !== 1) parts.slices(exchanges.at(-1)?.kept ?? wholeBuffer).forEach((sums) => scale(sums, factor));
   } else {
-    sendSums(giveTo, 0, everything);
+    sendSums(sendAllTo, 0, wholeBuffer);
   }
   context.setPhase('doubling');
-  for (const [index, { peer, gives, takes }] of [...exchanges.entries()].reverse()) {
-    sendResult(peer, 2 * exchanges.length - index, takes);
-    await take(peer, 2 * exchanges.length - index, gives);
+  for (const [index, { peer, sent, kept }] of [...exchanges.entries()].reverse()) {
+    sendResult(peer, 2 * exchanges.length - index, kept);
+    await receiveResult(peer, 2 * exchanges.length - index, sent);
   }
-  if (takeFrom !== null) sendResult(takeFrom, lastStep, everything);
-  if (giveTo !== null) await take(giveTo, lastStep, everything);
+  if (receiveAllFrom !== null) sendResult(receiveAllFrom, lastStep, wholeBuffer);
+  if (sendAllTo !== null) await receiveResult(sendAllTo, lastStep, wholeBuffer);
   await Promise.all([...links.values()].map((link) => link.drained()));
 };
 
@@ -111,7 +118,7 @@ interface Link {
   drained(): Promise<void>;
 }
 
-function linkTo(context: RingContext, parts: Parts, peer: number): Link {
+function linkTo(context: RingContext, parts: TensorList, peer: number): Link {
   const pair: RingContext = { ...context, edge: context.direct(peer) };
   const outgoing = new Sender(pair);
   return {

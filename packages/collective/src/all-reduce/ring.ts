@@ -1,20 +1,24 @@
 import { expectFrame, Sender } from '../frames.ts';
 import { scale } from '../reducer.ts';
-import { gathering } from '../ring.ts';
+import { allGatherPhase } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
-/** A window is this many chunks, and at least this many bytes on the wire: enough for 10 Gb/s with a delay of 6 ms. */
+/**
+ * A window has this many chunks, and at least this many bytes on the wire. That fills a 10 Gb/s link with a delay of 6
+ * ms.
+ */
 const WINDOW_CHUNKS = 4;
 export const MIN_WINDOW_BYTES = 8_388_608;
 
 /**
- * Reduce-scatter, then all-gather: with N ranks 2(N − 1) steps, in which each rank sends 2(N − 1)/N of the buffer. Sums are made
- * in the order of `ringReduceScatter`, and sent from the caller's memory for the same reason.
+ * The ring all-reduce: a reduce-scatter and then an all-gather. With N ranks it takes 2(N − 1) steps, in which each
+ * rank sends 2(N − 1)/N of the buffer. It adds in the order of `ringReduceScatter`, and likewise sends from the
+ * caller's memory.
  *
- * A window of each segment goes through all steps before the next one does, and a rank sends a chunk for each one that it
- * receives. So the link stays busy between the two phases, values are sent on while they are in the cache, and frames do not pile
- * up at a slow rank.
+ * One window of each segment passes through all steps before the next, and a rank sends a chunk for each one that it
+ * receives. This keeps the link busy between the two phases, forwards values while they are in the cache, and keeps
+ * frames from piling up at a slow rank.
  */
 export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }) => {
   const { rank, size, chunkLength } = context;
@@ -23,7 +27,7 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
   const numWindows = Math.max(1, Math.ceil((segments[0] as Segment).end / windowLength));
   const [lastSumStep, lastStep] = [size - 2, 2 * size - 3];
   const outgoing = new Sender(context);
-  const gather = gathering(context, outgoing, parts, codec);
+  const gather = allGatherPhase(context, outgoing, parts, codec);
 
   /** Returns the chunks that this rank sends in a step. It receives them in the step before. */
   const chunksAt = (window: number, step: number): Segment[] => {
@@ -36,7 +40,7 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
 
   chunksAt(0, 0).forEach(start);
   for (let window = 0; window < numWindows; window++) {
-    const waiting = window + 1 < numWindows ? chunksAt(window + 1, 0) : [];
+    const nextWindow = window + 1 < numWindows ? chunksAt(window + 1, 0) : [];
     for (let step = 0; step <= lastStep; step++) {
       context.setPhase(step <= lastSumStep ? 'reduce-scatter' : 'all-gather');
       for (const chunk of chunksAt(window, step + 1)) {
@@ -51,12 +55,12 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
           if (factor !== 1) scale(parts.at(chunk), factor);
           gather.send(step + 1, chunk);
         } else {
-          if (step === lastStep) waiting.splice(0, 1).forEach(start);
+          if (step === lastStep) nextWindow.splice(0, 1).forEach(start);
           gather.receive(frame, chunk, step < lastStep ? step + 1 : null);
         }
       }
     }
-    waiting.forEach(start);
+    nextWindow.forEach(start);
   }
   await gather.finish();
 };

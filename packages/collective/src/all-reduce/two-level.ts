@@ -1,10 +1,10 @@
 import type { Codec } from '../codec.ts';
 import { type RingContext, subRing } from '../frames.ts';
-import { Parts } from '../parts.ts';
+import { TensorList } from '../tensor-list.ts';
 import { ringAllGather, ringReduceScatter } from '../ring.ts';
 import { evenSegments, type Segment } from '../segments.ts';
 import type { SharedMemory } from '../shared-memory/shared-memory.ts';
-import { type Hosts, neighbourhood } from '../topology.ts';
+import { type Hosts, ringsOf } from '../topology.ts';
 import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
 
@@ -14,8 +14,8 @@ import { ringAllReduce } from './ring.ts';
  * way.
  */
 export interface LocalPhases {
-  reduceScatter(context: RingContext, parts: Parts, segments: readonly Segment[]): Promise<void>;
-  allGather(context: RingContext, parts: Parts, segments: readonly Segment[]): Promise<void>;
+  reduceScatter(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
+  allGather(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
 }
 
 /** Runs the phases in the shared memory of the host. */
@@ -57,13 +57,13 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): AllReduce 
   const stepsWithin = Math.max(...hosts.map((ranks) => ranks.length)) - 1;
   const stepsAcross = 2 * (hosts.length - 1);
   return async (context, parts, { codec, factor }) => {
-    const { local, across } = neighbourhood(hosts, context.self);
+    const { local, across } = ringsOf(hosts, context.self);
     const owned = evenSegments(parts.length, numSegments);
     const empty: Segment = { begin: parts.length, end: parts.length };
     const segments = local.map((_, localRank) => owned[localRank] ?? empty);
     if (local.length > 1) await phases.reduceScatter(subRing(context, local, 0), parts, segments);
     if (across.length > 1) {
-      const ownedParts = new Parts([...parts.slices(segments[local.indexOf(context.self)] as Segment)]);
+      const ownedParts = new TensorList([...parts.slices(segments[local.indexOf(context.self)] as Segment)]);
       await ringAllReduce(subRing(context, across, stepsWithin), ownedParts, { codec, factor });
     }
     if (local.length > 1) await phases.allGather(subRing(context, local, stepsWithin + stepsAcross), parts, segments);

@@ -8,35 +8,38 @@ export interface CalibrationDependencies {
   readonly group: Pick<Group, 'size' | 'barrier' | 'allGather' | 'allReduce'>;
   readonly hosts: Hosts;
   readonly reducer: Reducer;
-  /** Changes what the group's next collectives do; called on all ranks alike. */
+  /** Sets the plan of the following collective ops. All ranks call it at the same point. */
   readonly usePlan: (plan: CollectivePlan) => void;
-  /** Connections that the next collectives use side by side; called on all ranks alike. */
+  /** Sets the number of parallel connections of the following collective ops. All ranks call it at the same point. */
   readonly useStreams: (count: number) => void;
-  /** To be tried, ascending. */
+  /** The numbers of parallel connections to try, in ascending order. */
   readonly streams: readonly number[];
   readonly nowMs: () => number;
 }
 
-/** Small exchanges of which the fastest counts: a busy processor only ever adds to them. */
+/** Each measurement takes the fastest of this many trials, because a busy CPU only ever makes one slower. */
 const NUM_HOPS = 12;
-const NUM_TURNS = 5;
+const NUM_TRIALS = 5;
 
-/** A sum that takes this long tells the link's rate, beyond what its buffers and a rate limiter's burst hide. */
-const LONG_ENOUGH_SECONDS = 0.06;
-/** Of a rank's segment. */
+/**
+ * An all-reduce must take this long to show the link's bandwidth, which buffers and a rate limiter's burst otherwise
+ * hide.
+ */
+const MIN_TRIAL_SECONDS = 0.06;
+/** The size of each rank's segment in the first trial. */
 const FIRST_BYTES = 524_288;
-/** For the cost of a frame. */
+/** The size of the all-gather that measures the cost of a frame. */
 const FRAMED_BYTES = 262_144;
-/** Of what is summed, which each rank has to hold. */
-const MOST_SUMMED_BYTES = 32 * 1_048_576;
+/** The largest buffer that a trial allocates on each rank. */
+const MAX_BUFFER_BYTES = 32 * 1_048_576;
 const SMALL_CHUNK_BYTES = 32_768;
 
 const SUMMED_LENGTH = 262_144;
 
 /**
- * Measures the group's own transport by its own collectives, in some tenths of a second: barriers for the latency, rings of
- * growing size for the rate, all-gathers in small frames and in one for the cost of a frame. After each measurement the ranks agree on the
- * slowest's figure, so all return the same.
+ * Measures the group's network with its own collective ops, in a few tenths of a second. Barriers give the latency, and
+ * ring all-reduces of growing size give the bandwidth. All-gathers in small frames and in one frame give the cost of a
+ * frame. Each measurement takes the slowest rank's time, so all ranks return the same result.
  */
 export async function calibrate(dependencies: CalibrationDependencies): Promise<Calibration> {
   const { group, hosts, reducer, usePlan, useStreams, nowMs } = dependencies;
@@ -47,10 +50,10 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
     await action();
     return (nowMs() - beginMs) / 1000;
   };
-  const fastestOf = async (turns: number, action: () => Promise<unknown>): Promise<number> => {
+  const fastestOf = async (numTrials: number, action: () => Promise<unknown>): Promise<number> => {
     let fastest = Infinity;
-    for (let turn = 0; turn < turns; turn++) fastest = Math.min(fastest, await secondsOf(action));
-    return slowestRanks(group, fastest);
+    for (let trial = 0; trial < numTrials; trial++) fastest = Math.min(fastest, await secondsOf(action));
+    return maxOverRanks(group, fastest);
   };
   const gather = (): Promise<unknown> =>
     group.allGather(new Uint8Array(FRAMED_BYTES), new Array<number>(size).fill(FRAMED_BYTES), options);
@@ -59,55 +62,55 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
 
   const [fewest = 1, ...more] = dependencies.streams;
   useStreams(fewest);
-  // What is summed lies in memory that is there already: for gathered values it is asked for while the link waits.
-  const sumInChunks = (turns: number, bytes: number): Promise<number> => {
+  // Bandwidth is measured with an all-reduce, because an all-gather would allocate its result while the link is idle.
+  const sumInChunks = (numTrials: number, bytes: number): Promise<number> => {
     const buffer = new Float32Array((size * bytes) / 4).fill(0);
-    // As in a large all-reduce, several frames are on their way, so that the link does not wait for a processor.
+    // As in a large all-reduce, several frames are in flight, so that the link does not wait for a CPU.
     usePlan(fixedPlan(hosts, { chunkBytes: Math.min(DEFAULT_CHUNK_BYTES, bytes / 4) }));
-    return fastestOf(turns, () => group.allReduce(buffer, options));
+    return fastestOf(numTrials, () => group.allReduce(buffer, options));
   };
   let bytes = FIRST_BYTES;
   let seconds = await sumInChunks(1, bytes);
-  while (seconds < LONG_ENOUGH_SECONDS && 2 * bytes * size <= MOST_SUMMED_BYTES) {
+  while (seconds < MIN_TRIAL_SECONDS && 2 * bytes * size <= MAX_BUFFER_BYTES) {
     bytes *= 2;
     seconds = await sumInChunks(1, bytes);
   }
-  seconds = Math.min(seconds, await sumInChunks(NUM_TURNS - 1, bytes));
+  seconds = Math.min(seconds, await sumInChunks(NUM_TRIALS - 1, bytes));
   let streams = fewest;
   for (const count of more) {
     useStreams(count);
-    const withMore = await sumInChunks(NUM_TURNS, bytes);
-    if (withMore < CLEARLY_FASTER * seconds) [streams, seconds] = [count, withMore];
+    const trialSeconds = await sumInChunks(NUM_TRIALS, bytes);
+    if (trialSeconds < CLEARLY_FASTER * seconds) [streams, seconds] = [count, trialSeconds];
   }
   useStreams(streams);
-  // Each segment passes a link twice on its way round, as a sum and as a result.
+  // Each segment crosses a link twice, as a partial sum and as a result.
   const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / bytes;
 
   usePlan(fixedPlan(hosts, { chunkBytes: SMALL_CHUNK_BYTES }));
-  const inFrames = await fastestOf(NUM_TURNS, gather);
+  const smallFramesSeconds = await fastestOf(NUM_TRIALS, gather);
   usePlan(fixedPlan(hosts, { chunkBytes: DEFAULT_CHUNK_BYTES }));
-  const inOne = await fastestOf(NUM_TURNS, gather);
-  const numMore = (size - 1) * (FRAMED_BYTES / SMALL_CHUNK_BYTES - 1);
-  const secondsPerFrame = Math.max(0, inFrames - inOne) / numMore;
+  const oneFrameSeconds = await fastestOf(NUM_TRIALS, gather);
+  const numExtraFrames = (size - 1) * (FRAMED_BYTES / SMALL_CHUNK_BYTES - 1);
+  const secondsPerFrame = Math.max(0, smallFramesSeconds - oneFrameSeconds) / numExtraFrames;
 
   const [target, source] = [new Float32Array(SUMMED_LENGTH), new Float32Array(SUMMED_LENGTH)];
   const sum = (): Promise<void> => Promise.resolve(reducer.add(target, source));
-  const secondsPerSummedByte = (await fastestOf(NUM_TURNS + 1, sum)) / target.byteLength;
+  const secondsPerSummedByte = (await fastestOf(NUM_TRIALS + 1, sum)) / target.byteLength;
 
   const rates = { secondsPerByte, secondsPerFrame, secondsPerSummedByte, localSecondsPerByte: 0 };
   const measured: Calibration = { latencySeconds, ...rates, streams };
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
   const buffer = new Float32Array(bytes / 4);
-  const both = await fastestOf(NUM_TURNS, () => group.allReduce(buffer, options));
-  const across = predictSeconds('two-level', bytes, DEFAULT_CHUNK_BYTES, measured, hosts);
-  return { ...measured, localSecondsPerByte: Math.max(0, both - across) / bytes };
+  const twoLevelSeconds = await fastestOf(NUM_TRIALS, () => group.allReduce(buffer, options));
+  const crossHostSeconds = predictSeconds('two-level', bytes, DEFAULT_CHUNK_BYTES, measured, hosts);
+  return { ...measured, localSecondsPerByte: Math.max(0, twoLevelSeconds - crossHostSeconds) / bytes };
 }
 
-/** Everybody's figure; the largest, the same on all ranks. */
-async function slowestRanks(group: CalibrationDependencies['group'], seconds: number): Promise<number> {
-  const own = new Uint8Array(Float64Array.of(seconds).buffer);
-  const counts = new Array<number>(group.size).fill(own.length);
-  const all = await group.allGather(own, counts, { name: 'calibration', lane: 'urgent' });
+/** Returns the largest of all ranks' times. */
+async function maxOverRanks(group: CalibrationDependencies['group'], seconds: number): Promise<number> {
+  const local = new Uint8Array(Float64Array.of(seconds).buffer);
+  const counts = new Array<number>(group.size).fill(local.length);
+  const all = await group.allGather(local, counts, { name: 'calibration', lane: 'urgent' });
   return Math.max(...new Float64Array(all.slice().buffer));
 }

@@ -1,28 +1,33 @@
 import type { Algorithm } from '../all-reduce/algorithm.ts';
-import { type Hosts, neighbourhood } from '../topology.ts';
+import { type Hosts, ringsOf } from '../topology.ts';
 
-/** What a group has measured about its own network and processors; the slowest rank's figures, the same on all ranks. */
+/**
+ * A group's measurements of its network and CPUs. They are those of the slowest rank, and are the same on all ranks.
+ */
 export interface Calibration {
-  /** α: from one rank's small frame to the next rank's answer to it, seconds. */
+  /** α is the time that a small frame takes from one rank to the next. */
   readonly latencySeconds: number;
-  /** β: seconds per byte from a rank to its successor while all send. */
+  /** β is the time per byte from a rank to its successor, while all ranks send. */
   readonly secondsPerByte: number;
-  /** φ: what a frame costs beyond its bytes, seconds. */
+  /** φ is the fixed cost of a frame. */
   readonly secondsPerFrame: number;
-  /** γ: seconds per byte of a sum. */
+  /** γ is the time to add one byte. */
   readonly secondsPerSummedByte: number;
-  /** λ: reduce-scatter and all-gather within a host, seconds per byte of the buffer; 0 where no host has several ranks. */
+  /**
+   * λ is the time per byte of the reduce-scatter and all-gather within a host. It is 0 if no host has several ranks.
+   */
   readonly localSecondsPerByte: number;
-  /** Connections side by side with which β was measured. */
+  /** The number of parallel connections with which β was measured. */
   readonly streams: number;
 }
 
 /**
- * Seconds of an all-reduce of `bytes` on the wire (docs/design-notes.md#choosing-an-all-reduce-algorithm); `bench:links` shows how well it fits.
+ * Predicts the time of an all-reduce of `bytes` on the wire (docs/design-notes.md#choosing-an-all-reduce-algorithm).
+ * `bench:links` shows how well the model fits.
  *
- * Ring of N: 2(N − 1) steps of b = bytes/N. A step ends when its bytes are through, b·β, or, where that takes longer, when its first
- * chunk has arrived, been added and can go on, α + c(β + γ). Halving-doubling: 2·log₂ P steps of halves, each of which waits
- * for the one before. Two-level: a ring of hosts on whose links all ranks of a host send at once, and λ.
+ * A ring of N ranks takes 2(N − 1) steps of b = bytes/N. A step lasts until its bytes are transferred, b·β, or until
+ * its first chunk of c bytes has arrived and been added, α + c(β + γ), whichever is longer. Halving-doubling takes
+ * 2·log₂ P sequential steps. Two-level takes a ring of hosts, whose ranks share each link, plus λ per byte.
  */
 export function predictSeconds(
   algorithm: Algorithm,
@@ -47,11 +52,11 @@ function ringSeconds(size: number, bytes: number, chunkBytes: number, calibratio
   const { latencySeconds, secondsPerByte, secondsPerFrame, secondsPerSummedByte } = calibration;
   const segment = bytes / size;
   const chunk = Math.min(chunkBytes, segment);
-  const through = segment * secondsPerByte + numFrames(segment, chunk) * secondsPerFrame;
+  const transferSeconds = segment * secondsPerByte + numFrames(segment, chunk) * secondsPerFrame;
   const firstChunk = latencySeconds + secondsPerFrame + chunk * secondsPerByte;
   const sumOfChunk = chunk * secondsPerSummedByte;
-  const reduceScatter = (size - 1) * Math.max(through, firstChunk + sumOfChunk);
-  const allGather = (size - 1) * Math.max(through, firstChunk);
+  const reduceScatter = (size - 1) * Math.max(transferSeconds, firstChunk + sumOfChunk);
+  const allGather = (size - 1) * Math.max(transferSeconds, firstChunk);
   return reduceScatter + allGather + latencySeconds + sumOfChunk;
 }
 
@@ -66,24 +71,24 @@ function halvingDoublingSeconds(
   const transfer = (part: number, contention: number): number =>
     latencySeconds + part * secondsPerByte * contention + numFrames(part, chunkBytes) * secondsPerFrame;
   const sumOfChunk = (part: number): number => Math.min(part, chunkBytes) * secondsPerSummedByte;
-  const numTakingPart = 2 ** Math.floor(Math.log2(size));
+  const numActive = 2 ** Math.floor(Math.log2(size));
   const perHost = Math.max(...hosts.map((ranks) => ranks.length));
   let seconds = 0;
-  for (let distance = 1, part = bytes / 2; distance < numTakingPart; distance *= 2, part /= 2) {
-    // Beyond its own host every rank exchanges with another host at once, on the link that they share.
+  for (let distance = 1, part = bytes / 2; distance < numActive; distance *= 2, part /= 2) {
+    // At this distance all ranks of a host exchange with another host at once, over the link that they share.
     const contention = hosts.length > 1 && distance >= perHost ? perHost : 1;
     seconds += 2 * transfer(part, contention) + sumOfChunk(part);
   }
-  return size === numTakingPart ? seconds : seconds + 2 * transfer(bytes, 1) + sumOfChunk(bytes);
+  return size === numActive ? seconds : seconds + 2 * transfer(bytes, 1) + sumOfChunk(bytes);
 }
 
 function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibration, hosts: Hosts): number {
   const perHost = Math.max(...hosts.map((ranks) => ranks.length));
-  const { across } = neighbourhood(hosts, hosts[0]?.[0] ?? 0);
+  const { across } = ringsOf(hosts, hosts[0]?.[0] ?? 0);
   const segments = Math.min(...hosts.map((ranks) => ranks.length));
   const shared = { ...calibration, secondsPerByte: calibration.secondsPerByte * segments };
   const acrossHosts = ringSeconds(across.length, bytes / segments, chunkBytes, shared);
-  // Two barriers and two phases in a host.
+  // Each host adds two barriers and its two local phases.
   return acrossHosts + 2 * perHost * calibration.latencySeconds + bytes * calibration.localSecondsPerByte;
 }
 

@@ -3,12 +3,12 @@ import { choiceFor, type CollectivePlan } from './plan.ts';
 
 const KIB = 1024;
 
-/** Buffers that the table shows. */
+/** The buffer sizes that the table shows. */
 const SHOWN_BYTES: readonly number[] = [1, 16, 256, 1024, 4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024].map(
   (kib) => kib * KIB,
 );
 
-/** What was measured and what follows from it, in one line, for a log. */
+/** Describes the measurements and the chosen algorithms in one line, for a log. */
 export function describePlan({ calibration, hosts, streams, rules }: CollectivePlan): string {
   const numRanks = hosts.reduce((sum, ranks) => sum + ranks.length, 0);
   const where = `${numRanks} ranks on ${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`;
@@ -26,7 +26,10 @@ export function describePlan({ calibration, hosts, streams, rules }: CollectiveP
   );
 }
 
-/** Milliseconds that the model expects of each algorithm, by size, and which is taken; empty where nothing was measured. */
+/**
+ * Returns a table of each algorithm's predicted milliseconds and the chosen algorithm, by size. It is empty without a
+ * calibration.
+ */
 export function planTable(plan: CollectivePlan): string[] {
   const { calibration, hosts } = plan;
   if (calibration === null) return [];

@@ -3,13 +3,13 @@ import { CollectiveArgumentError } from '../errors.ts';
 import { hasTwoLevels, type Hosts } from '../topology.ts';
 import { type Calibration, predictSeconds } from './cost-model.ts';
 
-/** What a user fixed; null or absent is chosen. */
+/** The user's settings. Those that are null or absent are chosen automatically. */
 export interface PlanOverrides {
-  /** Default `auto`: by the cost model. */
+  /** The default, `auto`, lets the cost model choose. */
   readonly algorithm?: Algorithm | 'auto';
-  /** Largest payload of a frame. */
+  /** The maximum size of a frame's payload. */
   readonly chunkBytes?: number | null;
-  /** Connections side by side from a rank to its successor. */
+  /** The number of parallel connections from a rank to its successor. */
   readonly streams?: number | null;
 }
 
@@ -18,30 +18,35 @@ export interface Choice {
   readonly chunkBytes: number;
 }
 
-/** How a group reduces buffers of any size. The same on all ranks: it follows from what all of them know. */
+/** The algorithm and chunk size for each buffer size. All ranks derive the same plan from the same measurements. */
 export interface CollectivePlan {
-  /** Null where nothing was measured because nothing was to be chosen. */
+  /** This is null if there was nothing to choose, so nothing was measured. */
   readonly calibration: Calibration | null;
   readonly hosts: Hosts;
   readonly streams: number;
-  /** Ascending; the first from 0. */
+  /** The rules are sorted by `fromBytes`, and the first one starts at 0. */
   readonly rules: readonly (Choice & { readonly fromBytes: number })[];
 }
 
-/** 2 MiB: smaller loses to the cost per message (docs/design-notes.md#shared-memory-and-frames). */
+/**
+ * Frames smaller than 2 MiB are slower, because of their fixed cost (docs/design-notes.md#shared-memory-and-frames).
+ */
 export const DEFAULT_CHUNK_BYTES = 2_097_152;
 
-/** The default first: it stays where nothing is clearly faster. */
+/** The chunk sizes to consider. The default comes first, so it wins unless another is clearly faster. */
 const CHUNKS: readonly number[] = [DEFAULT_CHUNK_BYTES, 4_194_304, 1_048_576, 524_288, 262_144];
 
-/** Sizes on the wire from which another choice may begin: powers of two from 256 bytes to 256 MiB. */
+/** A rule may start at 0, or at a power of two from 256 bytes to 256 MiB on the wire. */
 const SIZES: readonly number[] = [0, ...Array.from({ length: 21 }, (_, power) => 256 * 2 ** power)];
 
-/** What is not faster by 5 % at least stays as it was: models and measurements are not that good. */
+/**
+ * An alternative must be at least 5% faster to be chosen, because neither the model nor the measurements are more
+ * precise.
+ */
 export const CLEARLY_FASTER = 0.95;
 
-/** @throws CollectiveArgumentError with every problem */
-export function mustBeOverrides({ algorithm = 'auto', chunkBytes, streams }: PlanOverrides): void {
+/** @throws CollectiveArgumentError that lists every invalid override */
+export function assertOverrides({ algorithm = 'auto', chunkBytes, streams }: PlanOverrides): void {
   const problems: string[] = [];
   if (algorithm !== 'auto' && !ALGORITHMS.includes(algorithm)) {
     problems.push(`expected algorithm to be auto or one of ${ALGORITHMS.join(', ')}, got ${String(algorithm)}`);
@@ -54,22 +59,20 @@ export function mustBeOverrides({ algorithm = 'auto', chunkBytes, streams }: Pla
   if (problems.length > 0) throw new CollectiveArgumentError(problems.join('; '));
 }
 
-/** Everything by one algorithm, for groups that measure nothing. */
+/** Returns a plan with one algorithm for all sizes, for a group that measures nothing. */
 export function fixedPlan(hosts: Hosts, { algorithm, chunkBytes, streams }: PlanOverrides): CollectivePlan {
-  const choice = { algorithm: named(algorithm) ?? 'ring', chunkBytes: chunkBytes ?? DEFAULT_CHUNK_BYTES };
+  const choice = { algorithm: fixedAlgorithm(algorithm) ?? 'ring', chunkBytes: chunkBytes ?? DEFAULT_CHUNK_BYTES };
   return { calibration: null, hosts, streams: streams ?? 1, rules: [{ fromBytes: 0, ...choice }] };
 }
 
-/**
- * The fastest by the model, for each size.
- */
+/** Returns the plan that takes the cost model's fastest choice for each size. */
 export function choosePlan(calibration: Calibration, hosts: Hosts, overrides: PlanOverrides): CollectivePlan {
-  const only = named(overrides.algorithm);
-  const algorithms = only === null ? candidates(hosts) : [only];
+  const fixed = fixedAlgorithm(overrides.algorithm);
+  const algorithms = fixed === null ? candidates(hosts) : [fixed];
   const chunks = overrides.chunkBytes == null ? CHUNKS : [overrides.chunkBytes];
   const rules: (Choice & { fromBytes: number })[] = [];
   for (const fromBytes of SIZES) {
-    // In the middle of the sizes up to the next one.
+    // Each rule is chosen for the middle of its range of sizes.
     const bytes = Math.max(256, fromBytes) * 1.5;
     const { algorithm, chunkBytes } = fastest(algorithms, chunks, bytes, calibration, hosts);
     const last = rules.at(-1);
@@ -79,12 +82,12 @@ export function choosePlan(calibration: Calibration, hosts: Hosts, overrides: Pl
   return { calibration, hosts, streams: calibration.streams, rules };
 }
 
-/** @param bytes of the buffer as it travels */
+/** Returns the plan's choice for a buffer of `bytes` on the wire. */
 export function choiceFor(plan: CollectivePlan, bytes: number): Choice {
   return plan.rules.findLast(({ fromBytes }) => bytes >= fromBytes) as Choice;
 }
 
-/** On one host always the ring: there runs repeat bit for bit, which is worth more than what small buffers would gain. */
+/** One host always uses the ring, so that its runs repeat bit for bit. That is worth more than faster small buffers. */
 function candidates(hosts: Hosts): readonly Algorithm[] {
   if (hosts.length === 1) return ['ring'];
   return ALGORITHMS.filter((algorithm) => algorithm !== 'two-level' || hasTwoLevels(hosts));
@@ -107,6 +110,6 @@ function fastest(
   return best as Choice;
 }
 
-function named(algorithm: Algorithm | 'auto' | undefined): Algorithm | null {
+function fixedAlgorithm(algorithm: Algorithm | 'auto' | undefined): Algorithm | null {
   return algorithm === undefined || algorithm === 'auto' ? null : algorithm;
 }

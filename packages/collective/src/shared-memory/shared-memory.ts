@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import koffi from 'koffi';
 import type { RingContext } from '../frames.ts';
-import type { Parts } from '../parts.ts';
+import type { TensorList } from '../tensor-list.ts';
 import { ringBarrier } from '../ring.ts';
 import type { Segment } from '../segments.ts';
 import type { ChannelReply, ChannelRequest } from './channel-thread.ts';
@@ -59,7 +59,7 @@ export class SharedMemory implements AsyncDisposable {
   /** Runs one op in place. `context` is the ring of this host's ranks, and `segments` has one entry for each of them. */
   async run(
     context: RingContext,
-    parts: Parts,
+    parts: TensorList,
     segments: readonly Segment[],
     op: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'>,
   ): Promise<void> {
@@ -77,13 +77,13 @@ export class SharedMemory implements AsyncDisposable {
     signal.throwIfAborted();
     signal.addEventListener('abort', this.#cancel);
     // The threads hold only addresses, so this reference keeps the tensors from being collected.
-    partsInUse.add(parts);
+    tensorsInUse.add(parts);
     try {
-      await context.untilEverybody(async () =>
+      await context.trackLocalWait(async () =>
         Math.max(0, ...(await this.#requestAll(numChannels, () => ({ run: job })))),
       );
     } finally {
-      partsInUse.delete(parts);
+      tensorsInUse.delete(parts);
       signal.removeEventListener('abort', this.#cancel);
     }
   }
@@ -111,7 +111,7 @@ export class SharedMemory implements AsyncDisposable {
   }
 }
 
-const partsInUse = new Set<Parts>();
+const tensorsInUse = new Set<TensorList>();
 
 /** V8 keeps small typed arrays on its heap, where they move. Reading `buffer` gives them a fixed address. */
 function addressOf({ buffer, byteOffset }: Float32Array): bigint {

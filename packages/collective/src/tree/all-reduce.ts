@@ -1,78 +1,88 @@
 import { bytesOf, floatsOf, type Codec } from '../codec.ts';
 import { expectFrame, type RingContext, Sender } from '../frames.ts';
-import { Parts } from '../parts.ts';
+import { TensorList } from '../tensor-list.ts';
 import { ringAllGather } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import { addUp, type Leaves, type SubtreeSum, subtreesOf } from './subtree.ts';
 
-/** What an all-reduce along a tree adds up. */
-export interface TreeShare {
-  /** Of every rank; together, in rank order, all leaves. */
+/** This rank's input to a tree all-reduce. */
+export interface TreeInput {
+  /** The leaves of every rank, in rank order. */
   readonly leaves: readonly Leaves[];
-  /** Sums of this rank's `subtreesOf`, in order, each as long as all others'. The result comes to lie in the last; the rest is used up. */
-  readonly own: readonly Parts[];
+  /**
+   * The sums of this rank's `subtreesOf`, in order and of equal length. The last receives the result, and the others
+   * are overwritten.
+   */
+  readonly localSums: readonly TensorList[];
 }
 
-/** Values of a chunk: in this rank's memory, where sums are made, or in a frame's. */
+/** One chunk of a subtree's sum, in this rank's buffer or in a received frame. Only the former may be added to. */
 interface Piece {
   readonly values: Float32Array;
-  readonly isOwn: boolean;
+  readonly isLocal: boolean;
   readonly free: () => void;
 }
 
 /**
- * An all-reduce whose additions follow the tree over leaves (`addUp`), and so have the same bits for any number of ranks and any
- * runs of leaves. As on the ring of `ringAllReduce`, but what goes round is not one partial sum of all ranks so far: it is the sums
- * of the subtrees that their leaves make up, at most 2·log₂ V of them.
+ * An all-reduce that adds along a fixed tree over V leaves (`addUp`), so its bits do not depend on the number of ranks
+ * or on which rank holds which leaves. It works like `ringAllReduce`, but instead of one partial sum it passes on the
+ * sums of all complete subtrees so far, of which there are at most 2·log₂ V.
  *
- * With eight ranks of one leaf each a rank sends 1.6 times what the ring does.
+ * With eight ranks of one leaf each, a rank sends 1.6 times as much as in the ring.
  */
-export async function treeAllReduce(context: RingContext, { leaves, own }: TreeShare, codec: Codec): Promise<void> {
-  const result = own.at(-1) ?? new Parts([]);
+export async function treeAllReduce(
+  context: RingContext,
+  { leaves, localSums }: TreeInput,
+  codec: Codec,
+): Promise<void> {
+  const result = localSums.at(-1) ?? new TensorList([]);
   const segments = evenSegments(result.length, context.size);
-  await treeReduceScatter(context, { leaves, own }, segments, codec);
+  await treeReduceScatter(context, { leaves, localSums }, segments, codec);
   await ringAllGather(context, result, segments, codec, context.size - 1);
 }
 
 /**
- * Rank r ends with the sum of segment r, in the last of its own. Sent from where sums lie, as `ringReduceScatter` does and for the
- * same reason: nothing is written there before the finished sum of the segment comes round, which has what was sent here in it.
+ * Leaves the sum of segment r in the last buffer of rank r. Like `ringReduceScatter` it sends without copying, because
+ * a segment is next written when its finished sum, which includes the sent chunk, comes around.
  */
 async function treeReduceScatter(
   context: RingContext,
-  { leaves, own }: TreeShare,
+  { leaves, localSums }: TreeInput,
   segments: readonly Segment[],
   codec: Codec,
 ): Promise<void> {
   const { rank, size, chunkLength } = context;
   const outgoing = new Sender(context);
-  const result = own.at(-1) as Parts;
+  const result = localSums.at(-1) as TensorList;
   const numLeaves = leaves.reduce((sum, { count }) => sum + count, 0);
-  const ownSubtrees = subtreesOf(numLeaves, [leaves[rank] as Leaves]);
+  const localSubtrees = subtreesOf(numLeaves, [leaves[rank] as Leaves]);
   const chunksAt = (segment: number) => result.chunksOf(segments[wrap(segment, size)] as Segment, chunkLength);
-  const ownAt = (chunk: Segment): SubtreeSum<Piece>[] =>
-    ownSubtrees.map((subtree, index) => ({
+  const localSumsAt = (chunk: Segment): SubtreeSum<Piece>[] =>
+    localSubtrees.map((subtree, index) => ({
       subtree,
-      sum: { values: (own[index] as Parts).at(chunk), isOwn: true, free: () => undefined },
+      sum: { values: (localSums[index] as TensorList).at(chunk), isLocal: true, free: () => undefined },
     }));
   const send = (step: number, chunk: Segment, sums: readonly SubtreeSum<Piece>[]): void =>
     sums.forEach(({ sum }) => outgoing.push({ step, chunk, payload: () => bytesOf(sum.values) }));
 
   context.setPhase('reduce-scatter');
-  for (const chunk of chunksAt(rank - 1)) send(0, chunk, ownAt(chunk));
+  for (const chunk of chunksAt(rank - 1)) send(0, chunk, localSumsAt(chunk));
   for (let step = 0; step < size - 1; step++) {
-    // Of this rank's predecessors, as many as frames have passed by now.
-    const before = Array.from({ length: step + 1 }, (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves);
-    const incoming = subtreesOf(numLeaves, before);
+    // The frames of this step carry the leaves of the `step + 1` preceding ranks.
+    const predecessorLeaves = Array.from(
+      { length: step + 1 },
+      (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves,
+    );
+    const incoming = subtreesOf(numLeaves, predecessorLeaves);
     for (const chunk of chunksAt(rank - step - 2)) {
       const received: SubtreeSum<Piece>[] = [];
       for (const subtree of incoming) {
         const { payload, free } = await expectFrame(context, step, chunk, codec.bytesPerElement);
-        received.push({ subtree, sum: { values: floatsOf(payload), isOwn: false, free } });
+        received.push({ subtree, sum: { values: floatsOf(payload), isLocal: false, free } });
       }
-      const sums = addUp(numLeaves, [...received, ...ownAt(chunk)], (left, right) => {
-        // One of them always is: two received ones that are halves of a whole would have been added before.
-        const [target, source] = left.isOwn ? [left, right] : [right, left];
+      const sums = addUp(numLeaves, [...received, ...localSumsAt(chunk)], (left, right) => {
+        // One half is always local, because a predecessor would already have added two received halves.
+        const [target, source] = left.isLocal ? [left, right] : [right, left];
         codec.addInto(target.values, bytesOf(source.values));
         source.free();
         return target;
@@ -84,7 +94,7 @@ async function treeReduceScatter(
   await outgoing.drained();
 }
 
-function moveInto(target: Float32Array, whole: Float32Array | undefined): void {
-  const isThere = whole?.buffer === target.buffer && whole.byteOffset === target.byteOffset;
-  if (whole !== undefined && !isThere) target.set(whole);
+function moveInto(target: Float32Array, sum: Float32Array | undefined): void {
+  const isInPlace = sum?.buffer === target.buffer && sum.byteOffset === target.byteOffset;
+  if (sum !== undefined && !isInPlace) target.set(sum);
 }

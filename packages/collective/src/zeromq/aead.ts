@@ -40,7 +40,7 @@ export function runAead(message: AeadMessage, output: () => Buffer): AeadResult 
   return openSsl === null ? nodeAead(message) : pooledAead(openSsl, message, output());
 }
 
-/** The same through `node:crypto`, which blocks the event loop and allocates its output. */
+/** Works like `runAead` through `node:crypto`, which blocks the event loop and allocates its output. */
 export function nodeAead({ cipher, key, nonce, associatedData, header, payload, tag }: AeadMessage): AeadResult | null {
   const create = tag === null ? createCipheriv : createDecipheriv;
   const aead = create(cipher as 'aes-256-gcm', key, nonce, { authTagLength: TAG_BYTES }) as CipherGCM & DecipherGCM;
@@ -71,7 +71,7 @@ export function fastestCipher(): Cipher {
   const openSsl = loadOpenSsl();
   if (openSsl === null || !getCiphers().includes('aes-256-ocb')) return (fastest = 'aes-256-gcm');
   const [text, written] = [Buffer.alloc(POOLED_FROM_BYTES), new Int32Array(1)];
-  const leastMs = (cipher: Cipher): number => {
+  const fastestMs = (cipher: Cipher): number => {
     const context = openSsl.create();
     try {
       if (openSsl.init(context, openSsl.types[cipher], null, Buffer.alloc(32), Buffer.alloc(12), 1) !== 1)
@@ -86,7 +86,7 @@ export function fastestCipher(): Cipher {
       openSsl.free(context);
     }
   };
-  return (fastest = leastMs('aes-256-ocb') < leastMs('aes-256-gcm') ? 'aes-256-ocb' : 'aes-256-gcm');
+  return (fastest = fastestMs('aes-256-ocb') < fastestMs('aes-256-gcm') ? 'aes-256-ocb' : 'aes-256-gcm');
 }
 
 /** The commands of EVP_CIPHER_CTX_ctrl, from openssl/evp.h. */

@@ -2,13 +2,13 @@ import { ALGORITHMS } from '../all-reduce/algorithm.ts';
 import { CollectiveArgumentError } from '../errors.ts';
 import type { Group } from '../group.ts';
 import { calibrate } from '../plan/calibrate.ts';
-import { choosePlan, type CollectivePlan, fixedPlan, mustBeOverrides, type PlanOverrides } from '../plan/plan.ts';
+import { choosePlan, type CollectivePlan, fixedPlan, assertOverrides, type PlanOverrides } from '../plan/plan.ts';
 import { ringGroup, type RingGroupOptions } from '../ring-group.ts';
 import { MAX_THREADS } from '../shared-memory/region.ts';
 import { SharedMemory } from '../shared-memory/shared-memory.ts';
-import { directPeers, hostsOf, neighbourhood } from '../topology.ts';
+import { directPeers, hostsOf, ringsOf } from '../topology.ts';
 import { defaultReducer } from '../wasm-reducer.ts';
-import { type BoundLanes, REGION_AT } from './lane-sockets.ts';
+import { type BoundLanes, REGION_INDEX } from './lane-sockets.ts';
 import { zeromqTransport, type ZeromqTransportOptions } from './transport.ts';
 
 export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
@@ -33,7 +33,7 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
  * await group.allReduce(Float32Array.of(1, 2, 3), { name: 'gradients' }); // This sums in place.
  */
 export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptions): Promise<Group> {
-  mustBeOverrides(options);
+  assertOverrides(options);
   const { sharedMemoryThreads } = options;
   if (
     sharedMemoryThreads !== undefined &&
@@ -47,8 +47,8 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
   const size = endpoints.length;
   const hosts = hostsOf(endpoints.map(([bulk = '']) => bulk));
   const transport = await zeromqTransport(bound, { ...options, peers: directPeers(hosts, rank) });
-  const { local } = neighbourhood(hosts, rank);
-  const regions = local.map((member) => endpoints[member]?.[REGION_AT] ?? '');
+  const { local } = ringsOf(hosts, rank);
+  const regions = local.map((member) => endpoints[member]?.[REGION_INDEX] ?? '');
   let memory: SharedMemory | null = null;
   let plan: CollectivePlan = fixedPlan(hosts, options);
   const usePlan = (next: CollectivePlan): void => void (plan = next);

@@ -4,7 +4,7 @@ import type { Edge } from '../edge.ts';
 import { ConnectError } from '../errors.ts';
 import { Inbox } from '../inbox.ts';
 import type { GroupGuard } from './lane-guard.ts';
-import { type BoundLanes, KEY_AT, type Lane, LANES } from './lane-sockets.ts';
+import { type BoundLanes, KEY_INDEX, type Lane, LANES } from './lane-sockets.ts';
 import type { Liveness } from './liveness.ts';
 import type { PendingSends } from './pending-sends.ts';
 import { readLane } from './pull-lane.ts';
@@ -21,17 +21,20 @@ export interface DirectLinksOptions {
   readonly hello: FrameHeader;
   readonly seals: GroupGuard;
   readonly liveness: Liveness | null;
-  /** The connection to a peer ended. */
+  /** Called when the connection to a peer closes. */
   readonly onDisconnect: (peer: number) => void;
-  /** What comes is of no group of ours, or no frame. */
+  /** Called when a message is malformed or comes from outside the group. */
   readonly onFailed: (error: Error) => void;
 }
 
-/** Connections to ranks that are not neighbours on the ring, or are and exchange both ways: for each lane one each way. */
+/**
+ * The point-to-point connections of halving-doubling and the two-level all-reduce. Each lane has one in each direction
+ * for each peer.
+ */
 export interface DirectLinks extends Disposable {
-  /** Resolves when this rank has named itself to all peers, and all to it. */
+  /** Resolves when this rank and all its peers have exchanged HELLO messages. */
   readonly connected: Promise<void>;
-  /** Peers that have not named themselves. */
+  /** Returns the peers whose HELLO has not arrived. */
   missing(): number[];
   edge(lane: Lane, peer: number): Edge;
   fail(error: Error): void;
@@ -51,20 +54,20 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   };
 
   async function connect(index: number, lane: Lane, peer: number): Promise<void> {
-    const at = placeOf(index);
-    const keys = bound.guard.pushOptions(endpoints[peer]?.[KEY_AT] ?? '');
+    const endpointIndex = endpointIndexOf(index);
+    const keys = bound.guard.pushOptions(endpoints[peer]?.[KEY_INDEX] ?? '');
     const push = pushLane({
       lingerMs: 0,
       peerTimeoutMs: bound.peerTimeoutMs,
       keys,
-      protect: seals.sender(peer, at),
-      onQueued: () => liveness?.sent(peer, at),
+      protect: seals.sender(peer, endpointIndex),
+      onQueued: () => liveness?.sent(peer, endpointIndex),
     });
     linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
     waitingFor.add(`${lane} ${peer}`);
     push.onDisconnect(() => onDisconnect(peer));
     try {
-      push.connect(endpoints[peer]?.[at] ?? '');
+      push.connect(endpoints[peer]?.[endpointIndex] ?? '');
       await push.send(hello, new Uint8Array(0));
     } catch (cause) {
       throw new ConnectError(rank, peer, messageOf(cause));
@@ -77,17 +80,17 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
         bound.direct[lane].pull,
         {
           ...{ ranks: peers, job, generation, size, guard: bound.guard },
-          inspector: (peer) => seals.inspector(peer, placeOf(index)),
-          decryptor: (peer) => seals.decryptor(peer, placeOf(index)),
+          inspector: (peer) => seals.inspector(peer, endpointIndexOf(index)),
+          decryptor: (peer) => seals.decryptor(peer, endpointIndexOf(index)),
         },
         {
-          decrypted: (peer) => liveness?.received(peer, placeOf(index)),
+          decrypted: (peer) => liveness?.received(peer, endpointIndexOf(index)),
           greeted(peer) {
             waitingFor.delete(`${lane} ${peer}`);
             if (peers.every((other) => !waitingFor.has(`${lane} ${other}`))) resolve();
           },
           frame: (frame) => find(lane, frame.header.rank).inbox.put(frame),
-          // Told around the ring only.
+          // ABORT messages travel only around the ring.
           aborted: () => undefined,
           failed(problem) {
             const error =
@@ -105,7 +108,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   const pairs = LANES.flatMap((lane, index) => peers.map((peer) => connect(index, lane, peer)));
   const greetings = peers.length === 0 ? [] : LANES.map((lane, index) => read(lane, index));
   const connected = Promise.all([...pairs, ...greetings]).then(() => undefined);
-  // Whoever awaits it learns of the failure; the group may have failed before.
+  // The group may fail before this promise is awaited, so its rejection must not count as unhandled.
   connected.catch(() => undefined);
   return {
     connected,
@@ -119,7 +122,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   };
 }
 
-/** Among a rank's endpoints. */
-function placeOf(laneIndex: number): number {
+/** Returns the index of a lane's direct socket in a rank's endpoints. */
+function endpointIndexOf(laneIndex: number): number {
   return LANES.length + laneIndex;
 }

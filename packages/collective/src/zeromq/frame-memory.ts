@@ -7,22 +7,22 @@ type Transfer = (this: ArrayBuffer, newLength: 0) => ArrayBuffer;
 let transfer: Transfer | undefined;
 
 /**
- * Gives a received frame's memory back to ZeroMQ at once; the payload is empty afterwards. Otherwise a collection has to find it
- * unused: V8 starts a full one for every few dozen megabytes, and until then each frame takes fresh pages from the system
- * (docs/design-notes.md#shared-memory-and-frames).
+ * Returns a received frame's memory to ZeroMQ at once, and leaves the payload empty. Otherwise it would wait for the
+ * garbage collector: V8 runs a full collection every few dozen megabytes, and until then each frame takes fresh pages
+ * from the system (docs/design-notes.md#shared-memory-and-frames).
  */
 export function freePayload(payload: Uint8Array): void {
   transfer ??= (ArrayBuffer.prototype as { transfer?: Transfer }).transfer ?? transferOfNode20();
   transfer.call(payload.buffer as ArrayBuffer, 0);
 }
 
-/** Node 20 has ECMAScript's function of 2024 behind a flag that only new contexts look at. */
+/** Node 20 has ES2024's `ArrayBuffer.prototype.transfer` behind a flag, which only new contexts read. */
 function transferOfNode20(): Transfer {
   setFlagsFromString('--harmony-rab-gsab-transfer');
   return runInNewContext('ArrayBuffer.prototype.transfer') as Transfer;
 }
 
-/** Frames queued per direction: at 2 MiB each this keeps the link busy and holds little memory. */
+/** The length of a socket's send queue. With frames of 2 MiB, it keeps the link busy and holds little memory. */
 export const SEND_QUEUE_FRAMES = 8;
 
 /**
@@ -45,9 +45,9 @@ const M_TRIM_THRESHOLD = -1;
 const M_MMAP_THRESHOLD = -3;
 
 /**
- * Has the C library keep the memory of freed frames for the next ones: a process that has freed nothing larger gives 2 MiB back to
- * the system at once, and the page faults of the next frame cost its receiver more than copying (docs/design-notes.md#shared-memory-and-frames). The thresholds
- * are those that glibc sets itself once 32 MiB are freed in one piece. Nothing happens where the C library is another.
+ * Makes glibc keep the memory of freed frames for the next ones. By default it returns a block of 2 MiB to the system
+ * at once, and the next frame's page faults cost more than copying it (docs/design-notes.md#shared-memory-and-frames).
+ * The thresholds are those that glibc itself sets after it has freed a block of 32 MiB.
  */
 export function keepFreedMemory(): void {
   try {
@@ -55,6 +55,6 @@ export function keepFreedMemory(): void {
     mallopt(M_MMAP_THRESHOLD, 32 * 1_048_576);
     mallopt(M_TRIM_THRESHOLD, 64 * 1_048_576);
   } catch {
-    // Another C library, or a process that may not load code: frames only take longer.
+    // With another C library, or in a process that may not load native code, frames are only slower.
   }
 }

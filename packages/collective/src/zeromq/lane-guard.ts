@@ -17,84 +17,90 @@ import {
 import { CollectiveArgumentError } from '../errors.ts';
 import { type DecryptFrame, frameDecryptor, frameEncryptor, type ProtectFrame } from './frame-cipher.ts';
 
-/** How a rank's lanes are kept from strangers. */
+/** The authentication and encryption of a rank's connections. */
 export interface LaneSecurity {
   readonly mode: SecurityMode;
-  /** Somebody got nowhere. */
+  /** Called when an unauthorized peer or an invalid frame is rejected. */
   readonly onStranger: OnStranger;
 }
 
-/** Who the ranks of a group are. */
+/** Identifies a group and its members. */
 export interface GroupIdentity {
   readonly job: string;
   readonly generation: number;
   readonly rank: number;
-  /** Of every rank, as its endpoints have them (KEY_AT). */
+  /** The public key of every rank, from index KEY_INDEX of its endpoints. */
   readonly keys: readonly string[];
 }
 
-/** Keys of one rank, made anew for every generation, and what follows from them. */
+/** Holds one rank's keys, which are new for every generation, and derives its socket options from them. */
 export interface LaneGuard extends Disposable {
   readonly mode: SecurityMode;
-  /** Among this rank's endpoints: its public key, or nothing. */
+  /** The public key to publish in this rank's endpoints. It is empty in the mode `plain`. */
   readonly publicKey: string;
   readonly onStranger: OnStranger;
-  /** Of receiving sockets. */
+  /** The options of a receiving socket. */
   readonly pullOptions: object;
-  /** Of a sending socket to a rank with this key. */
+  /** Returns the options of a socket that sends to the rank with this key. */
   pushOptions(peerKey: string): object;
-  /** The same two for the CURVE sockets that prove liveness. Null unless the mode is `encrypted`. */
+  /** The same options for the CURVE sockets that prove liveness. This is null unless the mode is `encrypted`. */
   readonly curve: Pick<LaneGuard, 'pullOptions' | 'pushOptions'> | null;
   /**
-   * From now on connections of these ranks are accepted, and no others; those that came before have waited for it.
-   * @returns null where a rank has no key, and needs one
+   * Accepts connections from these ranks and no others. Connections that arrived earlier have been waiting for this
+   * call.
+   *
+   * @returns Null if the mode needs keys and a rank has none.
    */
   admit(identity: GroupIdentity): GroupGuard | null;
 }
 
-/** Protects the frames between the ranks of a group. `at` is the connection's place among the receiver's endpoints. */
+/**
+ * Authenticates or encrypts the frames between a group's ranks. `at` is a connection's index in the receiver's
+ * endpoints.
+ */
 export interface GroupGuard {
-  /** Each connection may ask once, because a second sender would repeat its nonces. */
-  sender(peer: number, at: number): ProtectFrame;
-  /** Null unless the mode is `authenticated`. */
-  inspector(peer: number, at: number): SealInspector | null;
-  /** Null unless the mode is `encrypted`. */
-  decryptor(peer: number, at: number): DecryptFrame | null;
+  /** Each connection may call this once, because a second sender would repeat its nonces. */
+  sender(peer: number, endpointIndex: number): ProtectFrame;
+  /** Returns null unless the mode is `authenticated`. */
+  inspector(peer: number, endpointIndex: number): SealInspector | null;
+  /** Returns null unless the mode is `encrypted`. */
+  decryptor(peer: number, endpointIndex: number): DecryptFrame | null;
 }
 
 export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<LaneGuard> {
-  if (mode === 'plain') return openGuard(onStranger);
-  const own = newKeyPair();
+  if (mode === 'plain') return plainGuard(onStranger);
+  const localKeys = newKeyPair();
   let admit: (keys: ReadonlySet<string>) => void = () => undefined;
   const members = new Promise<ReadonlySet<string>>((resolve) => (admit = resolve));
   const isEncrypted = mode === 'encrypted';
   const onUnproven = (): void => onStranger('no-keys');
-  // Passwords travel in the clear. Where nobody may gain by reading along, each is valid for one connection.
-  const list = await passwordList({ keys: own, admit: isMember, onUnproven, isSingleUse: isEncrypted });
+  // Passwords travel unencrypted. In the mode `encrypted` each is valid for one connection, so an eavesdropper cannot
+  // reuse it.
+  const list = await passwordList({ keys: localKeys, admit: isMember, onUnproven, isSingleUse: isEncrypted });
   const curveList = isEncrypted ? await allowList(isMember) : null;
   let numConnections = 0;
   const purposesInUse = new Set<string>();
   return {
     mode,
-    publicKey: own.publicKey,
+    publicKey: localKeys.publicKey,
     onStranger,
     pullOptions: list.socketOptions,
-    pushOptions: (peerKey) => passwordOptions(own, peerKey, isEncrypted ? numConnections++ : undefined),
+    pushOptions: (peerKey) => passwordOptions(localKeys, peerKey, isEncrypted ? numConnections++ : undefined),
     curve: curveList && {
-      pullOptions: { curveSecretKey: own.secretKey, ...curveList.socketOptions },
+      pullOptions: { curveSecretKey: localKeys.secretKey, ...curveList.socketOptions },
       pushOptions: (peerKey) => ({
         curveServerKey: peerKey,
-        curvePublicKey: own.publicKey,
-        curveSecretKey: own.secretKey,
+        curvePublicKey: localKeys.publicKey,
+        curveSecretKey: localKeys.secretKey,
       }),
     },
     admit(identity) {
       if (!identity.keys.every(isPublicKey)) return null;
       admit(new Set(identity.keys));
-      return groupGuard(own, identity, isEncrypted, purposesInUse);
+      return groupGuard(localKeys, identity, isEncrypted, purposesInUse);
     },
     [Symbol.dispose]() {
-      // Who still waits is refused.
+      // This rejects the connections that are still waiting.
       admit(new Set());
       list[Symbol.dispose]();
       curveList?.[Symbol.dispose]();
@@ -108,7 +114,7 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
   }
 }
 
-function openGuard(onStranger: OnStranger): LaneGuard {
+function plainGuard(onStranger: OnStranger): LaneGuard {
   return {
     mode: 'plain',
     publicKey: '',
@@ -125,27 +131,30 @@ function openGuard(onStranger: OnStranger): LaneGuard {
   };
 }
 
-/** A key for each connection and direction: a frame of one fits no other, of no other generation and of no other job. */
-function groupGuard(own: KeyPair, identity: GroupIdentity, isEncrypted: boolean, inUse: Set<string>): GroupGuard {
+/**
+ * Derives a key for each connection and direction, so that a frame is invalid on any other, and in any other generation
+ * or job.
+ */
+function groupGuard(localKeys: KeyPair, identity: GroupIdentity, isEncrypted: boolean, inUse: Set<string>): GroupGuard {
   const { job, generation, rank, keys } = identity;
   const label = isEncrypted ? 'circlet encrypted frame' : 'circlet frame';
-  const secret = (peer: number, from: number, to: number, at: number): Buffer =>
-    commonSecret(own, keys[peer] ?? '', [label, job, generation, from, to, at]);
+  const secret = (peer: number, from: number, to: number, endpointIndex: number): Buffer =>
+    commonSecret(localKeys, keys[peer] ?? '', [label, job, generation, from, to, endpointIndex]);
   return {
-    sender(peer, at) {
-      const purpose = JSON.stringify([job, generation, rank, peer, at]);
+    sender(peer, endpointIndex) {
+      const purpose = JSON.stringify([job, generation, rank, peer, endpointIndex]);
       if (inUse.has(purpose)) {
         throw new CollectiveArgumentError(
           `rank ${rank} has used its sockets for generation ${generation} before; bind new ones`,
         );
       }
       inUse.add(purpose);
-      if (isEncrypted) return frameEncryptor(secret(peer, rank, peer, at), rank);
-      const sealer = frameSealer(secret(peer, rank, peer, at));
+      if (isEncrypted) return frameEncryptor(secret(peer, rank, peer, endpointIndex), rank);
+      const sealer = frameSealer(secret(peer, rank, peer, endpointIndex));
       return (header, payload) => [sealer.seal(header, payload), payload];
     },
-    inspector: (peer, at) => (isEncrypted ? null : sealInspector(secret(peer, peer, rank, at))),
-    decryptor: (peer, at) => (isEncrypted ? frameDecryptor(secret(peer, peer, rank, at)) : null),
+    inspector: (peer, endpointIndex) => (isEncrypted ? null : sealInspector(secret(peer, peer, rank, endpointIndex))),
+    decryptor: (peer, endpointIndex) => (isEncrypted ? frameDecryptor(secret(peer, peer, rank, endpointIndex)) : null),
   };
 }
 

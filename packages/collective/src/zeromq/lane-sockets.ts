@@ -8,60 +8,65 @@ import { createRegion, type Region } from '../shared-memory/region.ts';
 import { keepFreedMemory } from './frame-memory.ts';
 import { type LaneGuard, laneGuard, type LaneSecurity } from './lane-guard.ts';
 
+/** A lane is an ordered stream of collective ops. `bulk` carries gradient buckets, and `urgent` the ops of the forward pass. */
 export const LANES: readonly ['bulk', 'urgent'] = ['bulk', 'urgent'];
 export type Lane = (typeof LANES)[number];
 
 export const HEARTBEAT_MS = 1_000;
 const PEER_TIMEOUT_MS = 5_000;
 
-/** A receiving socket, and what is known of its connections. */
+/** A receiving socket and the monitor of its connections. */
 export interface LaneSocket {
   readonly pull: Pull;
   readonly watch: ConnectionWatch;
 }
 
-/** The receiving sockets of a rank, bound before it joins: their addresses go into the Join message. */
+/** A rank's receiving sockets. They are bound before it joins, because their addresses go into its Join message. */
 export interface BoundLanes extends Disposable {
   /**
-   * The list begins with the addresses of the ring's sockets and then of the direct links', each in the order of LANES. REGION_AT, KEY_AT,
-   * LIVENESS_AT and STREAMS_FROM are the indices of the remaining entries.
+   * The list begins with the addresses of the ring's sockets and then of the direct links', each in the order of LANES. REGION_INDEX, KEY_INDEX,
+   * LIVENESS_INDEX and STREAMS_FROM are the indices of the remaining entries.
    */
   readonly endpoints: readonly string[];
-  /** For the ranks of this host; null where there is none. */
+  /** This rank's shared memory, or null if it has none. */
   readonly region: Region | null;
-  /** For the predecessor. */
+  /** These sockets receive from the predecessor on the ring. */
   readonly sockets: Readonly<Record<Lane, LaneSocket>>;
-  /** For ranks that need not be neighbours. */
+  /** These sockets receive from the peers of the other algorithms. */
   readonly direct: Readonly<Record<Lane, LaneSocket>>;
-  /** For the predecessor too, beside that of `bulk`. */
+  /** These sockets receive the bulk lane's additional parallel connections from the predecessor. */
   readonly streams: readonly LaneSocket[];
-  /** For the reports of liveness.ts. Null unless the mode is `encrypted`. */
+  /** This socket receives the reports of liveness.ts. It is null unless the mode is `encrypted`. */
   readonly liveness: Pull | null;
-  /** Who is let in. */
+  /** Decides which peers may connect. */
   readonly guard: LaneGuard;
-  /** As in `BindOptions`. The rank's sending sockets use it too. */
+  /** This comes from `BindOptions`. The rank's sending sockets use it too. */
   readonly peerTimeoutMs: number;
 }
 
-/** Among a rank's endpoints: where its shared memory is, or nothing. */
-export const REGION_AT: number = 2 * LANES.length;
-/** Among a rank's endpoints: its public key, or nothing where everybody is let in. */
-export const KEY_AT: number = REGION_AT + 1;
-/** Among a rank's endpoints: the address of its `liveness` socket, or nothing. */
-export const LIVENESS_AT: number = KEY_AT + 1;
-/** Among a rank's endpoints: the further connections of `bulk`. */
-export const STREAMS_FROM: number = LIVENESS_AT + 1;
+/** The index of the shared memory's address in a rank's endpoints. The entry is empty without shared memory. */
+export const REGION_INDEX: number = 2 * LANES.length;
+/** The index of the public key in a rank's endpoints. The entry is empty in the mode `plain`. */
+export const KEY_INDEX: number = REGION_INDEX + 1;
+/** The index of the `liveness` socket's address in a rank's endpoints. The entry is empty without that socket. */
+export const LIVENESS_INDEX: number = KEY_INDEX + 1;
+/** The addresses of the bulk lane's additional connections begin at this index of a rank's endpoints. */
+export const STREAMS_FROM: number = LIVENESS_INDEX + 1;
 
 export interface BindOptions {
-  /** Address of the network interface for ranks on several hosts. Absent: this host only. */
+  /**
+   * The address of the network interface, for ranks on several hosts. Without it, only ranks of this host can connect.
+   */
   readonly host?: string;
-  /** Largest frame that is accepted, in bytes. Default 16 MiB. */
+  /** The size of the largest frame that is accepted. The default is 16 MiB. */
   readonly maxFrameBytes?: number;
   /** Whether ranks of one host reduce through shared memory where they can. Default true. */
   readonly sharedMemory?: boolean;
-  /** How many connections of `bulk` may be used side by side. Default: one per four cores, at most 4, at least 1. */
+  /**
+   * The maximum number of parallel connections of the bulk lane. The default is one for every four cores, from 1 to 4.
+   */
   readonly maxStreams?: number;
-  /** The same mode on all ranks. Default: plain, and nobody counts strangers. */
+  /** All ranks must use the same mode. The default is `plain`, without counting rejected peers. */
   readonly security?: LaneSecurity;
   /** A peer that answers no heartbeat for this long is lost. Default 5 s. */
   readonly peerTimeoutMs?: number;
@@ -78,7 +83,8 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
   const { host, maxFrameBytes = MAX_FRAME_BYTES, sharedMemory = true, peerTimeoutMs = PEER_TIMEOUT_MS } = options;
   const { maxStreams = Math.min(4, Math.max(1, Math.floor(availableParallelism() / 4))) } = options;
   keepFreedMemory();
-  // Only before the first socket of the process: a connection lives on one of these threads.
+  // Each connection runs on one of these threads. The setting only takes effect before the process opens its first
+  // socket.
   if (context.ioThreads < maxStreams) context.ioThreads = maxStreams;
   const guard = await laneGuard(options.security ?? { mode: 'plain', onStranger: () => undefined });
   const open = async (lane: string, keys: object = guard.pullOptions): Promise<LaneSocket> => {
@@ -130,7 +136,7 @@ function address(lane: string, host: string | undefined): string {
   if (host !== undefined) {
     return tcpAddress(host, '*');
   }
-  // Linux has socket names without a file, so that nothing is left behind whatever happens to the process.
+  // Linux's abstract socket names have no file, so nothing is left behind if the process dies.
   return process.platform === 'linux'
     ? `ipc://@circlet-${process.pid}-${randomBytes(8).toString('hex')}-${lane}`
     : 'tcp://127.0.0.1:*';

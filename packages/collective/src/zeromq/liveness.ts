@@ -5,19 +5,19 @@ import { type Pull, Push } from 'zeromq';
 import { ConnectError } from '../errors.ts';
 import { HEARTBEAT_MS } from './lane-sockets.ts';
 
-// ZeroMQ's heartbeats on a data connection carry no tag, so whoever is on its path could answer them for a link that is dead. In the
+// ZeroMQ's heartbeats on a data connection carry no tag, so an attacker on its path could answer them for a dead link. In the
 // mode `encrypted`, linked ranks therefore also have a CURVE connection, on which no data travels:
 // - ZeroMQ encrypts its heartbeats there, and answers them however busy the event loop is. That proves that the peer is alive.
 // - Each rank reports there how many frames it has sent on each data connection. That proves that none is being held back.
 
-/** Watches the peers of one rank. `at` is a data connection's place among the receiver's endpoints. */
+/** Detects dead peers and withheld frames. `endpointIndex` is a data connection's index in the receiver's endpoints. */
 export interface Liveness extends Disposable {
   /** Resolves when all peers have accepted this rank's connection. */
   readonly connected: Promise<unknown>;
   /** Counts a frame that ZeroMQ has queued. */
-  sent(peer: number, at: number): void;
+  sent(peer: number, endpointIndex: number): void;
   /** Counts a frame whose tag was right. */
-  received(peer: number, at: number): void;
+  received(peer: number, endpointIndex: number): void;
 }
 
 export interface LivenessOptions {
@@ -34,7 +34,7 @@ export interface LivenessOptions {
 }
 
 /** A report is the sender's rank, and the number of frames that it has sent on each connection. */
-type Report = [rank: number, sent: [at: number, count: number][]];
+type Report = [rank: number, sent: [endpointIndex: number, count: number][]];
 
 interface Incoming {
   readonly peer: number;
@@ -47,9 +47,9 @@ interface Incoming {
 export function watchLiveness(options: LivenessOptions): Liveness {
   const { rank, pull, peers, peerTimeoutMs, onDisconnect, onWithheld } = options;
   const incoming = new Map<string, Incoming>();
-  const incomingOf = (peer: number, at: number): Incoming => {
-    const known = incoming.get(`${peer} ${at}`) ?? { peer, reported: 0, received: 0, numStalls: 0 };
-    incoming.set(`${peer} ${at}`, known);
+  const incomingOf = (peer: number, endpointIndex: number): Incoming => {
+    const known = incoming.get(`${peer} ${endpointIndex}`) ?? { peer, reported: 0, received: 0, numStalls: 0 };
+    incoming.set(`${peer} ${endpointIndex}`, known);
     return known;
   };
   const socketOptions = { linger: 0, immediate: true, reconnectInterval: -1 };
@@ -85,11 +85,12 @@ export function watchLiveness(options: LivenessOptions): Liveness {
   async function readReports(): Promise<void> {
     for await (const [message] of pull) {
       const [peer, sent] = JSON.parse(String(message)) as Report;
-      for (const [at, count] of sent) incomingOf(peer, at).reported = count;
+      for (const [endpointIndex, count] of sent) incomingOf(peer, endpointIndex).reported = count;
     }
   }
 
-  // Stalls are counted in turns of the timer and not by the clock, so a blocked event loop, which reads no frames, blames nobody.
+  // Stalls are counted in timer ticks and not by the clock, so a blocked event loop, which reads no frames, blames no
+  // peer.
   const timer = setInterval(() => {
     for (const peer of links.keys()) report(peer).catch(() => undefined);
     for (const each of incoming.values()) {
@@ -99,16 +100,16 @@ export function watchLiveness(options: LivenessOptions): Liveness {
   // Closing the socket ends the reading.
   readReports().catch(() => undefined);
   const connected = Promise.all(peers.map(connect));
-  // The group may have failed before anybody awaits this.
+  // The group may fail before this promise is awaited.
   connected.catch(() => undefined);
   return {
     connected,
-    sent(peer, at) {
+    sent(peer, endpointIndex) {
       const sent = links.get(peer)?.sent;
-      sent?.set(at, (sent.get(at) ?? 0) + 1);
+      sent?.set(endpointIndex, (sent.get(endpointIndex) ?? 0) + 1);
     },
-    received(peer, at) {
-      const each = incomingOf(peer, at);
+    received(peer, endpointIndex) {
+      const each = incomingOf(peer, endpointIndex);
       each.received++;
       each.numStalls = 0;
     },

@@ -1,7 +1,9 @@
 import type { FrameHeader } from '@circlet/protocol';
 import type { PushLane } from './push-lane.ts';
 
-/** Sends of a group: a frame for a rank that is gone is never sent, so only the group's failure ends the wait. */
+/**
+ * Tracks a group's pending sends and rejects them when it fails. A send to a dead rank would otherwise wait forever.
+ */
 export class PendingSends {
   readonly #rejects = new Set<(error: Error) => void>();
   #failure: Error | undefined;
@@ -19,7 +21,7 @@ export class PendingSends {
     });
   }
 
-  /** Ends the pending and all later sends. */
+  /** Rejects the pending and all later sends. */
   fail(error: Error): void {
     this.#failure ??= error;
     this.#rejects.forEach((reject) => reject(error));

@@ -7,14 +7,14 @@ import { type DecryptFrame, senderOf } from './frame-cipher.ts';
 import { freePayload } from './frame-memory.ts';
 import { headerOf, type LaneGuard } from './lane-guard.ts';
 
-/** Who must be at the other end. */
+/** The ranks that are expected to send to a socket, and how to verify their frames. */
 export interface Senders {
   readonly ranks: readonly number[];
   readonly job: string;
   readonly generation: number;
   readonly size: number;
   readonly guard: Pick<LaneGuard, 'mode' | 'onStranger'>;
-  /** Of each of these ranks; null: their frames are not sealed. */
+  /** Returns the verifier of a rank's authentication tags, or null if its frames have none. */
   readonly inspector: (rank: number) => SealInspector | null;
   /** The mode `encrypted` needs one for each of these ranks. */
   readonly decryptor?: (rank: number) => DecryptFrame | null;
@@ -23,11 +23,11 @@ export interface Senders {
 export interface PullListeners {
   /** A frame of any kind from this rank was decrypted. */
   decrypted?(rank: number): void;
-  /** One of the senders has named itself. */
+  /** One of the expected ranks has sent its HELLO. */
   greeted(rank: number): void;
   frame(frame: Frame): void;
   aborted(origin: number, reason: string): void;
-  /** Somebody else is at the other end, or what comes is no frame. Nothing more is read. */
+  /** An unexpected peer has connected, or a message is malformed. Reading stops. */
   failed(error: Error | { readonly stranger: string }): void;
 }
 
@@ -63,8 +63,8 @@ export async function readLane(socket: Pull, expected: Senders, listeners: PullL
 }
 
 /**
- * Only members can connect, so a frame that does not decrypt was changed on its way. It ends the lane, which also keeps whoever
- * changed it from sending more.
+ * Decrypts a frame. Only members can connect, so a frame that does not decrypt was modified in transit. That fails the
+ * lane, which also keeps the attacker from sending more.
  *
  * @throws FramesLostError
  */
@@ -73,7 +73,7 @@ async function decrypt(
   { ranks, guard }: Senders,
   decryptors: ReadonlyMap<number, DecryptFrame | null | undefined>,
 ): Promise<Buffer[]> {
-  const [head = NOTHING, payload = NOTHING] = parts;
+  const [head = EMPTY, payload = EMPTY] = parts;
   const sender = senderOf(head) ?? -1;
   const frame = parts.length === 2 ? await decryptors.get(sender)?.(head, payload) : null;
   if (frame) return [frame.header, frame.payload];
@@ -82,15 +82,17 @@ async function decrypt(
 }
 
 /**
- * Null for what is dropped: a frame of an earlier generation, and where frames are sealed, everything that no member has sealed.
- * @throws ProtocolError where members alone can send, and it is no frame; FramesLostError
+ * Returns a frame's header, or null to drop the frame. Frames of other generations are dropped, and in the mode
+ * `authenticated` so is everything without a member's valid tag.
+ *
+ * @throws FramesLostError, or ProtocolError for a malformed message in the other modes
  */
 function acceptedHeader(
   parts: readonly Buffer[],
   { ranks, generation, guard: { mode, onStranger } }: Senders,
   inspectors: ReadonlyMap<number, SealInspector | null>,
 ): FrameHeader | null {
-  const [head = NOTHING, payload = NOTHING] = parts;
+  const [head = EMPTY, payload = EMPTY] = parts;
   let header: FrameHeader;
   try {
     if (parts.length !== 2) throw new ProtocolMessageError(`expected a frame of 2 parts, got ${parts.length}`);
@@ -105,7 +107,7 @@ function acceptedHeader(
     return null;
   }
   if (mode !== 'authenticated') return header;
-  // An ABORT is passed on with the rank that it came from first.
+  // A forwarded ABORT names the rank that it started from, and not its sender.
   const sender = ranks.length === 1 ? (ranks[0] as number) : header.rank;
   const verdict = inspectors.get(sender)?.inspect(head, payload) ?? 'forged';
   if (verdict === 'next') return header;
@@ -114,15 +116,15 @@ function acceptedHeader(
   return null;
 }
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 function isHello(header: FrameHeader, { ranks, job, size }: Senders): boolean {
   return header.kind === FRAME.HELLO && ranks.includes(header.rank) && header.name === job && header.total === size;
 }
 
 function frameOf(header: FrameHeader, received: Buffer): Frame {
-  // Small parts share a block of Node's with other buffers, anywhere in it; large ones lie in ZeroMQ's own, aligned memory.
-  const isAlone = received.byteLength === received.buffer.byteLength;
+  // Small payloads share a block of Node's buffer pool, at any offset. Large ones are in ZeroMQ's own aligned memory.
+  const ownsBuffer = received.byteLength === received.buffer.byteLength;
   const payload = received.byteOffset % 4 === 0 ? received : Uint8Array.from(received);
-  return { header, payload, free: () => (isAlone ? freePayload(received) : undefined) };
+  return { header, payload, free: () => (ownsBuffer ? freePayload(received) : undefined) };
 }

@@ -4,7 +4,7 @@ import type { ProtectFrame } from './frame-cipher.ts';
 import { SEND_QUEUE_FRAMES } from './frame-memory.ts';
 import { HEARTBEAT_MS } from './lane-sockets.ts';
 
-/** The sending end of one lane. */
+/** The sending end of one connection, which is a ZeroMQ PUSH socket. */
 export interface PushLane extends Disposable {
   connect(endpoint: string): void;
   onDisconnect(listener: () => void): void;
@@ -13,11 +13,11 @@ export interface PushLane extends Disposable {
 }
 
 export interface PushLaneOptions {
-  /** How long frames that are queued may still leave after the end. */
+  /** Queued frames are still sent for this long after the socket is closed. */
   readonly lingerMs: number;
   /** A peer that answers no heartbeat for this long is lost. */
   readonly peerTimeoutMs: number;
-  /** Options of the socket by which the other end knows this one. */
+  /** The socket options that authenticate this end to the other. */
   readonly keys: object;
   readonly protect: ProtectFrame;
   /** Called for each frame that ZeroMQ has queued. */
@@ -28,11 +28,11 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued }: P
   const socket = new Push({
     linger: lingerMs,
     sendHighWaterMark: SEND_QUEUE_FRAMES,
-    // Frames for a peer that is not there must not queue up and arrive stale.
+    // Frames for a peer that is not connected must not queue up and arrive late.
     immediate: true,
-    // A connection that broke has lost frames: the group is over, nothing is to be repaired behind its back.
+    // A broken connection has lost frames, so the group must fail instead of reconnecting.
     reconnectInterval: -1,
-    // Nothing but answers to these comes here, so there is no queue of what was received.
+    // This socket receives only answers to heartbeats, so its receive queue needs no setting.
     heartbeatInterval: HEARTBEAT_MS,
     heartbeatTimeout: peerTimeoutMs,
     ...keys,

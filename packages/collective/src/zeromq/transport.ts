@@ -7,12 +7,11 @@ import { Inbox } from '../inbox.ts';
 import { wrap } from '../segments.ts';
 import { directLinks } from './direct-links.ts';
 import type { GroupGuard } from './lane-guard.ts';
-import { type BoundLanes, KEY_AT, type LaneSocket, LIVENESS_AT, STREAMS_FROM } from './lane-sockets.ts';
+import { type BoundLanes, KEY_INDEX, type LaneSocket, LIVENESS_INDEX, STREAMS_FROM } from './lane-sockets.ts';
 import { watchLiveness } from './liveness.ts';
 import { PendingSends } from './pending-sends.ts';
 import { readLane } from './pull-lane.ts';
 import { type PushLane, pushLane } from './push-lane.ts';
-import { stripedEdge } from './striped-edge.ts';
 
 export interface ZeromqTransportOptions {
   readonly job: string;
@@ -72,7 +71,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   const maxStreams = Math.min(
     ...endpoints.map((rankEndpoints) => 1 + Math.max(0, rankEndpoints.length - STREAMS_FROM)),
   );
-  const keys = endpoints.map((rankEndpoints) => rankEndpoints[KEY_AT] ?? '');
+  const keys = endpoints.map((rankEndpoints) => rankEndpoints[KEY_INDEX] ?? '');
   const groupGuard = admitMembers(bound, { job, generation, rank, keys });
   const pushTo = (at: number, lingerMs = 0): PushLane =>
     pushLane({
@@ -133,7 +132,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
       pull: bound.liveness,
       peers: linked.map((peer) => ({
         rank: peer,
-        address: endpoints[peer]?.[LIVENESS_AT] ?? '',
+        address: endpoints[peer]?.[LIVENESS_INDEX] ?? '',
         keys: bound.guard.curve?.pushOptions(keys[peer] ?? '') ?? {},
       })),
       peerTimeoutMs: bound.peerTimeoutMs,
@@ -253,4 +252,23 @@ async function withTimeout<T>(promise: Promise<T>, ms: number, error: () => Erro
   } finally {
     clearTimeout(timer);
   }
+}
+
+/**
+ * Spreads one lane over parallel connections. Frame k uses connection k modulo their number, which keeps the order. One TCP
+ * connection runs on one of ZeroMQ's threads and carries 10 to 15 Gb/s, so faster links need several.
+ */
+function stripedEdge(edges: readonly Edge[]): Edge & Pick<ZeromqTransport, 'useStreams'> {
+  let count = 1;
+  let numSent = 0;
+  let numReceived = 0;
+  return {
+    send: (header, payload) => (edges[numSent++ % count] as Edge).send(header, payload),
+    receive: () => (edges[numReceived++ % count] as Edge).receive(),
+    useStreams(streams) {
+      count = streams;
+      numSent = 0;
+      numReceived = 0;
+    },
+  };
 }

@@ -58,7 +58,7 @@ export function testCompliance(name: string): void {
     }
   });
 
-  it('sums tensors that lie in several places as if they lay end to end, empty ones too', async () => {
+  it('sums a list of tensors as their concatenation, including empty ones', async () => {
     const lengths = [5, 0, 64, 1, 200, 3];
     for (const size of [1, 2, 5]) {
       const groups = await make(size, { chunkBytes });
@@ -91,7 +91,7 @@ export function testCompliance(name: string): void {
     });
   });
 
-  it('gathers and reduces what is large, of uneven lengths, and lets go of the buffers', async () => {
+  it('gathers and reduces large buffers of uneven lengths, which may be overwritten afterwards', async () => {
     const counts = [700_000, 3, 400_001];
     const groups = await make(3);
     await onAllRanks(groups, async (group) => {
@@ -111,7 +111,7 @@ export function testCompliance(name: string): void {
     });
   });
 
-  it('sums what is large as bfloat16, again and again in the same memory', async () => {
+  it('sums large buffers as bfloat16 repeatedly in the same memory', async () => {
     const groups = await make(3);
     // Small whole numbers: exact in bfloat16. More than 2 × 512 KiB for each rank, so that a barrier ends it and memory is lent.
     const whole = (rank: number, index: number, turn: number): number => rank + turn + (index % 37);
@@ -154,7 +154,7 @@ export function testCompliance(name: string): void {
     });
   });
 
-  it('lets no rank through a barrier before the last has come', async () => {
+  it('releases no rank from a barrier before the last has arrived', async () => {
     const groups = await make(3);
     let arrived = 0;
     await onAllRanks(groups, async (group) => {
@@ -185,7 +185,7 @@ export function testCompliance(name: string): void {
     });
   });
 
-  it('ends on all ranks with the reason when one aborts', async () => {
+  it('fails on all ranks with the reason when one aborts', async () => {
     const groups = await make(4);
     const failures = await onAllRanks(groups, async (group) => {
       const pending =
@@ -232,7 +232,7 @@ export function testCompliance(name: string): void {
     expect(failures).toContainEqual(naming('kind 1', 'kind 2'));
   });
 
-  it('ends on all ranks when a signal had fired before its collective began', async () => {
+  it('fails on all ranks if a signal was aborted before the op started', async () => {
     const groups = await make(3);
     const failures = await onAllRanks(groups, (group) =>
       group
@@ -247,7 +247,7 @@ export function testCompliance(name: string): void {
     }
   });
 
-  it('names the silent neighbour, the bucket and the phase once the time is up', async () => {
+  it('names the silent neighbor, the bucket and the phase after the timeout', async () => {
     // Only what a rank waits for is on a clock of the test's own: forming and closing the group may take as long as they do.
     const groups = await make(2, { silenceMs: 60_000 });
     const [error] = await onAllRanks(groups, async (group) => {
@@ -272,7 +272,7 @@ export function testCompliance(name: string): void {
     expect((error as Error).message).toEqual(naming(/reduce-scatter|shared-memory|halving/, 'bucket3'));
   });
 
-  it('refuses arguments that fit no schedule', async () => {
+  it('rejects invalid arguments', async () => {
     const [group] = (await make(1)) as [Group];
     await expect(group.allGather(new Float32Array(2), [3], { name: 'x' })).rejects.toThrow(
       failure('CIRCLET_COLLECTIVE_ARGUMENT', 'allGather', 3, 2),

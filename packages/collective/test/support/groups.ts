@@ -73,7 +73,7 @@ async function connected(
     Array.from({ length: size }, (_, rank) =>
       bindLanes({
         ...wiring,
-        security: { mode, onStranger: mustBeNobody },
+        security: { mode, onStranger: failOnRejection },
         ...(isInPairs ? { host: `127.0.0.${1 + Math.floor(rank / 2)}` } : {}),
       }),
     ),
@@ -85,7 +85,7 @@ async function connected(
   );
 }
 
-function mustBeNobody(reason: StrangerReason): void {
+function failOnRejection(reason: StrangerReason): void {
   throw new Error(`a rank was taken for a stranger: ${reason}`);
 }
 

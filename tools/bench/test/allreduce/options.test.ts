@@ -47,7 +47,7 @@ describe('the options of bench:allreduce', () => {
       expect(parse).toThrow(`--${flag} must be`);
   });
 
-  it('are nothing where help was asked for', () => {
+  it('are null with --help', () => {
     expect(parseOptions(['--help', '--pairs=0'])).toBeNull();
   });
 });

@@ -12,7 +12,7 @@ describe('a cell', () => {
     expect(cellOf(place, [1, 3], [])).toEqual({ ...place, seconds: 2, peerSeconds: null, ratio: null });
   });
 
-  it('is named by what differs', () => {
+  it('is named by its transport, world size and buffer size', () => {
     expect(nameOf(cellOf(place, [1], []))).toBe('ipc 2×64MB');
   });
 });

@@ -3,7 +3,7 @@ import { SIZES } from '../../src/allreduce/options.ts';
 import { fillInput, firstWrongSum, taskOf } from '../../src/allreduce/task.ts';
 
 describe('a turn', () => {
-  it('has buffers of the size it is named by, and the more rounds the smaller they are', () => {
+  it('has buffers of the named size, and more rounds for smaller ones', () => {
     const tasks = SIZES.map(taskOf);
     tasks.forEach(({ elements }, index) => expect(Math.round((4 * elements) / 1e6)).toBe(SIZES[index]));
     expect(tasks.map(({ rounds }) => rounds)).toEqual([20, 16, 4, 3, 3]);
@@ -21,11 +21,11 @@ describe('the check of sums', () => {
     return sum;
   };
 
-  it('finds nothing wrong with what was added up', () => {
+  it('accepts correct sums', () => {
     expect([1, 2, 4, 7].map((size) => firstWrongSum(sumOver(size), size))).toEqual([-1, -1, -1, -1]);
   });
 
-  it('finds the first wrong place, and a rank that is missing', () => {
+  it('finds the first wrong index, and a missing rank', () => {
     const sum = sumOver(4);
     sum[300] = (sum[300] as number) + 1;
     expect(firstWrongSum(sum, 4)).toBe(300);

@@ -23,7 +23,7 @@ export const httpParser: FuzzedParser = {
   name: 'http',
   reads: 'HTTP requests to a run’s pages, and their buttons',
   sources: [
-    ...['page', 'page-action', 'bearer-token'].map((file) => `/packages/security/dist/${file}.js`),
+    ...['server', 'actions', 'bearer-token'].map((file) => `/packages/security/dist/http/${file}.js`),
     '/apps/coordinator/dist/dashboard/actions.js',
   ],
   inputs: 5_000,

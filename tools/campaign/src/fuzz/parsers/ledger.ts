@@ -19,7 +19,7 @@ const LEDGER = 'ledger.jsonl';
 export const ledgerParser: FuzzedParser = {
   name: 'ledger',
   reads: 'ledger, and its audit',
-  sources: ['format', 'record', 'replay', 'audit', 'surviving', 'coverage', 'finding', 'plan'].map(
+  sources: ['format', 'record', 'replay', 'audit', 'batch-spans', 'coverage', 'finding', 'plan'].map(
     (file) => `/packages/ledger/dist/${file}.js`,
   ),
   inputs: 40_000,

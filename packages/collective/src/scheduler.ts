@@ -27,7 +27,7 @@ export interface CollectiveReport {
 export type CollectiveAlgorithm =
   Algorithm | 'shared-memory' | 'tree' | 'all-gather' | 'reduce-scatter' | 'broadcast' | 'barrier';
 
-export interface LaneOrderOptions {
+export interface SchedulerOptions {
   readonly generation: number;
   /** A neighbor may send nothing for this long during a collective op. Undefined means no limit. */
   readonly silenceMs: number | undefined;
@@ -37,7 +37,7 @@ export interface LaneOrderOptions {
 }
 
 /** A collective op that is queued on a lane. */
-export interface Turn {
+export interface QueuedOp {
   readonly options: CollectiveOptions;
   readonly defaultLane: 'bulk' | 'urgent';
   /** The op's code in frame headers, from `OPERATION`. */
@@ -49,7 +49,7 @@ export interface Turn {
   readonly bytes: number;
   readonly algorithm: CollectiveAlgorithm;
   /** The fraction of the buffer's wire bytes that each rank must send. */
-  readonly busShare: number;
+  readonly busFraction: number;
   /** The maximum size of a frame's payload. */
   readonly chunkBytes: number;
   body(context: RingContext): Promise<void>;
@@ -71,12 +71,12 @@ const IDLE = { name: 'nothing', phase: 'idle' };
  * Runs a rank's collective ops one after another on each lane. A lane is an ordered stream, like a CUDA stream. The
  * first failure rejects all pending and later ops, because a half-finished op leaves the neighbors waiting.
  */
-export class LaneOrder {
+export class Scheduler {
   readonly #transport: Transport;
-  readonly #options: LaneOrderOptions;
+  readonly #options: SchedulerOptions;
   readonly #lanes: Record<'bulk' | 'urgent', Lane> = { bulk: newLane(), urgent: newLane() };
 
-  constructor(transport: Transport, options: LaneOrderOptions) {
+  constructor(transport: Transport, options: SchedulerOptions) {
     this.#transport = transport;
     this.#options = options;
     transport.onPeerLost((peer) => {
@@ -89,16 +89,27 @@ export class LaneOrder {
     this.#transport.fail(error);
   }
 
-  async run(op: Turn): Promise<void> {
+  async run(op: QueuedOp): Promise<void> {
     const lane = this.#lanes[op.options.lane ?? op.defaultLane];
     const sequence = lane.sequence++;
-    const ended = lane.tail.then(() => this.#take(op, lane, sequence));
+    const ended = lane.tail.then(() => this.#start(op, lane, sequence));
     lane.tail = ended.catch(() => undefined);
     await ended;
   }
 
-  async #take(
-    { options, defaultLane, operation, total, bytesPerElement, bytes, algorithm, busShare, chunkBytes, body }: Turn,
+  async #start(
+    {
+      options,
+      defaultLane,
+      operation,
+      total,
+      bytesPerElement,
+      bytes,
+      algorithm,
+      busFraction,
+      chunkBytes,
+      body,
+    }: QueuedOp,
     lane: Lane,
     sequence: number,
   ) {
@@ -118,12 +129,12 @@ export class LaneOrder {
       }
       if (size > 1) {
         await body({
-          edge: this.#watched(
+          edge: this.#monitored(
             this.#transport.lanes[laneName],
             { from: wrap(rank - 1, size), to: wrap(rank + 1, size) },
             activity,
           ),
-          direct: (peer) => this.#watched(this.#transport.direct(laneName, peer), { from: peer, to: peer }, activity),
+          direct: (peer) => this.#monitored(this.#transport.direct(laneName, peer), { from: peer, to: peer }, activity),
           rank,
           self: rank,
           size,
@@ -134,12 +145,12 @@ export class LaneOrder {
           total,
           chunkLength: Math.max(1, Math.floor(chunkBytes / bytesPerElement)),
           setPhase: (phase) => (activity.phase = phase),
-          awaits(step, chunk) {
+          setPosition(step, chunk) {
             activity.step = step;
             activity.chunk = chunk;
           },
           signal: this.#transport.signal,
-          untilEverybody: async (run) => {
+          trackLocalWait: async (run) => {
             const waitedMs = await trackWait(activity, 'everybody', null, run);
             this.#reportWait(activity, 'everybody', null, performance.now() - waitedMs);
           },
@@ -154,7 +165,7 @@ export class LaneOrder {
       lane.current = null;
       activity.endMs = performance.now();
     }
-    const busBytes = total * bytesPerElement * busShare;
+    const busBytes = total * bytesPerElement * busFraction;
     const { endMs } = activity;
     this.#options.onCollective?.({ name, lane: laneName, algorithm, bytes, busBytes, beginMs, endMs });
   }
@@ -171,7 +182,7 @@ export class LaneOrder {
    * error names the silent rank and not an innocent one. The timeout therefore grows by 1/(2N) of `silenceMs` with each
    * step, to less than twice that.
    */
-  #watched(
+  #monitored(
     edge: Edge,
     { from, to }: { readonly from: number; readonly to: number },
     activity: CollectiveActivity,

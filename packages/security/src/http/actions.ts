@@ -1,25 +1,28 @@
 import type { IncomingMessage } from 'node:http';
 import { bearerCheck } from './bearer-token.ts';
 
-/** Changes something: POST with a JSON body, for those with its token, from the page itself. */
+/**
+ * A route that changes state. It takes a POST with a JSON body, and requires its own token and a same-origin request.
+ */
 export interface PageAction {
   readonly token: string;
-  /** @returns the status and a sentence for the user; what it throws is answered as 500 */
+  /** Returns the HTTP status and a message for the user. An exception gives status 500. */
   readonly act: (body: object) => { readonly status: number; readonly text: string };
 }
 
-/** A request that is refused: status and a sentence. */
+/** The HTTP status and message of a rejected request. */
 export interface Refusal {
   readonly status: number;
   readonly text: string;
 }
 
-/** Of the body of an action. */
+/** The maximum size of an action's request body. */
 const MAX_ACTION_BYTES = 1024;
 
 /**
- * Why a request to an action goes no further, or null. A page of another origin could send a simple POST with whatever the browser knows
- * (cross-site request forgery); it can neither set this header nor this type without asking first, and its origin is not this one.
+ * Returns why a request to an action is rejected, or null. The checks prevent cross-site request forgery: another
+ * origin's page can send a simple POST, but it cannot set the Authorization header or the JSON content type without a
+ * preflight, nor fake its origin.
  */
 export function actionRefusal({ method, headers }: IncomingMessage, { token }: PageAction): Refusal | null {
   if (method !== 'POST') return { status: 405, text: 'expected POST' };
@@ -36,7 +39,7 @@ export function actionRefusal({ method, headers }: IncomingMessage, { token }: P
   return null;
 }
 
-/** @throws SyntaxError for what is no JSON object; the connection's error */
+/** Reads a request's JSON body. @throws SyntaxError if it is not a JSON object, or the connection's error */
 export async function actionBody(request: IncomingMessage): Promise<object> {
   const parts: Buffer[] = [];
   for await (const part of request) parts.push(part as Buffer);
@@ -51,7 +54,7 @@ const OTHER_ORIGIN: Refusal = {
   text: 'expected a request from the page itself, got one of another origin',
 };
 
-/** Refuses what a browser sends for a page of another origin. Programs such as curl send neither of these headers, and pass. */
+/** Rejects cross-origin requests from browsers. Programs such as curl send neither of these headers, and pass. */
 export function crossOriginRefusal({
   origin,
   host,

@@ -1,7 +1,7 @@
 import { chunksOf, type Segment } from './segments.ts';
 
 /** Treats several tensors as their concatenation without copying them, so that a gradient bucket is reduced in place. */
-export class Parts {
+export class TensorList {
   readonly length: number;
   /** Each tensor with its range of elements in the concatenation. */
   readonly tensors: readonly (Segment & { readonly values: Float32Array })[];

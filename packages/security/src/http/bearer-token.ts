@@ -1,9 +1,9 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 
-/** Shortest that is accepted: 16 characters of a random text cannot be guessed at the rate that a page answers. */
+/** A random token of 16 characters cannot be guessed at the server's rate limit. */
 export const MIN_BEARER_LENGTH = 16;
 
-/** Whether an Authorization header has the token. Takes as long for a wrong one as for a nearly right one. */
+/** Returns a function that checks in constant time whether an Authorization header has the token. */
 export function bearerCheck(token: string): (header: string | undefined) => boolean {
   const expected = digest(token);
   return (header) => {
@@ -12,7 +12,7 @@ export function bearerCheck(token: string): (header: string | undefined) => bool
   };
 }
 
-/** Of equal length, whatever was given. */
+/** Hashing gives both sides of the comparison the same length. */
 function digest(text: string): Buffer {
   return createHash('sha256').update(text).digest();
 }

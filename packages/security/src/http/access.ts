@@ -1,21 +1,21 @@
 import { readFileSync } from 'node:fs';
 import { MIN_BEARER_LENGTH } from './bearer-token.ts';
-import { PageOptionsError } from './errors.ts';
-import { isLoopback } from './mode.ts';
-import { readPrivateFile } from './private-file.ts';
+import { PageOptionsError } from '../errors.ts';
+import { isLoopback } from '../mode.ts';
+import { readPrivateFile } from '../private-file.ts';
 
-/** Where a page is served, and to whom. */
+/** The address and credentials of an HTTP server, which this package calls a page. */
 export interface PageAccess {
   readonly host: string;
-  /** 0 for a free one. */
+  /** Port 0 stands for any free port. */
   readonly port: number;
-  /** What readers must have; null: everybody on this host may read. */
+  /** The bearer token that clients must send. With null, any client on this host may read. */
   readonly token: string | null;
-  /** PEM; null: in the clear. */
+  /** The certificate and key in PEM, or null for plain HTTP. */
   readonly tls: { readonly cert: string; readonly key: string } | null;
 }
 
-/** A page's flags as they were typed: --metrics-host and those beside it. */
+/** The values of --metrics-host and its related flags. */
 export interface PageFlags {
   readonly metricsHost: string;
   readonly metricsTokenFile?: string | undefined;
@@ -25,14 +25,14 @@ export interface PageFlags {
 
 /** How messages name a server's flags and its users. */
 interface PageWording {
-  /** What precedes `host`, `token-file`, `cert` and `key`. */
+  /** The prefix of the flags `host`, `token-file`, `cert` and `key`. */
   readonly prefix: string;
   readonly readers: string;
 }
 
 const METRICS_WORDING: PageWording = { prefix: '--metrics-', readers: 'readers of /metrics' };
 
-/** Reads the files that flags name. @throws PageOptionsError */
+/** Validates a server's flags, and reads the files that they name. @throws PageOptionsError */
 export function pageAccess(
   flags: PageFlags,
   port: number,
@@ -51,11 +51,11 @@ export function pageAccess(
   const tls =
     metricsCert === undefined || metricsKey === undefined
       ? null
-      : { cert: textOf(`${prefix}cert`, metricsCert), key: textOf(`${prefix}key`, metricsKey) };
+      : { cert: readFlagFile(`${prefix}cert`, metricsCert), key: readFlagFile(`${prefix}key`, metricsKey) };
   return { host, port, token, tls };
 }
 
-/** What is worth a warning, or null. */
+/** Returns a warning if the token would cross the network unencrypted, and otherwise null. */
 export function pageWarning({ host, tls }: PageAccess): string | null {
   if (isLoopback(host) || tls !== null) return null;
   return `/metrics on ${host} without TLS: its token travels in the clear; give --metrics-cert and --metrics-key`;
@@ -79,7 +79,7 @@ function bearerToken(flag: string, path: string): string {
   return file.text;
 }
 
-function textOf(flag: string, path: string): string {
+function readFlagFile(flag: string, path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (cause) {

@@ -1,17 +1,20 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type PageHandler, textPage } from './page.ts';
+import { type PageHandler, textPage } from './server.ts';
 
-/** What is needed of a `Registry` of prom-client. */
+/** The part of prom-client's `Registry` that is used here. */
 export interface MetricsRegistry {
   readonly contentType: string;
   getMetricsAsArray(): readonly { readonly name: string }[];
   getSingleMetricAsString(name: string): Promise<string>;
 }
 
-/** Of some 70 metrics of a process: a tenth of a millisecond each, on a slow processor. */
-const METRICS_A_TURN = 8;
+/** A process has about 70 metrics, and formatting each takes 0.1 ms on a slow CPU. */
+const METRICS_PER_TURN = 8;
 
-/** Gauges of prom-client itself under names that are kept for counters: `promtool check metrics` refuses a page with them. */
+/**
+ * These gauges of prom-client have a suffix that is reserved for counters, so `promtool check metrics` would reject
+ * them.
+ */
 const MISNAMED = /^nodejs_active_(?:handles|requests|resources)_total$/;
 
 /** Serves all metrics to Prometheus. */
@@ -25,7 +28,7 @@ export async function registryText(registry: MetricsRegistry): Promise<string> {
   for (const { name } of registry.getMetricsAsArray()) {
     if (MISNAMED.test(name)) continue;
     parts.push(await registry.getSingleMetricAsString(name));
-    if (parts.length % METRICS_A_TURN === 0) await nextTurn();
+    if (parts.length % METRICS_PER_TURN === 0) await nextTurn();
   }
   return `${parts.join('\n\n')}\n`;
 }

@@ -1,17 +1,43 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
-import { isLoopback } from './mode.ts';
-import type { PageAccess } from './page-access.ts';
-import { DEFAULT_PAGE_LIMITS, type PageLimits } from './page-limits.ts';
-import { PageOptionsError } from './errors.ts';
+import { isLoopback } from '../mode.ts';
+import type { PageAccess } from './access.ts';
+import { PageOptionsError } from '../errors.ts';
 import { bearerCheck } from './bearer-token.ts';
-import { actionBody, actionRefusal, crossOriginRefusal, type PageAction, type Refusal } from './page-action.ts';
+import { actionBody, actionRefusal, crossOriginRefusal, type PageAction, type Refusal } from './actions.ts';
 
+/** The resource limits of an HTTP server. */
+export interface PageLimits {
+  /** The maximum size of a request's headers. */
+  readonly headerBytes: number;
+  /** The time from connecting to the end of the headers. A TLS handshake may take as long again. */
+  readonly headerMs: number;
+  /** The time from connecting to the end of the request, and the time for the client to read the response. */
+  readonly requestMs: number;
+  /** The time between two requests on one connection. */
+  readonly idleMs: number;
+  readonly connections: number;
+  /** The sustained rate of all clients together. */
+  readonly requestsPerSecond: number;
+  /** The number of requests that may arrive at once after a pause. */
+  readonly burst: number;
+}
+
+/** A few clients that scrape every second stay far below these limits. */
+const DEFAULT_PAGE_LIMITS: PageLimits = {
+  headerBytes: 8 * 1024,
+  headerMs: 5_000,
+  requestMs: 10_000,
+  idleMs: 5_000,
+  connections: 64,
+  requestsPerSecond: 20,
+  burst: 40,
+};
 /** Answers a request that has passed all checks: rate, host, token, method and size. */
 export type PageHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
-/** Tells nothing of the run, as the files of a page do: whoever may connect may read it without a token. */
+/** A route that needs no token, because it reveals nothing about the run. Static files are an example. */
 export interface OpenRoute {
   readonly open: PageHandler;
 }
@@ -24,40 +50,42 @@ interface UploadRoute {
   readonly post: PageHandler;
 }
 
-/** What answers at each path, for example `/metrics`. */
+/** The handler of each path, such as `/metrics`. */
 export type PageRoutes = Readonly<Record<string, PageHandler | OpenRoute | UploadRoute | PageAction>>;
 
 export interface PageOptions extends PageAccess {
   readonly limits?: Partial<PageLimits>;
-  /** Somebody was refused. */
+  /** Called for each rejected request or connection. */
   readonly onRefused: () => void;
   /** Sends refusals, and the answer to an unknown path, in another form than plain text. */
   readonly sendRefusal?: (response: ServerResponse, refusal: Refusal, headers: Record<string, string>) => void;
 }
 
+/** A running HTTP server. */
 export interface Page extends AsyncDisposable {
-  /** `http://127.0.0.1:9464`; paths follow. */
+  /** The server's URL without a path, such as `http://127.0.0.1:9464`. */
   readonly origin: string;
 }
 
-/** A text that is made anew for every reader. */
+/** Returns a handler that computes its text for each request. */
 export function textPage(contentType: string, text: () => Promise<string>): PageHandler {
   return ({ method }, response) => {
     text().then(
-      (made) => {
+      (body) => {
         response.writeHead(200, { ...HEADERS, 'content-type': contentType });
-        response.end(method === 'HEAD' ? undefined : made);
+        response.end(method === 'HEAD' ? undefined : body);
       },
-      // Whatever it says may be of files and addresses of this host.
+      // The error is not sent, because it may reveal this host's paths and addresses.
       () => response.writeHead(500, HEADERS).end('this page is unavailable at the moment\n'),
     );
   };
 }
 
 /**
- * Serves pages that can be read (GET and HEAD, no body, no cookies, no state), and actions, which ask for more.
+ * Starts the HTTP server behind the metrics, the dashboard and the API. It checks the rate limit, host and token of
+ * every request. Ordinary routes take only GET and HEAD without a body, and actions and uploads take POST.
  *
- * @throws PageOptionsError; the system's own error where the address cannot be listened on
+ * @throws PageOptionsError, or the system's error if it cannot listen on the address
  */
 export async function servePage(routes: PageRoutes, options: PageOptions): Promise<Page> {
   const { port, host, token, tls, onRefused, sendRefusal } = options;
@@ -66,7 +94,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     throw new PageOptionsError(`expected a token for a page on ${host}, which other hosts reach, got none`);
   }
   const hasToken = token === null ? null : bearerCheck(token);
-  const allowed = requestRate(limits, () => performance.now());
+  const takeToken = rateLimiter(limits, () => performance.now());
   const refuse = (
     response: ServerResponse,
     status: number,
@@ -75,20 +103,21 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
   ): void => {
     onRefused();
     if (sendRefusal !== undefined) return sendRefusal(response, { status, text }, headers);
-    // What else is on this connection is not read.
+    // The connection is closed, so that any further requests on it are not read.
     response.writeHead(status, { ...HEADERS, 'content-type': 'text/plain', connection: 'close', ...headers });
     response.end(`${text}\n`);
   };
-  const answer = (request: IncomingMessage, response: ServerResponse): void => {
+  const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '', headers } = request;
-    if (!allowed()) return refuse(response, 429, 'too many requests', { 'retry-after': '1' });
+    if (!takeToken()) return refuse(response, 429, 'too many requests', { 'retry-after': '1' });
     if (hasToken === null && !isLoopback(hostOf(headers.host))) {
-      // A web page in a browser of this host can have its own name point here; it cannot choose this header.
+      // This prevents DNS rebinding: a website can point its own name at this host, but it cannot choose the Host
+      // header.
       return refuse(response, 421, 'expected a Host header that names this host');
     }
     const path = url.split('?')[0] ?? '';
     const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
-    if (typeof route === 'object' && 'act' in route) return actOn(route, request, response);
+    if (typeof route === 'object' && 'act' in route) return handleAction(route, request, response);
     const isOpen = typeof route === 'object' && 'open' in route;
     if (!isOpen && hasToken !== null && !hasToken(headers.authorization)) {
       return refuse(response, 401, 'expected the bearer token of this page', { 'www-authenticate': 'Bearer' });
@@ -110,7 +139,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     if (typeof route === 'object') route.open(request, response);
     else route(request, response);
   };
-  const actOn = (action: PageAction, request: IncomingMessage, response: ServerResponse): void => {
+  const handleAction = (action: PageAction, request: IncomingMessage, response: ServerResponse): void => {
     const refusal = actionRefusal(request, action);
     if (refusal !== null) return refuse(response, refusal.status, refusal.text, REFUSAL_HEADERS[refusal.status]);
     if (request.headers.expect !== undefined) response.writeContinue();
@@ -120,29 +149,29 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
         ({ status, text }) =>
           response.writeHead(status, { ...HEADERS, 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`),
         (error: unknown) => {
-          const isTheirs = error instanceof SyntaxError;
+          const isClientError = error instanceof SyntaxError;
           response
-            .writeHead(isTheirs ? 400 : 500, HEADERS)
-            .end(isTheirs ? 'expected a JSON object\n' : 'this action is unavailable at the moment\n');
+            .writeHead(isClientError ? 400 : 500, HEADERS)
+            .end(isClientError ? 'expected a JSON object\n' : 'this action is unavailable at the moment\n');
         },
       );
   };
-  const server = newServer(tls, limits, answer);
+  const server = newServer(tls, limits, handleRequest);
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
     onRefused();
     const status = STATUS_OF[error.code ?? ''] ?? '400 Bad Request';
     if (socket.writable) socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`);
     else socket.destroy();
   });
-  // Node itself would hang up on who wants a tunnel and answer who expects something first: nobody would be counted.
+  // Node would handle CONNECT and Expect requests itself, and they would not be counted as rejected.
   server.on('connect', (_request, socket) => {
     onRefused();
     socket.destroy();
   });
   // A client that waits for "100 Continue" is refused before it sends its body.
-  server.on('checkContinue', answer);
+  server.on('checkContinue', handleRequest);
   server.on('checkExpectation', (_request, response) => refuse(response, 417, 'expected no Expect header'));
-  // A connection over `maxConnections` is closed unheard.
+  // A connection beyond `maxConnections` is closed without being read.
   server.on('drop', onRefused);
   server.on('tlsClientError', onRefused);
   await new Promise<void>((resolve, reject) => {
@@ -173,30 +202,33 @@ const STATUS_OF: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 };
 
-type Answer = (request: IncomingMessage, response: ServerResponse) => void;
+type RequestListener = (request: IncomingMessage, response: ServerResponse) => void;
 
-/** @throws PageOptionsError where certificate and key do not go together */
-function newServer(tls: PageOptions['tls'], limits: PageLimits, answer: Answer): Server {
+/** @throws PageOptionsError if the certificate and the key do not match */
+function newServer(tls: PageOptions['tls'], limits: PageLimits, handleRequest: RequestListener): Server {
   const options = {
     maxHeaderSize: limits.headerBytes,
     headersTimeout: limits.headerMs,
     requestTimeout: limits.requestMs,
     keepAliveTimeout: limits.idleMs,
     connectionsCheckingInterval: Math.min(1_000, limits.headerMs / 2),
-    // Refused, and counted, where the header is looked at.
+    // The request handler rejects and counts a missing Host header.
     requireHostHeader: false,
   };
   let server: Server;
   try {
     server =
       tls === null
-        ? createServer(options, answer)
-        : createTlsServer({ ...options, ...tls, minVersion: 'TLSv1.2', handshakeTimeout: limits.headerMs }, answer);
+        ? createServer(options, handleRequest)
+        : createTlsServer(
+            { ...options, ...tls, minVersion: 'TLSv1.2', handshakeTimeout: limits.headerMs },
+            handleRequest,
+          );
   } catch (cause) {
     throw new PageOptionsError(`cannot use this certificate with this key: ${(cause as Error).message}`, { cause });
   }
   server.maxConnections = limits.connections;
-  // Of a reader that does not take its answer.
+  // This closes the connection of a client that does not read its response.
   server.timeout = limits.requestMs;
   return server;
 }
@@ -205,24 +237,27 @@ function hasBody(headers: IncomingMessage['headers']): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) !== 0;
 }
 
-/** Without the port. */
+/** Returns a Host header without its port. */
 function hostOf(header = ''): string {
   return header.replace(/:\d+$/, '');
 }
 
-/** Whether one more request fits: a bucket of `burst` that fills with `requestsPerSecond`. */
-function requestRate(
+/**
+ * Returns a token bucket of size `burst` that refills at `requestsPerSecond`. Each call returns whether a request may
+ * pass.
+ */
+function rateLimiter(
   { requestsPerSecond, burst }: { readonly requestsPerSecond: number; readonly burst: number },
   nowMs: () => number,
 ): () => boolean {
-  let left = burst;
+  let tokens = burst;
   let atMs = nowMs();
   return () => {
     const now = nowMs();
-    left = Math.min(burst, left + ((now - atMs) / 1000) * requestsPerSecond);
+    tokens = Math.min(burst, tokens + ((now - atMs) / 1000) * requestsPerSecond);
     atMs = now;
-    if (left < 1) return false;
-    left--;
+    if (tokens < 1) return false;
+    tokens--;
     return true;
   };
 }
