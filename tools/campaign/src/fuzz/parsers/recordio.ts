@@ -10,7 +10,7 @@ const MAGIC = Buffer.from('0a23d7ce', 'hex');
 export const recordioParser: FuzzedParser = fuzzedFormat({
   name: 'recordio',
   reads: 'MXNet RecordIO (.rec) and its index (.idx)',
-  sources: ['formats/recordio/walk.js', 'formats/recordio/framing.js', 'formats/recordio/image-record.js', 'formats/recordio/read-record.js', 'formats/recordio/keys.js', 'formats/recordio/idx.js'], // prettier-ignore
+  sources: ['formats/recordio/walk.js', 'formats/recordio/framing.js', 'formats/recordio/image-record.js', 'formats/recordio/keys.js'], // prettier-ignore
   kind: 'recordio',
   path: 'x.rec',
   files: ['x.rec', 'x.idx'],
