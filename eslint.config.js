@@ -1,6 +1,10 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import { folderOrder, noCycle } from './eslint.no-cycle.js';
+import generateProtobuf from './tools/nx-plugin/generate-protobuf.mjs';
+
+// The type-aware rules need the generated declarations, and ESLint can run without Nx.
+generateProtobuf();
 
 /** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common` and `plugins`. */
 const mayImport = {

@@ -3,13 +3,13 @@ import { ProtocolBodyError, ProtocolMessageError, ProtocolVersionError } from '.
 import { numFields } from './control-fields.ts';
 import { MAX_CONTROL_BYTES, MAX_CONTROL_FIELDS } from './limits.ts';
 
-/** Raised when an older peer would misunderstand a message. */
+/** Increment this when an older peer would misunderstand a message. */
 export const PROTOCOL_VERSION = 6;
 
-/** In a run's folder: the batches that were refused, one JSON object a line for each rank of each. The coordinator writes it. */
+/** The file in a run's folder that lists skipped batches, with one line of JSON for each batch and rank. */
 export const REFUSED_FILE = 'refused.jsonl';
 
-/** A generated class's data, with every field present: decoding fills in the defaults. */
+/** The fields of a generated protobuf class. All are present, because decoding fills in the defaults. */
 type Fields<T> = {
   readonly [
     K in keyof T as K extends `$${string}` ? never : T[K] extends (...args: never[]) => unknown ? never : K
@@ -24,15 +24,15 @@ type Field<V> = V extends Uint8Array
       ? Fields<V>
       : V;
 
-/** As `Fields`, but the nested message `K` may be left out. */
+/** Like `Fields`, but the nested message `K` may be left out. */
 type FieldsWithOptional<T, K extends keyof Fields<T>> = Omit<Fields<T>, K> & {
   readonly [P in K]?: Fields<T>[P];
 };
 
-/** As `Fields`, but only the `id` is required. */
+/** Like `Fields`, but only the `id` is required. */
 type FieldsWithId<T> = { readonly id: number } & Partial<Fields<T>>;
 
-/** The body of each kind of message. On decoding, absent fields have protobuf's defaults. */
+/** The body of each control message between a worker and the coordinator. proto/control.proto explains them. */
 export interface ControlBodies {
   readonly join: FieldsWithOptional<circlet.control.Join, 'hardware'>;
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead'>;
@@ -88,7 +88,7 @@ export type ControlKind = keyof ControlBodies;
 /** A decoded message: `kind` says which body it has. */
 export type ControlMessage = { [K in ControlKind]: { readonly kind: K; readonly body: ControlBodies[K] } }[ControlKind];
 
-/** What an envelope says beside its body: which coordinator is meant, and the number by which a worker knows its message again. */
+/** An envelope's header: the coordinator's term, which increases with each failover, and the number that acknowledges the message. */
 export interface ControlHead {
   readonly incarnation: number;
   readonly sequence: number;
@@ -105,7 +105,7 @@ export function encodeControl<K extends ControlKind>(
   const { Envelope } = circlet.control;
   const head = { ...(incarnation > 0 ? { incarnation } : {}), ...(sequence > 0 ? { sequence } : {}) };
   const envelope = { version: PROTOCOL_VERSION, ...head, [kind]: body };
-  // The generated encoder takes what it is given: NaN in an integer field would arrive as 0.
+  // The generated encoder does not validate, so NaN in an integer field would arrive as 0.
   const problem = Envelope.verify(envelope);
   if (problem !== null) {
     throw new ProtocolBodyError(kind, problem);
@@ -113,14 +113,16 @@ export function encodeControl<K extends ControlKind>(
   return Envelope.encode(envelope).finish();
 }
 
-/** The message alone. @throws as {@link decodeEnvelope} does */
+/** Decodes a message without its header. @throws as {@link decodeEnvelope} does */
 export function decodeControl(bytes: Uint8Array): ControlMessage {
   return decodeEnvelope(bytes).message;
 }
 
 /**
- * @throws ProtocolVersionError before the body is looked at
- * @throws ProtocolMessageError for anything that is no message
+ * Decodes a message and its header.
+ *
+ * @throws ProtocolVersionError for another version, before the body is decoded
+ * @throws ProtocolMessageError if the bytes are malformed or exceed a limit
  */
 export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMessage; readonly head: ControlHead } {
   if (bytes.length > MAX_CONTROL_BYTES) {
@@ -134,7 +136,7 @@ export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMe
     throw new ProtocolVersionError(version, PROTOCOL_VERSION);
   }
   const fields = numFields(bytes);
-  if (fields === null) throw noMessage(bytes);
+  if (fields === null) throw malformedError(bytes);
   if (fields > MAX_CONTROL_FIELDS) {
     throw new ProtocolMessageError(`expected a control message of at most ${MAX_CONTROL_FIELDS} fields, got ${fields}`);
   }
@@ -159,11 +161,11 @@ function decoded<T>(bytes: Uint8Array, decode: () => T): T {
   try {
     return decode();
   } catch (cause) {
-    throw noMessage(bytes, cause);
+    throw malformedError(bytes, cause);
   }
 }
 
-function noMessage(bytes: Uint8Array, cause?: unknown): ProtocolMessageError {
+function malformedError(bytes: Uint8Array, cause?: unknown): ProtocolMessageError {
   return new ProtocolMessageError(`expected a control message, got ${bytes.length} bytes that cannot be decoded`, {
     cause,
   });
