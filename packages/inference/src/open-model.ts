@@ -50,7 +50,7 @@ export async function loadModel(
   options: EngineOptions,
 ): Promise<Trainer> {
   const trainer = untrainedModel(recipe, options);
-  await putWeights(trainer, path, tensors);
+  await loadWeights(trainer, path, tensors);
   return trainer;
 }
 
@@ -72,7 +72,7 @@ export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOpt
  * Loads weights into a trainer. `path` names their file in errors. @throws CheckpointArchitectureError if they belong
  * to another network
  */
-export async function putWeights(trainer: Trainer, path: string, tensors: EmbeddingTensors): Promise<void> {
+export async function loadWeights(trainer: Trainer, path: string, tensors: EmbeddingTensors): Promise<void> {
   const state = await trainer.snapshot();
   const expected = shapesOf(modelTensors(state)).filter(({ name }) => affectsEmbeddings(name));
   mustMatchTensors(path, expected, shapesOf(tensors));

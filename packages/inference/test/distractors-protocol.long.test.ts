@@ -53,8 +53,8 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-describe('distractors that several processes count', () => {
-  it('are scored as by one', async () => {
+describe('MegaFace in several processes', () => {
+  it('gives the scores of one process', async () => {
     const whole = await run(undefined);
     expect(whole).toMatchObject({ numProbes: NUM_PROBES, numDistractors: NUM_DISTRACTORS - 1 });
     const { rates } = whole as unknown as { rates: Record<number, Record<number, number>> };
@@ -63,14 +63,14 @@ describe('distractors that several processes count', () => {
     expect(await merge(files[2], files[0], files[1])).toEqual({ ...whole, numBrokenElsewhere: 1 });
   });
 
-  it('say how many there were of a part', async () => {
+  it('reports the number of distractors in a part', async () => {
     const counts = join(folder, 'again.counts');
     const told = await run({ kind: 'part', part: 2, numParts: 3, counts });
     expect(told).toMatchObject({ protocol: 'megaface-part', numProbes: NUM_PROBES, numDistractors: 4095 });
     expect(readFileSync(counts)).toEqual(readFileSync(files[1]));
   });
 
-  it('are the first million, however many are listed', async () => {
+  it('uses only the first million distractors', async () => {
     const extra = { id: 'more', classIndex: 0, part: 'gallery' };
     const items = [...dataset.items, ...new Array<typeof extra>(1_000_000).fill(extra)];
     const of = { ...dataset, items } as unknown as ImageDataset;
@@ -79,7 +79,7 @@ describe('distractors that several processes count', () => {
     expect(told).toMatchObject({ numDistractors: 1_000_000 - 244 * 4096 });
   });
 
-  it('are refused with a part missing or there twice', async () => {
+  it('refuses a missing or repeated part', async () => {
     await expect(merge(files[0], files[2])).rejects.toThrow(failure('CIRCLET_EVALUATION_INPUT', 4096, 8191, 9000));
     await expect(merge(files[0], files[1])).rejects.toThrow(failure('CIRCLET_EVALUATION_INPUT', 8192, 8999, 9000));
     await expect(merge(files[0], files[1], files[1])).rejects.toThrow(
@@ -87,14 +87,14 @@ describe('distractors that several processes count', () => {
     );
   });
 
-  it('are refused where they are of other data or by another model', async () => {
+  it('refuses counts from other data or another model', async () => {
     const share: DistractorShare = { kind: 'merge', files };
     const other = { ...dataset, fingerprint: 'f2' };
     await expect(run(share, { of: other })).rejects.toThrow(workerUsageError('--merge', files[0], dataset.name));
     await expect(run(share, { model: 'm2' })).rejects.toThrow(workerUsageError('--merge', files[0], '--flip'));
   });
 
-  it('are refused in one sentence where a file is damaged', async () => {
+  it('refuses a damaged counts file in one sentence', async () => {
     const damaged = join(folder, 'damaged.counts');
     const whole = readFileSync(files[0]);
     // A bit of the front, which has the header, and one of the checksum; many between change nothing in long runs of zeros.
@@ -117,7 +117,7 @@ describe('distractors that several processes count', () => {
     await expect(merge(join(folder, 'none'))).rejects.toThrow('ENOENT');
   });
 
-  it('are not begun with where their counts cannot be written', async () => {
+  it('fails before counting if the counts file cannot be written', async () => {
     const counts = join(folder, 'none', 'x');
     await expect(run({ kind: 'part', part: 1, numParts: 3, counts })).rejects.toThrow(
       workerUsageError('--counts', counts),
@@ -125,7 +125,7 @@ describe('distractors that several processes count', () => {
   });
 });
 
-it('says of noisy images only where there are some that they are left out', async () => {
+it('mentions noisy images only if there are some', async () => {
   expect((await merge(...files)).conventions).toHaveProperty('noisy');
   const clean = { ...dataset, ignored: { ...dataset.ignored, notAnImage: 0 } };
   expect((await run({ kind: 'merge', files }, { of: clean })).conventions).not.toHaveProperty('noisy');
@@ -134,7 +134,7 @@ it('says of noisy images only where there are some that they are left out', asyn
 describe('--part, --counts and --merge', () => {
   const none = { part: undefined, counts: undefined, merge: undefined };
 
-  it('ask for a part, or for the scores of all', () => {
+  it('select counting a part or merging all parts', () => {
     expect(distractorShareOf(none)).toBe(undefined);
     expect(distractorShareOf({ ...none, part: '2/4', counts: 'c' })).toEqual({ kind: 'part', part: 2, numParts: 4, counts: 'c' }); // prettier-ignore
     expect(distractorShareOf({ ...none, merge: 'a,b' })).toEqual({ kind: 'merge', files: ['a', 'b'] });

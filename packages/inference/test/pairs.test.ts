@@ -46,7 +46,7 @@ describe('a verification set of InsightFace', () => {
     return readFileSync(at.path)[at.offset + at.bytes - 1] as number;
   }
 
-  it('is scored by its own pairs, unasked, over 10 folds', async () => {
+  it('is scored on its own pairs over 10 folds by default', async () => {
     await using dataset = await open();
     const scores = await score(dataset, {}, (item) => 0.3 * personOf(dataset, item));
     expect(scores).toMatchObject({
@@ -65,7 +65,7 @@ describe('a verification set of InsightFace', () => {
     expect(scores).toMatchObject({ accuracy: 0.95, foldAccuracies: [1, 1, 1, 1, 1, 1, 1, 1, 1, 0.5] });
   });
 
-  it('is not scored without one of its images', async () => {
+  it('fails if one of its images is corrupt', async () => {
     await using dataset = await open();
     expect(() => score(dataset, {}, (item) => (item === 5 ? null : 0))).toThrow(
       workerUsageError(dataset.items.at(5)?.id ?? 'no id', dataset.name),
@@ -91,7 +91,7 @@ describe('pairs of videos', () => {
     expect((scores as unknown as { tarAtFar: { threshold: number }[] }).tarAtFar[0]?.threshold).toBeCloseTo(1, 6);
   });
 
-  it('do without a broken frame, but not without a video', async () => {
+  it('skip a corrupt frame, but fail without a whole video', async () => {
     const without = (...broken: number[]) => score(dataset, { pairs }, (item) => (broken.includes(item) ? null : (angles[item] as number))); // prettier-ignore
     expect(await without(0)).toMatchObject({ numSame: 2, numDifferent: 2 });
     expect(() => without(3, 4)).toThrow(failure('CIRCLET_EVALUATION_PAIR_LIST', 'line 3', 'Bo/1'));

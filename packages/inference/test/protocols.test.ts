@@ -20,7 +20,7 @@ const setOf = (parts: (Part | undefined)[], name = 'set'): ImageDataset =>
     items: parts.map((part, index) => ({ id: `i${index}`, classIndex: index % 2, ...(part && { part }) })),
   }) as never;
 
-describe('what evaluate is asked for', () => {
+describe('the options of evaluate', () => {
   it.each<[string, Partial<ProtocolOptions>, Error]>([
     ['a protocol that is none', { protocol: 'lfw' }, workerUsageError('--protocol', 'lfw', 'megaface')],
     ['pairs for retrieval', { pairs: 'p', protocol: 'retrieval' }, workerUsageError('--pairs', 'retrieval')],
@@ -61,21 +61,21 @@ describe('what evaluate is asked for', () => {
     expect(of('identification')).toThrow(workerUsageError('--protocol=identification', 'loose_crop', 'probes'));
   });
 
-  it('has the curve of pairs that come with the data, without being told the protocol', () => {
+  it('allows a curve for pairs that come with the data, without --protocol', () => {
     const protocol = protocolOf({ ...NO_OPTIONS, curve: 'c' });
     const faces = { ...setOf([undefined, undefined]), pairs: { items: Int32Array.of(0, 1), same: [true] } } as never;
     expect([...protocol(faces).items]).toEqual([0, 1]);
     expect(() => protocol(setOf([undefined]))).toThrow(workerUsageError('--curve', 'verification', 'retrieval'));
   });
 
-  it('embeds what is measured: nothing that is trained on', () => {
+  it('embeds no training images', () => {
     const items = protocolOf(NO_OPTIONS)(setOf(['train', 'query', 'gallery', 'validation', 'test'])).items;
     expect([...items]).toEqual([1, 2, 4]);
     expect([...measuredItems(setOf([undefined, undefined]))]).toEqual([0, 1]);
     expect([...itemsOfPart(setOf(['query', 'gallery', 'query']), 'query')]).toEqual([0, 2]);
   });
 
-  it('tells queries from the gallery where the data does', () => {
+  it('separates queries from the gallery if the data does', () => {
     const embedded = { embeddings_ND: Float32Array.of(1, 2, 3, 4, 5, 6), items_N: Int32Array.of(0, 2, 3) };
     const parts = queriesAndGallery(setOf(['gallery', 'query', 'query', 'gallery']), embedded, 2);
     expect(parts?.queries).toEqual({ embeddings_ND: Float32Array.of(3, 4), items_N: Int32Array.of(2) });
@@ -83,7 +83,7 @@ describe('what evaluate is asked for', () => {
     expect(queriesAndGallery(setOf(['test', 'test', 'test', 'test']), embedded, 2)).toBe(null);
   });
 
-  it('reads K and the numbers of re-ranking, or says what it expected', () => {
+  it('parses --ks and --re-rank, and explains bad values', () => {
     expect(kList('1,10,100')).toEqual([1, 10, 100]);
     expect(() => kList('1,ten')).toThrow(workerUsageError('--ks', '1,ten'));
     expect(reRankingOf('20,6,0.3')).toEqual({ k1: 20, k2: 6, lambda: 0.3 });
@@ -93,7 +93,7 @@ describe('what evaluate is asked for', () => {
   });
 });
 
-it('re-identification searches queries in the gallery, re-ranked, without what their own camera saw', async () => {
+it('re-identification re-ranks the gallery and excludes matches from the camera of the query', async () => {
   tensorflowEngine(testRuntime());
   const entry = (part: Part, classIndex: number, sourceIndex: number, angle: number) =>
     ({ id: '', part, classIndex, sourceIndex, angle }) as const;
@@ -125,7 +125,7 @@ it('re-identification searches queries in the gallery, re-ranked, without what t
 });
 
 describe('mirror images', () => {
-  it('turn every row round, pixel by pixel', () => {
+  it('reverse the pixels of every row', () => {
     // 2 × 3 pixels of 2 channels.
     const image = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12);
     const mirrored = mirrorImages(image, { width: 3, channels: 2 as never });
@@ -133,8 +133,8 @@ describe('mirror images', () => {
   });
 });
 
-describe('what is written', () => {
-  it('a curve as a table', () => {
+describe('output files', () => {
+  it('hold a curve as CSV', () => {
     const folder = mkdtempSync(join(tmpdir(), 'circlet-curve-'));
     const path = join(folder, 'roc.csv');
     writeCurve(path, rocOfScores([2, 1], [true, false]));

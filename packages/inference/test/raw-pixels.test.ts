@@ -9,7 +9,7 @@ function load(wanted: Int32Array): Promise<ImageBatch> {
   return Promise.resolve({ images, labels: new Int32Array(items.length), items });
 }
 
-it('pixels of all that was loaded are embeddings around their mean, without broken images', async () => {
+it('raw-pixel embeddings are centered on the mean image, and omit corrupt images', async () => {
   const pixels = pixelKeeper(load, 4, 2);
   await pixels?.load(Int32Array.of(3, 2));
   await pixels?.load(Int32Array.of(1));

@@ -26,12 +26,12 @@ export interface EmbeddedBlock {
   readonly items: readonly EmbeddedItem[];
   readonly rows_BD: Float32Array;
   /** The corrupt images, which have no row. */
-  readonly broken: readonly BrokenImage[];
+  readonly broken: readonly CorruptImage[];
   /** The number of all-zero embeddings, which cannot be normalized. */
   readonly numZero: number;
 }
 
-export interface BrokenImage {
+export interface CorruptImage {
   readonly item: number;
   readonly id: string;
   readonly reason: string;

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { readable } from '@circlet/common';
+import { formatCount, readable } from '@circlet/common';
 import type { LabelFlags } from '@circlet/data';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf } from '@circlet/training/loader';
@@ -10,9 +10,8 @@ import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
 import { embedDataset, type EmbeddedBlock } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
-import { dataKind, type LinkFlags, openImages, placeOf } from './open-images.ts';
-import { count, type EmbedProgress, type ProgressStream, rateText } from './progress-line.ts';
-import { toldBlocks } from './told-blocks.ts';
+import { dataKind, type LinkFlags, openImages, absoluteSource } from './open-images.ts';
+import { type EmbedProgress, type ProgressStream, rateText, withProgress } from './progress-line.ts';
 import { openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
 
 export type { EmbedProgress };
@@ -90,13 +89,21 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     mirrored: flags.flip === true,
     precision: recipe.precision,
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
-    data: { name, path: placeOf(flags.images), kind, fingerprint, readerVersion, labels, images: dataset.items.length },
+    data: {
+      name,
+      path: absoluteSource(flags.images),
+      kind,
+      fingerprint,
+      readerVersion,
+      labels,
+      images: dataset.items.length,
+    },
   };
   await using output = await openEmbeddings(flags.output, settings);
   const before = output.next;
   let work: Work = { seconds: 0, numZero: 0 };
   if (output.finished === null) {
-    if (before > 0) print(`resuming after ${count(before)} images`);
+    if (before > 0) print(`resuming after ${formatCount(before)} images`);
     await using trainer = await loadModel(model, tensors, { directory, threads });
     const maxBroken = Math.max(0, (brokenLimit ?? recipe.data.maxBroken) - output.broken);
     const { mirrored, unitLength } = settings;
@@ -108,9 +115,9 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const rate = done === 0 ? null : done / Math.max(1e-3, work.seconds);
   const isNew = output.finished === null;
   const speed = rate === null ? (isNew ? '' : ', all from an earlier run') : `, ${rateText(rate)} images/s`;
-  print(`${count(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
+  print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
   (await corruptImageLines(about.broken, embeddingFiles(flags.output).broken)).forEach((line) => print(line));
-  if (work.numZero > 0) print(`${count(work.numZero)} embeddings are zero: they have no direction`);
+  if (work.numZero > 0) print(`${formatCount(work.numZero)} embeddings are zero: they have no direction`);
   const { rows, dimension, broken } = about;
   const { sha256 } = about.model;
   const measured = { embedded: done, seconds: work.seconds, imagesPerSecond: rate };
@@ -134,7 +141,7 @@ async function appendBlocks(
   const beganMs = performance.now();
   const before = { numImages, numBefore: output.next, numBroken: output.broken };
   let numZero = 0;
-  for await (const block of toldBlocks(blocks, stream, before, onProgress)) {
+  for await (const block of withProgress(blocks, stream, before, onProgress)) {
     await output.append(block);
     numZero += block.numZero;
   }
@@ -144,8 +151,8 @@ async function appendBlocks(
 /** Returns lines with the number of corrupt images and the first few of them. */
 async function corruptImageLines(numBroken: number, path: string): Promise<string[]> {
   if (numBroken === 0) return [];
-  if (!existsSync(path)) return [`${count(numBroken)} corrupt images were skipped`];
-  const lines = [`${count(numBroken)} corrupt images were skipped; they are listed in ${path}`];
+  if (!existsSync(path)) return [`${formatCount(numBroken)} corrupt images were skipped`];
+  const lines = [`${formatCount(numBroken)} corrupt images were skipped; they are listed in ${path}`];
   for await (const line of jsonLines(path)) {
     const { id, reason } = fieldsOf(line);
     lines.push(`  ${readable(String(id), 200)}: ${readable(String(reason), 200)}`);

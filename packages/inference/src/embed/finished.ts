@@ -19,7 +19,7 @@ export async function finishedBefore(
   const moving = join(files.unfinished, PARTS.about);
   if (existsSync(moving)) {
     const about = readAbout(moving);
-    mustBeAlike(about, settings, files);
+    assertSameSettings(about, settings, files);
     await publish(files, about);
     return about;
   }
@@ -30,7 +30,7 @@ export async function finishedBefore(
     );
   }
   const about = readAbout(files.about);
-  mustBeAlike(about, settings, files);
+  assertSameSettings(about, settings, files);
   const { size } = statSync(files.embeddings);
   if (size !== about.bytes) {
     throw new WorkerUsageError(
@@ -58,7 +58,7 @@ async function moveIfThere(from: string, to: string): Promise<void> {
   if (existsSync(from)) await rename(from, to);
 }
 
-function mustBeAlike(about: EmbeddingsAbout, settings: EmbeddingSettings, { embeddings }: EmbeddingFiles): void {
+function assertSameSettings(about: EmbeddingsAbout, settings: EmbeddingSettings, { embeddings }: EmbeddingFiles): void {
   const difference = differenceOf(about, settings);
   if (difference === null) return;
   throw new WorkerUsageError(

@@ -8,7 +8,7 @@ export function withMirrorImages(trainer: Pick<Trainer, 'embed'>, shape: ImageSh
       if (images instanceof Float32Array) throw new TypeError('Cached features cannot be mirrored; pass the pixels.');
       const own = await trainer.embed(images, count);
       const mirrored = await trainer.embed(mirrorImages(images, shape), count);
-      return own.map((value, place) => value + (mirrored[place] as number));
+      return own.map((value, position) => value + (mirrored[position] as number));
     },
   };
 }

@@ -46,6 +46,6 @@ export function dataKind(text: string = 'auto'): string {
 }
 
 /** Returns the absolute path of a source. The built-in emoji set and URLs stay as they are. */
-export function placeOf(path: string): string {
+export function absoluteSource(path: string): string {
   return path === 'emoji' || isS3Url(path) ? path : resolve(path);
 }

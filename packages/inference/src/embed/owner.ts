@@ -12,7 +12,7 @@ export interface Owner {
 }
 
 export function thisOwner(): Owner {
-  return { host: hostname(), process: process.pid, began: beganOf(process.pid) };
+  return { host: hostname(), process: process.pid, began: startTimeOf(process.pid) };
 }
 
 /** Returns the id of another process on this host that is writing the output, or null. */
@@ -20,11 +20,11 @@ export function otherOwner(written: unknown): number | null {
   const { host, process: id, began } = fieldsOf(written);
   if (host !== hostname() || typeof id !== 'number' || id === process.pid) return null;
   if (!isAlive(id)) return null;
-  return began === null || began === beganOf(id) ? id : null;
+  return began === null || began === startTimeOf(id) ? id : null;
 }
 
 /** Returns a process's start time on Linux. It is null elsewhere, and for a zombie. */
-function beganOf(id: number): string | null {
+function startTimeOf(id: number): string | null {
   try {
     // The fields follow the command's name, which is in parentheses and may contain any character.
     const fields = readFileSync(`/proc/${id}/stat`, 'latin1')

@@ -1,50 +1,51 @@
-import { duration } from '@circlet/common';
+import { duration, formatCount } from '@circlet/common';
+import type { EmbeddedBlock } from './embed-images.ts';
 
-/** How far the images of a data set are dealt with. */
+/** The progress of embedding a data set. */
 export interface EmbedProgress {
   readonly numDone: number;
   readonly numImages: number;
-  /** Of those done, what an earlier call had done. */
+  /** How many of the finished images an earlier call had embedded. */
   readonly numBefore: number;
   readonly numBroken: number;
 }
 
 export type ProgressStream = Pick<NodeJS.WriteStream, 'write' | 'isTTY'> & { readonly columns?: number };
 
-/** Of a terminal that does not tell its own. */
-const USUAL_COLUMNS = 80;
+/** The width of a terminal that does not report its own. */
+const DEFAULT_COLUMNS = 80;
 
-/** Between two lines where the output is no terminal, and between two updates of the line where it is one. */
+/** The time between two lines of a log, and between two redraws in a terminal. */
 const SECONDS_BETWEEN = { lines: 10, updates: 0.2 } as const;
 
-/** `1,280 of 5,000 images  412 images/s  9 s left  3 broken`. */
+/** Formats a line such as `1,280 of 5,000 images  412 images/s  9 s left  3 corrupt`. */
 export function embedProgress({ numDone, numImages, numBefore, numBroken }: EmbedProgress, seconds: number): string {
   const rate = seconds > 0 ? (numDone - numBefore) / seconds : 0;
-  const parts = [`${count(numDone)} of ${count(numImages)} images`];
+  const parts = [`${formatCount(numDone)} of ${formatCount(numImages)} images`];
   if (rate > 0) parts.push(`${rateText(rate)} images/s`, `${duration((numImages - numDone) / rate)} left`);
-  if (numBroken > 0) parts.push(`${count(numBroken)} corrupt`);
+  if (numBroken > 0) parts.push(`${formatCount(numBroken)} corrupt`);
   return parts.join('  ');
 }
 
-/** Shows progress: one line that changes in a terminal, a line now and then elsewhere. */
-export function progressTeller(
+/** Shows progress by redrawing one line in a terminal, and otherwise by printing a line at intervals. */
+export function progressDisplay(
   stream: ProgressStream,
   nowMs: () => number,
-): { tell(progress: EmbedProgress): void; end(): void } {
-  const beganMs = nowMs();
+): { update(progress: EmbedProgress): void; end(): void } {
+  const startMs = nowMs();
   const isTerminal = stream.isTTY;
-  let toldMs = isTerminal ? -Infinity : beganMs;
+  let shownMs = isTerminal ? -Infinity : startMs;
   let isOpen = false;
   return {
-    tell(progress) {
+    update(progress) {
       const now = nowMs();
-      const isDue = now - toldMs >= 1000 * (isTerminal ? SECONDS_BETWEEN.updates : SECONDS_BETWEEN.lines);
+      const isDue = now - shownMs >= 1000 * (isTerminal ? SECONDS_BETWEEN.updates : SECONDS_BETWEEN.lines);
       if (!isDue && !(isTerminal && progress.numDone === progress.numImages)) return;
-      toldMs = now;
+      shownMs = now;
       isOpen = isTerminal;
-      const line = embedProgress(progress, (now - beganMs) / 1000);
-      // In the last column it would already be on two lines, and the first would stay.
-      const width = (stream.columns || USUAL_COLUMNS) - 1;
+      const line = embedProgress(progress, (now - startMs) / 1000);
+      // A line that reaches the last column wraps, and its first half would not be erased.
+      const width = (stream.columns || DEFAULT_COLUMNS) - 1;
       stream.write(isTerminal ? `\r\x1b[K${line.slice(0, width)}` : `${line}\n`);
     },
     end() {
@@ -54,10 +55,28 @@ export function progressTeller(
   };
 }
 
-export function count(value: number): string {
-  return value.toLocaleString('en');
+export function rateText(rate: number): string {
+  return rate < 10 ? rate.toFixed(1) : formatCount(Math.round(rate));
 }
 
-export function rateText(rate: number): string {
-  return rate < 10 ? rate.toFixed(1) : count(Math.round(rate));
+/** Passes blocks on, and shows the progress after each has been consumed. `before` is the progress at the start. */
+export async function* withProgress(
+  blocks: AsyncIterable<EmbeddedBlock>,
+  stream: ProgressStream,
+  before: Omit<EmbedProgress, 'numDone'>,
+  onProgress?: (progress: EmbedProgress) => void,
+): AsyncGenerator<EmbeddedBlock> {
+  const progress = progressDisplay(stream, () => performance.now());
+  let { numBroken } = before;
+  try {
+    for await (const block of blocks) {
+      yield block;
+      numBroken += block.broken.length;
+      const done = { ...before, numDone: block.next, numBroken };
+      progress.update(done);
+      onProgress?.(done);
+    }
+  } finally {
+    progress.end();
+  }
 }

@@ -38,7 +38,7 @@ export function calibrateOnImages(
 }
 
 /** Refuses what `evaluate --save-threshold` cannot do, before anything is embedded. @throws WorkerUsageError */
-export function mustBeCalibratable(
+export function assertCalibratable(
   model: string,
   flags: { readonly flip: boolean; readonly isOfImages: boolean },
 ): void {

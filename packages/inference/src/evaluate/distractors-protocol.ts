@@ -13,8 +13,8 @@ import {
 import { labelled } from '../embed/embed-items.ts';
 import { readCounts, writeCounts } from './distractor-counts-file.ts';
 import { itemsOfPart } from './measured-items.ts';
-import { mustBeWritable } from './output-file.ts';
-import type { CountedShare, DistractorShare } from './protocol-flags.ts';
+import { assertWritable } from './output-file.ts';
+import type { CountedPartOptions, DistractorShare } from './protocol-flags.ts';
 import type { CountedPart, Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
@@ -59,8 +59,8 @@ export function distractorsProtocol(share: DistractorShare | undefined): Protoco
 
 type Score<S> = Scoring<S>['score'];
 
-function countedPart(share: CountedShare, distractors: Int32Array, range: DistractorRange): Score<CountedPart> {
-  mustBeWritable('--counts', share.counts);
+function countedPart(share: CountedPartOptions, distractors: Int32Array, range: DistractorRange): Score<CountedPart> {
+  assertWritable('--counts', share.counts);
   return async (input) => {
     const counts = await count(input, distractors, range);
     writeCounts(share.counts, { model: input.model, data: input.dataset.fingerprint }, counts);
@@ -136,7 +136,7 @@ function scoresOf(input: ProtocolInput, counts: DistractorCounts): Printable<Dis
  * Splits the distractors at block boundaries, so that the batches, and with them the bits of the scores, are those of
  * one process.
  */
-function rangeOf({ part, numParts }: CountedShare, numDistractors: number): DistractorRange {
+function rangeOf({ part, numParts }: CountedPartOptions, numDistractors: number): DistractorRange {
   const numBlocks = Math.ceil(numDistractors / BLOCK);
   const endOf = (parts: number): number => Math.min(numDistractors, BLOCK * Math.floor((parts * numBlocks) / numParts));
   const first = endOf(part - 1);

@@ -6,9 +6,9 @@ import { locateTensorflow } from '@circlet/tensorflow';
 import { shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
 import { withMirrorImages } from '../embed/mirror-images.ts';
-import { type EmbedProgress, type ProgressStream, progressTeller } from '../embed/progress-line.ts';
+import { type EmbedProgress, type ProgressStream, progressDisplay } from '../embed/progress-line.ts';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
-import { mustBeCalibratable, saveThreshold } from './calibrate.ts';
+import { assertCalibratable, saveThreshold } from './calibrate.ts';
 import { writeCurve } from './curve-file.ts';
 import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
@@ -76,7 +76,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const { dataset, heldOut, hasTrainedClasses = false, notes } = selectImages(whole, source, recipe, options);
   const { items, numFurther = 0, calibration, score } = protocol(dataset);
   const calibrates = options.saveThreshold === true;
-  if (calibrates) mustBeCalibratable(model.path, { flip, isOfImages: calibration !== undefined });
+  if (calibrates) assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined });
   if (options.curve !== undefined) writeCurve(options.curve, undefined); // Whether it can be, before hours of embedding.
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await loadModel(model, tensors, {
@@ -93,7 +93,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   });
   const dimension = recipe.model.embeddingDimension;
   const numImages = items.length + numFurther;
-  const progress = progressTeller(options.terminal, () => performance.now());
+  const progress = progressDisplay(options.terminal, () => performance.now());
   let numEmbedded = 0;
   const embed = async (wanted: Int32Array): Promise<Embedded> => {
     const embedded = await embedItems(
@@ -106,7 +106,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
           const numDone = numEmbedded + Math.round(share * wanted.length);
           const done = { numDone, numImages, numBefore: 0, numBroken: loader.skipped.length };
           options.onProgress(done);
-          if (options.terminal.isTTY) progress.tell(done);
+          if (options.terminal.isTTY) progress.update(done);
         },
       },
     );

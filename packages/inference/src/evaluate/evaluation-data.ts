@@ -43,10 +43,10 @@ export interface SelectedImages {
 export function openEvaluationData(source: string, recipe: Recipe, selection: DataSelection): Promise<ImageDataset> {
   const { data } = recipe;
   const { kind, outsideLinks, pairs, labels } = selection;
-  if (kind === undefined && isSamePlace(source, data.source))
+  if (kind === undefined && isSameSource(source, data.source))
     mustBeDefined(recipe, activePlugins(), 'dataset', data.kind);
   return openDataset(source, {
-    ...(isSamePlace(source, data.source) && datasetOptionsOf(data)),
+    ...(isSameSource(source, data.source) && datasetOptionsOf(data)),
     ...labelOptionsOf(labels),
     ...(needsNewReader(data, labels) && { readerVersion: READER_VERSION }),
     ...(kind !== undefined && { kind: dataKind(kind), pluginOptions: pluginOptionsOf(data, kind) }),
@@ -78,7 +78,7 @@ export function selectImages(
   const isRelabeled =
     needsNewReader(data, selection.labels) ||
     (['layout', 'namePattern', 'columns'] as const).some((key) => (selection.labels[key] ?? data[key]) !== data[key]);
-  const isTrainingData = isSamePlace(source, data.source);
+  const isTrainingData = isSameSource(source, data.source);
   const split = isTrainingData && !isRelabeled ? splitDataset(whole, data, preferred) : null;
   if (split?.unseen != null) {
     const numTrained = countTrainedClasses(split);
@@ -103,6 +103,6 @@ function needsNewReader(data: Recipe['data'], { layout, namePattern, columns, im
   return data.readerVersion === 1 && (layout ?? namePattern ?? columns ?? imageRoot) !== undefined;
 }
 
-function isSamePlace(a: string, b: string | null): boolean {
+function isSameSource(a: string, b: string | null): boolean {
   return a === (b ?? '') || (b !== null && a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b));
 }

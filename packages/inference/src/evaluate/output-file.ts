@@ -7,7 +7,7 @@ export function writeOutput(flag: string, path: string, content: string | Uint8A
 }
 
 /** Checks an output file before hours of embedding, without truncating it. @throws WorkerUsageError */
-export function mustBeWritable(flag: string, path: string): void {
+export function assertWritable(flag: string, path: string): void {
   writing(flag, () => closeSync(openSync(path, 'a')));
 }
 

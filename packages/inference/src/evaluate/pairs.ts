@@ -44,7 +44,7 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
 const NUM_FOLDS = 10;
 
 /** Returns the verification of the pairs that come with a data set. */
-export function ownPairs(dataset: ImageDataset, { items, same }: DatasetPairs): Scoring<ListedPairsScores> {
+export function builtInPairs(dataset: ImageDataset, { items, same }: DatasetPairs): Scoring<ListedPairsScores> {
   const images = Int32Array.from(new Set(items)).sort();
   const rowOf = new Map([...images].map((item, row) => [item, row]));
   const pairs = items.map((item) => rowOf.get(item) as number);

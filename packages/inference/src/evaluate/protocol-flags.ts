@@ -22,7 +22,7 @@ export function reRankingOf(given: ReRanking | string | undefined): ReRanking | 
 }
 
 /** The part of MegaFace's distractors that this process counts. */
-export interface CountedShare {
+export interface CountedPartOptions {
   readonly kind: 'part';
   /** The part's number, from 1. */
   readonly part: number;
@@ -32,7 +32,7 @@ export interface CountedShare {
 }
 
 /** One process's job in a distributed MegaFace evaluation: to count a part, or to score the counts of all parts. */
-export type DistractorShare = CountedShare | { readonly kind: 'merge'; readonly files: readonly string[] };
+export type DistractorShare = CountedPartOptions | { readonly kind: 'merge'; readonly files: readonly string[] };
 
 /** The options that spread MegaFace's distractors over several processes. */
 export interface DistractorOptions {

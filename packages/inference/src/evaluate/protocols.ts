@@ -10,7 +10,7 @@ import {
 import { type Embedded, labelled, labelsOf } from '../embed/embed-items.ts';
 import { distractorsProtocol } from './distractors-protocol.ts';
 import { maybeCamerasOf, measuredItems, queriesAndGallery } from './measured-items.ts';
-import { ownPairs, pairsProtocol } from './pairs.ts';
+import { builtInPairs, pairsProtocol } from './pairs.ts';
 import type { DistractorShare } from './protocol-flags.ts';
 import { scoreUnseen } from './score-held-out.ts';
 import type { Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
@@ -40,7 +40,7 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
   verification: () => (dataset) =>
     dataset.pairs === undefined
       ? onAllImages(async (input) => ({ ...(await evaluateVerification(compared(input, input))) }))(dataset)
-      : ownPairs(dataset, dataset.pairs),
+      : builtInPairs(dataset, dataset.pairs),
   're-identification': (options) => onAllImages((input) => reIdentification(input, options)),
   templates: ({ data }) => templatesProtocol(data),
   identification: ({ data }) => identificationProtocol(data),

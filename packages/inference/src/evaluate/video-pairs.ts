@@ -39,9 +39,9 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
 /** A pair cannot be skipped, because the folds would shift and the score would not be comparable. */
 function assertAllEmbedded(list: PairList, pairs: Int32Array, embedded: Int32Array): void {
   const known = new Set(embedded);
-  const place = pairs.findIndex((video) => !known.has(video));
-  const pair = list.pairs[Math.floor(place / 2)];
+  const position = pairs.findIndex((video) => !known.has(video));
+  const pair = list.pairs[Math.floor(position / 2)];
   if (pair === undefined) return;
-  const { name, number } = place % 2 === 0 ? pair.first : pair.second;
+  const { name, number } = position % 2 === 0 ? pair.first : pair.second;
   throw new PairListError(pair.line, `all frames of the video ${name}/${number} are corrupt; repair one of them`);
 }

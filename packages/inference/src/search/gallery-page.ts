@@ -16,10 +16,10 @@ export interface GalleryPage {
  * name.
  */
 export function galleryPage({ results, queryPictures, indexPictures, facts }: GalleryPage): string {
-  const sections = results.map(({ query, neighbours }, place) => {
+  const sections = results.map(({ query, neighbours }, position) => {
     const rows = neighbours.map((neighbour) => `<li>${neighbourFigure(neighbour, indexPictures)}</li>`);
-    return `<section aria-labelledby="q${place}">
-<h2 id="q${place}">${escaped(query.id)}</h2>
+    return `<section aria-labelledby="q${position}">
+<h2 id="q${position}">${escaped(query.id)}</h2>
 <div class="row">
 <figure class="query">${picture(queryPictures.get(query.item), `Query: ${query.id}`)}<figcaption>query</figcaption></figure>
 <ol aria-label="Nearest first">${rows.join('\n')}</ol>

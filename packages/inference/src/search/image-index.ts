@@ -1,8 +1,7 @@
 import type { ImageDataset } from '@circlet/data';
 import { embedDataset, type EmbedDatasetOptions } from '../embed/embed-images.ts';
 import type { EmbeddedItem } from '../embed/layout.ts';
-import type { ProgressStream } from '../embed/progress-line.ts';
-import { toldBlocks } from '../embed/told-blocks.ts';
+import { type ProgressStream, withProgress } from '../embed/progress-line.ts';
 import type { EmbeddingIndex } from './embedding-index.ts';
 
 /**
@@ -17,7 +16,7 @@ export async function embedIndex(
   const items: EmbeddedItem[] = [];
   const blocks: Float32Array[] = [];
   const before = { numImages: dataset.items.length, numBefore: 0, numBroken: 0 };
-  for await (const block of toldBlocks(embedDataset(dataset, options), stream, before)) {
+  for await (const block of withProgress(embedDataset(dataset, options), stream, before)) {
     items.push(...block.items);
     blocks.push(block.rows_BD);
   }

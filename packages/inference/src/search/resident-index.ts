@@ -1,9 +1,10 @@
-import { type ReaderVersion, READER_VERSION } from '@circlet/data';
+import { formatCount } from '@circlet/common';
+import { READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { searchGallery, unitEmbeddings } from '@circlet/evaluation';
 import type { Trainer } from '@circlet/training';
 import { maybeLayoutOf } from '../embed/layout.ts';
 import { type LinkFlags, openImages } from '../embed/open-images.ts';
-import { count, type ProgressStream } from '../embed/progress-line.ts';
+import type { ProgressStream } from '../embed/progress-line.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { type EmbeddingTensors, type FoundModel, modelHash } from '../open-model.ts';
 import { type EmbeddingIndex, openIndex } from './embedding-index.ts';
@@ -71,6 +72,6 @@ async function embedFolder(path: string, options: ResidentIndexOptions): Promise
   const settings = { recipe, trainer, unitLength: true, mirrored: false, maxBroken: recipe.data.maxBroken };
   const index = await embedIndex({ path, dataset, model: modelHash(recipe, tensors) }, settings, stream);
   const numCorrupt = dataset.items.length - index.about.rows;
-  if (numCorrupt > 0) print(`${count(numCorrupt)} corrupt images of ${path} were skipped`);
+  if (numCorrupt > 0) print(`${formatCount(numCorrupt)} corrupt images of ${path} were skipped`);
   return index;
 }

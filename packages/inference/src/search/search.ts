@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { WorkerUsageError } from '@circlet/common';
+import { formatCount, WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
@@ -8,8 +8,7 @@ import type { EmbedDependencies } from '../embed/embed.ts';
 import { embedDataset, type EmbedDatasetOptions } from '../embed/embed-images.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
 import { dataKind, type LinkFlags, openImages } from '../embed/open-images.ts';
-import { count } from '../embed/progress-line.ts';
-import { mustBeWritable } from '../evaluate/output-file.ts';
+import { assertWritable } from '../evaluate/output-file.ts';
 import { optionalInteger, whole } from '../integer-flag.ts';
 import { MAX_SEARCH_RESULTS } from '../limits.ts';
 import {
@@ -81,7 +80,7 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
   queries.caveats.forEach((caveat) => dependencies.print(`${queries.name}: ${caveat}`));
   if (queries.items.length * k > MAX_SEARCH_RESULTS) {
     throw new WorkerUsageError(
-      `--query: ${count(queries.items.length)} images with ${count(k)} neighbours each exceed the limit of ${count(MAX_SEARCH_RESULTS)} results; lower --k, or search in parts`,
+      `--query: ${formatCount(queries.items.length)} images with ${formatCount(k)} neighbours each exceed the limit of ${formatCount(MAX_SEARCH_RESULTS)} results; lower --k, or search in parts`,
     );
   }
   const request: Search = { ...dependencies, flags, k, queries, runtime: { directory, threads } };
@@ -115,13 +114,13 @@ async function searchImages(request: Search): Promise<SearchResults> {
   const embedded = { path: flags.index, dataset: images, model: modelHash(recipe, tensors) };
   const index = await embedIndex(embedded, options, stream);
   const broken = images.items.length - index.about.rows;
-  if (broken > 0) print(`${count(broken)} corrupt images of ${flags.index} were skipped`);
+  if (broken > 0) print(`${formatCount(broken)} corrupt images of ${flags.index} were skipped`);
   return await runQueries(index, images, { recipe, trainer }, request);
 }
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<Trainer> {
   // The page's file is checked before anything is embedded.
-  if (flags.gallery !== undefined) mustBeWritable('--gallery', flags.gallery);
+  if (flags.gallery !== undefined) assertWritable('--gallery', flags.gallery);
   return loadModel(model, tensors, runtime);
 }
 
@@ -137,7 +136,7 @@ async function runQueries(
   const blocks = embedDataset(queries, { recipe, trainer, unitLength: true, mirrored, maxBroken });
   const results = await searchQueries(index, await collect(blocks), k);
   const broken = queries.items.length - results.length;
-  if (broken > 0) print(`${count(broken)} corrupt images were skipped`);
+  if (broken > 0) print(`${formatCount(broken)} corrupt images were skipped`);
   resultLines(results).forEach((line) => print(line));
   if (flags.gallery !== undefined && images !== null) {
     await writeGallery(flags.gallery, index, results, { queries, images });

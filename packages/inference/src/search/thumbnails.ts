@@ -21,9 +21,9 @@ export async function thumbnails(dataset: ImageDataset, items: Iterable<number>)
   for (let begin = 0; begin < wanted.length; begin += BATCH) {
     const part = wanted.subarray(begin, begin + BATCH);
     const batch = await loader.load({ items: part, augment: null });
-    for (const [place, item] of part.entries()) {
-      if (batch.items[place] !== item) continue;
-      const options = { pictures: [place], columns: 1, mostPixels: THUMBNAIL_PIXELS };
+    for (const [position, item] of part.entries()) {
+      if (batch.items[position] !== item) continue;
+      const options = { pictures: [position], columns: 1, mostPixels: THUMBNAIL_PIXELS };
       const { jpeg } = await pictureSheet(batch.images, shape, options);
       pictures.set(item, `data:image/jpeg;base64,${jpeg.toString('base64')}`);
     }

@@ -1,5 +1,5 @@
+import { formatCount } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
-import { count } from '../embed/progress-line.ts';
 import { writeOutput } from '../evaluate/output-file.ts';
 import { MAX_GALLERY_PICTURES } from '../limits.ts';
 import type { EmbeddingIndex } from './embedding-index.ts';
@@ -26,8 +26,8 @@ async function pageOf(
   const shown = results.slice(0, Math.max(1, Math.floor(MAX_GALLERY_PICTURES / perQuery)));
   const isCut = shown.length < results.length;
   const facts = [
-    `${count(results.length)} queries among ${count(about.rows)} images of ${about.data.name}, by cosine, nearest first.`,
-    ...(isCut ? [`This page shows the first ${count(shown.length)} queries.`] : []),
+    `${formatCount(results.length)} queries among ${formatCount(about.rows)} images of ${about.data.name}, by cosine, nearest first.`,
+    ...(isCut ? [`This page shows the first ${formatCount(shown.length)} queries.`] : []),
     `Index ${path}, model ${about.model.sha256.slice(0, 12)}.`,
   ];
   return galleryPage({

@@ -118,8 +118,8 @@ async function sheetOf(
 ): Promise<Sheet> {
   const wanted = [...new Set(items)];
   const { images } = await evaluation(Int32Array.from(wanted));
-  const place = new Map(wanted.map((item, index) => [item, index]));
-  const pictures = items.map((item) => place.get(item) as number);
+  const indexOf = new Map(wanted.map((item, index) => [item, index]));
+  const pictures = items.map((item) => indexOf.get(item) as number);
   const { jpeg, tile } = await pictureSheet(images, shape, { pictures, columns, mostPixels });
   return { jpeg: jpeg.toString('base64'), tile, columns };
 }

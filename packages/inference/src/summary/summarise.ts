@@ -5,13 +5,13 @@ import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
-import { progressTeller } from '../embed/progress-line.ts';
+import { progressDisplay } from '../embed/progress-line.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { putInitialWeights } from '../load-pretrained.ts';
-import { findModel, modelHash, putWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
+import { findModel, modelHash, loadWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
 import { pairScores, type PairScores } from './pair-scores.ts';
 import { gallery, type Gallery, type ImageMap, imageMap } from './pictures.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
@@ -101,7 +101,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
 
   const hasInitialWeights = await loadInitialWeights(trainer, recipe, print);
   const untrained = hasInitialWeights ? await scoresOf(await embed(load, 'before training')) : null;
-  await putWeights(trainer, model.path, tensors);
+  await loadWeights(trainer, model.path, tensors);
   const embedded = await embed(loadAndKeep, 'after training');
   const labels = labelsOf(dataset, embedded.items_N);
   const source = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
@@ -142,6 +142,6 @@ function progressPrinter(numImages: number, when: string, print: (line: string) 
     print(`${when}: ${line.trimEnd()}`);
     return true;
   };
-  const progress = progressTeller({ write, isTTY: false }, () => performance.now());
-  return (share) => progress.tell({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });
+  const progress = progressDisplay({ write, isTTY: false }, () => performance.now());
+  return (share) => progress.update({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });
 }

@@ -80,7 +80,7 @@ it('refuses by the headers alone, and a chunked body as soon as it is too large'
   expect((await responseOf(chunked)).statusCode).toBe(413);
 });
 
-it('times out a slow body and frees its place', async () => {
+it('times out a slow body and frees its queue slot', async () => {
   await using server = await startEcho({ bodyTimeoutMs: 20, maxQueue: 1 });
   for (let n = 0; n < 2; n++) expect((await responseOf(begin(server, { 'content-length': 9 }))).statusCode).toBe(408);
 });
@@ -108,7 +108,7 @@ it('answers 503 while it is full or stopping, and finishes what it has accepted'
   await stopped;
 });
 
-it('batches what waits, and skips what was aborted', async () => {
+it('batches waiting inputs, and skips aborted ones', async () => {
   const batches: (readonly number[])[] = [];
   const double = batcher([4, 1], (inputs: readonly number[]) => {
     batches.push(inputs);

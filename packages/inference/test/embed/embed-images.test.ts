@@ -38,7 +38,7 @@ async function blocks(changes: Partial<Parameters<typeof embeddedBlocks>[0]> = {
 }
 
 describe('embedding a data set', () => {
-  it('has a row for every image that is whole, in order, and names the others', async () => {
+  it('gives each intact image a row in order, and lists the corrupt ones', async () => {
     const all = await blocks();
     const whole = Array.from({ length: NUM_IMAGES }, (_, item) => item).filter((item) => !BROKEN.includes(item));
     expect(all.flatMap(({ items }) => items)).toEqual(
@@ -51,7 +51,7 @@ describe('embedding a data set', () => {
     expect(all.map(({ next }) => next)).toEqual([4, 8, 11]);
   });
 
-  it('makes rows of length 1, and counts those that have no direction', async () => {
+  it('normalizes the rows, and counts the all-zero ones', async () => {
     const all = await blocks({ unitLength: true });
     const [zero, ...others] = all.flatMap(({ rows_BD }) => [...rows_BD]).filter((_, index) => index % 2 === 0);
     expect(zero).toBe(0);
@@ -59,12 +59,12 @@ describe('embedding a data set', () => {
     expect(all.map(({ numZero }) => numZero)).toEqual([1, 0, 0]);
   });
 
-  it('goes on with the blocks that one without interruption has', async () => {
+  it('resumes with the blocks of an uninterrupted run', async () => {
     expect(await blocks({ first: 4 })).toEqual((await blocks()).slice(1));
     expect(await blocks({ first: NUM_IMAGES })).toEqual([]);
   });
 
-  it('announces two blocks ahead, each once', async () => {
+  it('prefetches two blocks ahead, each once', async () => {
     const log: string[] = [];
     await blocks({ loader: loader(log) });
     expect(log).toEqual([
@@ -77,7 +77,7 @@ describe('embedding a data set', () => {
     ]);
   });
 
-  it('ends where an embedding is no number, and names the image', async () => {
+  it('fails on a NaN embedding, and names the image', async () => {
     const broken = { embed: () => Promise.resolve(new Float32Array(8).fill(NaN)) };
     await expect(blocks({ trainer: broken })).rejects.toThrow(failure('CIRCLET_EVALUATION_NOT_FINITE', 'image 0'));
   });

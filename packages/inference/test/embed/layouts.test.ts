@@ -42,23 +42,23 @@ function readNpy(bytes: Buffer): { readonly shape: number[]; readonly values: Fl
 }
 
 describe('a file of embeddings', () => {
-  it('as .npy is what the format says, bit for bit', () => {
+  it('as .npy matches the format byte for byte', () => {
     expect(readNpy(readFileSync(fileOf('npy')))).toEqual({ shape: [rows, DIMENSION], values });
   });
 
-  it('as .npy has room for more rows than there can be', () => {
+  it('as .npy has room in its header for any number of rows', () => {
     const most = npyHeader(Number.MAX_SAFE_INTEGER, 65_536);
     expect(most).toHaveLength(128);
     expect(readNpy(most).shape).toEqual([Number.MAX_SAFE_INTEGER, 65_536]);
   });
 
-  it('as .safetensors is read as any other, and names its model', async () => {
+  it('as .safetensors loads like any other, and names its model', async () => {
     const { tensors, metadata } = await readSafetensors(fileOf('safetensors'));
     expect([...tensors]).toEqual([['embeddings', { shape: [rows, DIMENSION], values }]]);
     expect(metadata).toMatchObject({ model: 'a1', data: 'f1', unitLength: 'true' });
   });
 
-  it('as .jsonl has an object a line, with every value as it was', () => {
+  it('as .jsonl has one object in a line, with exact values', () => {
     const lines = readFileSync(fileOf('jsonl'), 'utf8').trimEnd().split('\n');
     const objects = lines.map((line) => JSON.parse(line) as { item: number; id: string; embedding: number[] });
     expect(Float32Array.from(objects.flatMap(({ embedding }) => embedding))).toEqual(values);
@@ -73,7 +73,7 @@ describe('a file of embeddings', () => {
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual(expected);
   });
 
-  it('is read by NumPy, where that is', ({ skip }) => {
+  it('loads in NumPy, if that is installed', ({ skip }) => {
     const code = `import numpy as n; a = n.load('${fileOf('npy')}'); print(a.shape, a.dtype, a.tobytes().hex())`;
     let printed = '';
     try {
@@ -85,7 +85,7 @@ describe('a file of embeddings', () => {
     expect(printed.trim()).toBe(`(${rows}, ${DIMENSION}) float32 ${Buffer.from(values.buffer).toString('hex')}`);
   });
 
-  it('is called by its layout', () => {
+  it('gets its format from its extension', () => {
     expect(layoutOf('a/b.c.npy')).toBe('npy');
     expect(() => layoutOf('a.npz')).toThrow(workerUsageError('--output', 'a.npz', '.npy'));
   });

@@ -47,7 +47,7 @@ async function finished(output: string, layout: LayoutName): Promise<void> {
   expect(await embeddings.finish()).toMatchObject({ rows: 19, broken: 4 });
 }
 
-describe('a file of embeddings in the making', () => {
+describe('a partial embeddings file', () => {
   it.each(LAYOUTS)('%s: however often it is killed, the same bytes come out', async (layout) => {
     mkdirSync(join(folder, 'once'));
     await finished(join(folder, 'once', `e.${layout}`), layout);
@@ -99,7 +99,7 @@ describe('a file of embeddings in the making', () => {
     },
   );
 
-  it('is there already where the same was asked for before', async () => {
+  it('is reused if an earlier call finished it with the same settings', async () => {
     const output = join(folder, 'e.npy');
     await finished(output, 'npy');
     await using embeddings = await openEmbeddings(output, settingsOf('npy'));
@@ -121,14 +121,14 @@ describe('a file of embeddings in the making', () => {
     await expect(other()).rejects.toThrow(workerUsageError(output, ...named));
   });
 
-  it('tells a different model from different data when it refuses', () => {
+  it('is refused with different messages for another model and for other data', () => {
     const settings = settingsOf('npy');
     const model = differenceOf(settings, { ...settings, model: { ...settings.model, sha256: 'b2' } });
     const data = differenceOf(settings, { ...settings, data: { ...settings.data, fingerprint: 'f2' } });
     expect([model, data]).toEqual([naming('model'), naming('data')]);
   });
 
-  it('touches no file that is not its own, and none that was changed', async () => {
+  it('overwrites neither a foreign file nor a modified one', async () => {
     const output = join(folder, 'e.npy');
     writeFileSync(output, 'mine');
     await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(workerUsageError('--output', output));
@@ -139,7 +139,7 @@ describe('a file of embeddings in the making', () => {
     await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(workerUsageError(output, 356, 357));
   });
 
-  it('names what is damaged in what was left', async () => {
+  it('names the damaged file when it cannot resume', async () => {
     const output = join(folder, 'e.npy');
     await killedAfter(2, output, 'npy');
     writeFileSync(join(`${output}.unfinished`, 'items'), 'short');
@@ -157,7 +157,7 @@ describe('a file of embeddings in the making', () => {
     }
   });
 
-  it('leaves one that another process is writing alone, but not one whose process has ended', async () => {
+  it('is locked while its writer lives, and free after that', async () => {
     const output = join(folder, 'e.npy');
     await killedAfter(2, output, 'npy');
     const path = join(`${output}.unfinished`, 'progress.json');
@@ -172,7 +172,7 @@ describe('a file of embeddings in the making', () => {
     expect(await killedAfter(0, output, 'npy')).toBe(8);
   });
 
-  it('says what the system says where nothing can be written', async () => {
+  it('reports the system error if it cannot be written', async () => {
     writeFileSync(join(folder, 'file'), '');
     await expect(openEmbeddings(join(folder, 'file/e.npy'), settingsOf('npy'))).rejects.toMatchObject({
       code: 'CIRCLET_WORKER_EMBEDDINGS_WRITE',
@@ -180,7 +180,7 @@ describe('a file of embeddings in the making', () => {
     });
   });
 
-  it('takes the place of one that was removed without its sidecars', async () => {
+  it('replaces an output that was removed without its companion files', async () => {
     const output = join(folder, 'e.npy');
     await finished(output, 'npy');
     const expected = filesIn(folder);

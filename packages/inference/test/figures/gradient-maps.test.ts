@@ -40,7 +40,7 @@ describe('gradients of a toy case', () => {
     expect(found.negative[2]).toBeCloseTo(0, 6);
   });
 
-  it('of triplet loss are one over the distance of each, and nothing beyond the margin', async () => {
+  it('of triplet loss are the inverse distances, and zero beyond the margin', async () => {
     const states = [
       { positive: 0.5, negative: 0.2 },
       { positive: 0.9, negative: 0.2 },
@@ -52,7 +52,7 @@ describe('gradients of a toy case', () => {
   });
 });
 
-it('a map has rows of one s_p from the least, each from the least s_n', async () => {
+it('a map has a row for each s_p and a column for each s_n, both ascending', async () => {
   const { cosines, losses, states } = await computeGradientMaps(engine, 3);
   expect(cosines).toEqual([1 / 6, 0.5, 5 / 6]);
   expect(losses.map(({ name }) => name.split(',')[0])).toEqual(['Triplet', 'AM-Softmax', 'Circle', 'Circle']);

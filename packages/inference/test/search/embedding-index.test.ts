@@ -64,14 +64,14 @@ describe.each(LAYOUTS)('an index of .%s', (layout) => {
     await expect(index.itemsOf(new Set([19]))).rejects.toThrow(damaged('.jsonl', 19));
   });
 
-  it('is damaged where it is longer or shorter than it was', async () => {
+  it('is reported as damaged if its size has changed', async () => {
     const path = await write(layout);
     const { size } = statSync(path);
     appendFileSync(path, 'x');
     expect(() => openIndex(path)).toThrow(damaged(path, size, size + 1));
   });
 
-  it('needs its description', async () => {
+  it('needs its metadata file', async () => {
     const path = await write(layout);
     writeFileSync(`${path}.json`, '{"rows":1}');
     expect(() => openIndex(path)).toThrow(damaged(`${path}.json`, 'circlet-embeddings-1'));
@@ -85,7 +85,7 @@ describe.each(LAYOUTS)('an index of .%s', (layout) => {
 });
 
 describe('a damaged index', () => {
-  it('gets no memory for rows that its file has no room for', async () => {
+  it('allocates no memory for more rows than its file can hold', async () => {
     const path = await write('jsonl');
     spoil(`${path}.json`, `"dimension": ${DIMENSION}`, '"dimension": 1000000000000000');
     expect(() => openIndex(path)).toThrow(damaged(path, 19, 1e15));
@@ -109,7 +109,7 @@ describe('a damaged index', () => {
     await expect(allOf(path)).rejects.toThrow(says);
   });
 
-  it('is one whose images are not named', async () => {
+  it('is detected if its list of images is incomplete', async () => {
     const path = await write('npy');
     spoil(`${path}.items.jsonl`, '"item":0', '"itEm":0');
     await expect(openIndex(path).itemsOf(new Set([0]))).rejects.toThrow(damaged(`${path}.items.jsonl`, 'line 1'));
@@ -117,7 +117,7 @@ describe('a damaged index', () => {
     await expect(openIndex(path).itemsOf(new Set([0]))).rejects.toThrow(damaged(`${path}.items.jsonl`));
   });
 
-  it('says what the system says where it cannot be read', async () => {
+  it('reports the system error if it cannot be read', async () => {
     const path = await write('npy');
     rmSync(`${path}.items.jsonl`);
     mkdirSync(`${path}.items.jsonl`);
@@ -127,7 +127,7 @@ describe('a damaged index', () => {
     });
   });
 
-  it('is not read line by line for ever', async () => {
+  it('stops reading at an overlong line', async () => {
     const path = join(folder, 'lines');
     const read = async (text: string): Promise<unknown[]> => {
       writeFileSync(path, text);

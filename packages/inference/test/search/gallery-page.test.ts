@@ -25,21 +25,21 @@ const page = galleryPage({
 });
 
 describe('the gallery page', () => {
-  it('shows every name as text, whatever is in it', () => {
+  it('escapes every name', () => {
     expect(page).not.toMatch(/<script|onerror=alert\(1\)>|\u202e/);
     expect(page.match(/<[a-z][^>]*>/g)?.filter((tag) => /\son\w+=/.test(tag.replaceAll(/"[^"]*"/g, '')))).toEqual([]);
     expect(page).toContain('&quot;&gt;&lt;script src=https://example.com/x.js&gt;');
     expect(escaped(`a&b<c>"d"'e'\u0007\u2067`)).toBe('a&amp;b&lt;c&gt;&quot;d&quot;&#39;e&#39;\ufffd\ufffd');
   });
 
-  it('asks nothing of any network, and says so to the browser', () => {
+  it('makes no network request, and forbids them in its content security policy', () => {
     const sources = [...page.matchAll(/(?:src|href)="([^"]*)"/g)].map(([, url]) => url);
     expect(sources).toEqual([PICTURE, PICTURE]);
     expect(page).not.toMatch(/url\(|@import|<link/);
     expect(page).toContain(`default-src 'none'; img-src data:; style-src 'unsafe-inline'`);
   });
 
-  it('has a name for every picture and every part, and a list that is in order', () => {
+  it('labels every image and section, and lists the neighbours in order', () => {
     expect(page.match(/<img /g)).toHaveLength(2);
     expect(page.match(/<img [^>]*alt="[^"]+"/g)).toHaveLength(2);
     // Those that cannot be read any more.
@@ -50,7 +50,7 @@ describe('the gallery page', () => {
     expect(page).toContain('prefers-color-scheme: dark');
   });
 
-  it('is balanced', () => {
+  it('has balanced tags', () => {
     for (const tag of ['section', 'figure', 'figcaption', 'ol', 'li', 'div', 'main', 'header', 'span']) {
       const [opened, closed] = [`<${tag}[ >]`, `</${tag}>`].map((text) => page.match(new RegExp(text, 'g'))?.length);
       expect([tag, opened]).toEqual([tag, closed]);
@@ -58,7 +58,7 @@ describe('the gallery page', () => {
   });
 });
 
-it('results are lines: the query, and its neighbours below it', () => {
+it('prints each query with its neighbours below it', () => {
   const lines = resultLines(results);
   expect(lines).toHaveLength(4);
   expect(lines.join('')).not.toContain('\u202e');

@@ -53,25 +53,25 @@ function sizeOf(base64: string): readonly number[] {
   return [bytes.readUInt16BE(header + 7), bytes.readUInt16BE(header + 5)];
 }
 
-describe('images of whole classes', () => {
-  it('are all where there are few', () => {
+describe('sampling by classes', () => {
+  it('takes all images of a small set', () => {
     expect(itemsOfWholeClasses(dataset, items, NUM_IMAGES)).toEqual(items);
   });
 
-  it('are of classes that are spread over all of them, each whole', () => {
+  it('takes complete classes, spread over all of them', () => {
     const chosen = itemsOfWholeClasses(dataset, items, 20);
     expect(chosen).toHaveLength(18);
     const classes = [...new Set(chosen.map((item) => item % NUM_CLASSES))].sort((a, b) => a - b);
     expect(classes).toEqual([1, 5, 8]);
   });
 
-  it('are part of a class where one alone is too large', () => {
+  it('takes part of a class that is too large by itself', () => {
     expect(itemsOfWholeClasses(dataset, items, 4)).toHaveLength(4);
   });
 });
 
-describe('what is told of pairs', () => {
-  it('adds up: shares of bins, curves that rise to 1, the first rank of CMC', async () => {
+describe('pair metrics', () => {
+  it('are consistent across the histograms, the ROC curve and CMC', async () => {
     const scores = await pairScores(embeddings_ND, dimension, labels, plainSimilarityBlock);
     const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
     expect(sum(scores.bins.positive)).toBeCloseTo(1, 4);
@@ -87,7 +87,7 @@ describe('what is told of pairs', () => {
 });
 
 describe('maps', () => {
-  it('have a place and a picture for each image', async () => {
+  it('have a position and a tile for each image', async () => {
     const map = await imageMap(source);
     for (const places of [map.pca.x, map.pca.y, map.umap.x, map.umap.y]) {
       expect(places).toHaveLength(NUM_IMAGES);
@@ -99,7 +99,7 @@ describe('maps', () => {
 });
 
 describe('the gallery', () => {
-  it('shows the one that is wrong, with what it was taken for', async () => {
+  it('shows a failed query with its wrong neighbours', async () => {
     const shown = await gallery(source, labels, plainSimilarityBlock);
     expect(shown?.worst.map(({ name }) => name)).toEqual(['class-0']);
     const [worst] = shown?.worst ?? [];
@@ -111,7 +111,7 @@ describe('the gallery', () => {
     expect(sizeOf(shown?.sheet.jpeg ?? '')).toEqual([6 * 8, 9 * 8]);
   });
 
-  it('is not there of too few images', async () => {
+  it('is omitted if there are too few images', async () => {
     const few = { embeddings_ND: embeddings_ND.subarray(0, 12), items_N: items.subarray(0, 3) };
     expect(await gallery({ ...source, embedded: few }, labels.subarray(0, 3), plainSimilarityBlock)).toBeNull();
   });
