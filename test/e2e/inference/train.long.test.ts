@@ -100,3 +100,31 @@ it('is what the library runs for the recipe "auto", also as the only task of a S
   expect(result).toMatchObject({ complete: true, steps: 16 });
   expect(result.pretrained?.['mapAtR']).toBeGreaterThan(0);
 });
+
+it("trains with a plugin's loss and data set", async () => {
+  using place = await placeWithModel();
+  const plugin = `import { readdirSync } from 'node:fs';
+import { defineDataset, defineLoss, tf, z } from '${new URL('../../../packages/circlet/dist/index.js', import.meta.url).href}';
+export const loss = defineLoss({ name: 'pull', build: () => ({ cosines, positives }) => tf.sub(1, cosines).mul(positives).mean() });
+export const data = defineDataset({
+  name: 'first-classes',
+  options: { count: z.number() },
+  open: ({ source, options }) => readdirSync(source).sort().slice(0, options.count).flatMap((label) =>
+    readdirSync(source + '/' + label).map((file) => ({ path: source + '/' + label + '/' + file, label }))),
+});`;
+  writeFileSync(join(place.path, 'mine.mjs'), plugin);
+  const set = ['losses=[{kind: pull}]', 'data.kind=first-classes', 'data.options.count=16'].map(
+    (one) => `--set=${one}`,
+  );
+  await run(place, [
+    'train',
+    'photos',
+    '--pretrained=start',
+    '--run-dir=a',
+    '--plugin=mine.mjs',
+    '--steps=3',
+    ...set,
+    ...FAST,
+  ]);
+  expect(place.reportIn('a')).toMatchObject({ complete: true, steps: 3, data: { classes: 12 } });
+});
