@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { errorText } from '@circlet/common';
 import { type ControlBodies, MAX_CONTROL_BYTES } from '@circlet/protocol';
 import { decodeJoinToken, type JoinToken, registryText } from '@circlet/security';
 import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
@@ -17,48 +18,50 @@ import { stepTimeline } from './telemetry/step-timeline.ts';
 
 export interface JoinOptions extends Omit<ParticipateOptions, 'rejections' | 'mode'>, BuildOptions {
   readonly coordinator: string;
-  /** What the coordinator gave a worker it started itself; −1 for one that came on its own. */
+  /** The index of this worker among those that its coordinator started, or −1 if a user started it. */
   readonly slot: number;
-  /** Null: the coordinator wants none. */
+  /** The join token, or null if the coordinator needs none. */
   readonly token: JoinToken | null;
   /** How long to wait for the coordinator's first answer. */
   readonly patienceMs: number;
   /** The run's peer timeout, which the coordinator gives to the workers that it starts. Others learn it when they join. */
   readonly peerTimeoutMs?: number | undefined;
   readonly circletVersion: string;
-  /** For whoever started this worker by hand. */
-  readonly say: (text: string) => void;
+  /** Prints a line for the user who started this worker by hand. */
+  readonly print: (text: string) => void;
 }
 
-/** A worker told to leave that is still busy after this long ends anyway. */
+/** A worker that is still busy this long after its run has ended kills itself. */
 const LEAVE_MS = 5_000;
-/** Often enough that some question is answered at once between two moments at which drift would show. */
-const CLOCK_QUESTION_MS = 200;
+/** The coordinator's clock is sampled this often, so that some sample has a low latency before the drift matters. */
+const CLOCK_SAMPLE_MS = 200;
 
 /**
- * A worker's life: join, train, leave. One that was left behind joins again, with all that it has built. Returns the exit code.
- * @throws what keeps it from joining
+ * Joins a run, trains and leaves. A worker that the coordinator dropped joins again, and keeps its data and compiled graphs.
+ * Returns the exit code.
+ *
+ * @throws the error that prevents it from joining
  */
 export async function joinRun(options: JoinOptions): Promise<number> {
   let worker: BuiltWorker | null = null;
   let builtFor = '';
   let job: string | null = null;
-  let wasIn = false;
+  let hasJoined = false;
   let { token } = options;
   const instance = randomUUID();
   const rejections = rejectionLog();
   const mode = token?.mode ?? 'plain';
   try {
     for (;;) {
-      options.say(`joining ${options.coordinator}`);
-      const joined = await join(options, instance, token, wasIn);
+      options.print(`joining ${options.coordinator}`);
+      const joined = await join(options, instance, token, hasJoined);
       if (joined === null) return 0;
       const { link, welcome } = joined;
-      // The first one may be too old when it is needed again.
+      // The join token may have expired by the time that this worker must join again.
       if (welcome.memberToken !== '') token = decodeJoinToken(welcome.memberToken);
       job ??= welcome.job;
       if (job !== welcome.job) throw new RunAbortedError(`another run now uses ${options.coordinator}`);
-      const isOver = await stay(options, link, welcome, async (timeline) => {
+      const outcome = await runSession(options, link, welcome, async (timeline) => {
         // Before the first step, `precision: auto` and the memory plan may change with the workers that join.
         const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0]]);
         if (configuration !== builtFor) {
@@ -68,13 +71,13 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         }
         worker ??= await buildWorker(options, welcome, link);
         worker.assertFitsGpu();
-        report(rejections, worker, link);
+        reportRejections(rejections, worker, link);
         relayMetrics(worker, link);
         using _totals = sendTotals(worker.metrics, (totals) => link.send('totals', totals));
-        options.say('joined');
+        options.print('joined');
         const { gpuId, gpuName } = worker.compute;
-        if (gpuName !== '') options.say(`computing on GPU ${gpuId} (${gpuName})`);
-        // The way there is known to exist now.
+        if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);
+        // A route to the coordinator is now known to exist.
         const host = options.host ?? (await hostForPeers(options.coordinator));
         await participate(worker, link, welcome, timeline(welcome.trace), {
           ...options,
@@ -83,18 +86,18 @@ export async function joinRun(options: JoinOptions): Promise<number> {
           rejections,
         });
       });
-      if (typeof isOver === 'number') return isOver;
-      // The others have gone on without it, which is what it wanted.
+      if (typeof outcome === 'number') return outcome;
+      // The others have continued without this worker, which wanted to leave anyway.
       if (options.leave.aborted) return 0;
-      wasIn = true;
-      options.say(`${isOver}; joining again`);
+      hasJoined = true;
+      options.print(`${outcome}; joining again`);
     }
   } finally {
     await (worker as BuiltWorker | null)?.[Symbol.asyncDispose]();
   }
 }
 
-/** Answers the scrapes that the coordinator relays. One that fails here times out there. */
+/** Answers the scrapes that the coordinator relays. A scrape that fails here times out there. */
 function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
   link.onMetricsWanted(() => {
     registryText(metrics.registry)
@@ -103,7 +106,7 @@ function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
   });
 }
 
-function report(rejections: RejectionLog, { metrics }: BuiltWorker, link: ControlLink): void {
+function reportRejections(rejections: RejectionLog, { metrics }: BuiltWorker, link: ControlLink): void {
   rejections.reportTo({
     count: metrics.stranger,
     log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
@@ -115,7 +118,7 @@ async function join(
   { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, leave }: JoinOptions,
   instance: string,
   token: JoinToken | null,
-  wasIn: boolean,
+  hasJoined: boolean,
 ): Promise<Awaited<ReturnType<typeof joinCoordinator>> | null> {
   // A worker with a slot must tell its coordinator that it leaves, or it would be started again.
   const cancel = slot < 0 ? leave : undefined;
@@ -126,21 +129,21 @@ async function join(
     return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs, cancel);
   } catch (error) {
     if (cancel?.aborted === true) return null;
-    // It was there: that it has gone is no mistake in the address.
-    if (!wasIn || !(error instanceof CoordinatorUnreachableError)) throw error;
+    // The coordinator has answered before, so it is gone and the address is right.
+    if (!hasJoined || !(error instanceof CoordinatorUnreachableError)) throw error;
     throw new CoordinatorGoneError(patienceMs / 1000);
   }
 }
 
 /**
- * One connection, from Join to its end. @returns the exit code, or why it is worth joining again: in words, since an error's stack
- * would hold on to all that the connection had
+ * Runs `work` for the life of one connection. Returns the exit code, or the reason to join again. That reason is text, because an
+ * error's stack would keep the connection's memory alive.
  */
-async function stay(
+async function runSession(
   { printWarning }: JoinOptions,
   link: ControlLink,
   welcome: ControlBodies['welcome'],
-  work: (timeline: (isWanted: boolean) => ReturnType<typeof stepTimeline> | null) => Promise<void>,
+  work: (timeline: (isTraced: boolean) => ReturnType<typeof stepTimeline> | null) => Promise<void>,
 ): Promise<number | string> {
   using clock = { readings: null as ClockReadings | null, [Symbol.dispose]: () => clock.readings?.[Symbol.dispose]() };
   let timeline: ReturnType<typeof stepTimeline> | null = null;
@@ -149,8 +152,8 @@ async function stay(
   });
   let failure: ReturnType<typeof failureOf>;
   try {
-    await work((isWanted) => {
-      if (!isWanted) return null;
+    await work((isTraced) => {
+      if (!isTraced) return null;
       clock.readings = clockOf(link);
       timeline = stepTimeline((trace) => link.send('trace', trace), clock.readings);
       return timeline;
@@ -160,20 +163,20 @@ async function stay(
     if (link.ended.aborted) {
       const reason = link.ended.reason as Error;
       if (reason instanceof LeftBehindError) return reason.message;
-      printWarning(reason.message);
+      printWarning(errorText(reason));
       return 1;
     }
     failure = selectedDevice()?.gpu == null ? failureOf(error) : gpuFailureOf(error, welcome);
     (timeline as ReturnType<typeof stepTimeline> | null)?.flush();
     link.send('failed', { ...failure, step: 0 });
-    if (failure.nextMemoryPlan === undefined) printWarning(failure.message);
+    if (failure.nextMemoryPlan === undefined) printWarning(errorText(failure));
   } finally {
     await link[Symbol.asyncDispose]();
   }
   if (failure.nextMemoryPlan !== undefined) {
     // The coordinator accepts a smaller memory plan by sending all workers away.
     if (link.ended.reason instanceof LeftBehindError) return link.ended.reason.message;
-    printWarning(failure.message);
+    printWarning(errorText(failure));
   }
   return failure.userError ? 2 : 1;
 }
@@ -182,7 +185,7 @@ function clockOf(link: ControlLink): ClockReadings {
   const clock = readClocks({
     ask: (question) => link.send('clockQuestion', question),
     nowMs: () => performance.now(),
-    intervalMs: CLOCK_QUESTION_MS,
+    intervalMs: CLOCK_SAMPLE_MS,
   });
   link.onClockAnswer((answer) => clock.answered(answer));
   return clock;

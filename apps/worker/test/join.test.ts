@@ -35,7 +35,7 @@ describe('a worker that fails', () => {
       metrics: { host: '127.0.0.1', port: 0, token: null, tls: null },
       token: null,
       leave: new AbortController().signal,
-      say: () => undefined,
+      print: () => undefined,
       printWarning: (text) => complaints.push(text),
     }).then((exitCode) => (code = exitCode));
     const [worker] = await heard('join');

@@ -55,7 +55,7 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   await (await import('@circlet/plugins')).usePlugins(options.plugin);
   const leave = leaveOnSignals(starter);
   // Other workers log through their coordinator.
-  const [say, printWarning] = starter === 'user' ? [print, warn] : [() => undefined, () => undefined];
+  const [printLine, printWarning] = starter === 'user' ? [print, warn] : [() => undefined, () => undefined];
   const metrics = pageAccess(options, options.metricsPort);
   const warning = pageWarning(metrics);
   if (warning !== null) printWarning(warning);
@@ -77,7 +77,7 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
       metrics,
       patienceMs,
       leave,
-      say,
+      print: printLine,
       printWarning,
     },
     token: readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning }),

@@ -1,3 +1,4 @@
+import { errorText } from '@circlet/common';
 import { DeviceError, TensorFlowError } from '../errors.ts';
 import { chooseGpus, isDeviceChoice } from '../hardware/gpus.ts';
 import { installedGpus } from '../hardware/nvidia-smi.ts';
@@ -30,9 +31,7 @@ export async function exitCodeOf(install: (signal: AbortSignal) => Promise<void>
     return 0;
   } catch (error) {
     if (!interrupted.signal.aborted && !(error instanceof TensorFlowError)) throw error;
-    process.stderr.write(
-      `${interrupted.signal.aborted ? 'interrupted; nothing was left behind' : (error as Error).message}\n`,
-    );
+    process.stderr.write(`${interrupted.signal.aborted ? 'interrupted; nothing was left behind' : errorText(error)}\n`);
     return interrupted.signal.aborted ? 130 : 2;
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
