@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { contrastiveLoss } from './contrastive-loss.ts';
 import { hinge } from './hinge.ts';
@@ -9,7 +9,7 @@ import { pairLossOfParts } from './parts.ts';
 import { meanOverAnchors } from './result.ts';
 import { unitRows } from './unit-vectors.ts';
 
-// Shapes: B = samples of the batch, L = learners, E = dimensions of one, D = of all.
+// Shapes: B = batch size, L = learners, E = embedding dimension of one learner, D = that of all learners.
 
 export interface AbeLossOptions {
   /** The number M of learners, whose equally long embeddings are concatenated. Default: 8. */
@@ -38,7 +38,7 @@ export interface AbeLossOptions {
 export function abeLoss(options: AbeLossOptions = {}): MemoryLoss {
   const { learners = 8, margin = 1, divergenceMargin = 1, divergenceWeight = 1 } = options;
   const name = 'abe';
-  failOn(name, [
+  throwIfAny(name, [
     ...(Number.isInteger(learners) && learners >= 2
       ? []
       : [`learners must be an integer of at least 2, got ${learners}`]),

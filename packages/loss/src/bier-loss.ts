@@ -1,15 +1,15 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { PairLevelLoss } from './contract.ts';
 import { detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
 import { softplus } from './log-sum-exp.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
-import { cutByShares, meanOfParts } from './parts.ts';
+import { splitBySizes, meanOfParts } from './parts.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = samples of the batch, E = dimensions of one learner, D = of all.
+// Shapes: B = batch size, E = embedding dimension of one learner, D = that of all learners.
 
 export interface BierLossOptions {
   /** The learners' relative embedding sizes, as integers. Default: [3, 5, 8], which splits 512 into 96, 160 and 256. */
@@ -42,32 +42,32 @@ export interface BierLossOptions {
 export function bierLoss(options: BierLossOptions = {}): PairLevelLoss {
   const { learners = [3, 5, 8], scale = 2, threshold = 0.5, negativeCost = 25, shrinkage = 0.06 } = options;
   const name = 'bier';
-  const areShares = learners.length > 0 && learners.every((share) => Number.isInteger(share) && share > 0);
-  failOn(name, [
-    ...(areShares ? [] : [`learners must be positive integers, got [${learners.join(', ')}]`]),
+  const areValid = learners.length > 0 && learners.every((size) => Number.isInteger(size) && size > 0);
+  throwIfAny(name, [
+    ...(areValid ? [] : [`learners must be positive integers, got [${learners.join(', ')}]`]),
     ...numberProblems({ scale, negativeCost, shrinkage }, ['scale', 'negativeCost', 'shrinkage'], { positive: true }),
     ...numberProblems({ threshold }, ['threshold']),
   ]);
   return pairLoss(name, (embeddings_BD, labels_B) => {
-    let verdicts: tf.Tensor = tf.scalar(0.5);
-    const results = cutByShares('embeddings', embeddings_BD, learners).map((learner_BE, learner) => {
-      const { cosines_BR: cosines_BB, directed_B } = batchCosines(learner_BE);
-      const masks = withAnyPair(pairMasks(labels_B, directed_B));
+    let earlierScores: tf.Tensor = tf.scalar(0.5);
+    const results = splitBySizes('embeddings', embeddings_BD, learners).map((learner_BE, learner) => {
+      const { cosines_BR: cosines_BB, nonzero_B } = batchCosines(learner_BE);
+      const masks = withAnyPair(pairMasks(labels_B, nonzero_B));
       const { positive_BR: positive_BB, negative_BR: negative_BB, valid_B } = masks;
       const z_BB = tf.mul(
         tf.mul(tf.sub(cosines_BB, threshold), scale),
         tf.sub(positive_BB, tf.mul(negative_BB, negativeCost)),
       );
-      const weights = learner === 0 ? 1 : tf.mul(tf.sigmoid(tf.neg(verdicts)), tf.add(negative_BB, 1));
-      verdicts = tf.add(verdicts, tf.mul(detached(z_BB), shrinkage));
-      const shares_BB = tf.add(
-        tf.div(positive_BB, tf.maximum(tf.add(tf.sum(positive_BB), tf.sum(directed_B)), 1)),
+      const weights = learner === 0 ? 1 : tf.mul(tf.sigmoid(tf.neg(earlierScores)), tf.add(negative_BB, 1));
+      earlierScores = tf.add(earlierScores, tf.mul(detached(z_BB), shrinkage));
+      const normalizers_BB = tf.add(
+        tf.div(positive_BB, tf.maximum(tf.add(tf.sum(positive_BB), tf.sum(nonzero_B)), 1)),
         tf.div(negative_BB, tf.maximum(tf.sum(negative_BB), 1)),
       );
-      const pairs_BB = tf.mul(softplus(tf.neg(z_BB)), tf.mul(shares_BB, weights));
+      const pairs_BB = tf.mul(softplus(tf.neg(z_BB)), tf.mul(normalizers_BB, weights));
       const losses_B = tf.mul<tf.Tensor1D>(tf.sum(pairs_BB, 1), tf.sum(valid_B));
-      const past_BB = tf.less<tf.Tensor2D>(detached(cosines_BB), threshold);
-      return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, past_BB, directed_B));
+      const separated_BB = tf.less<tf.Tensor2D>(detached(cosines_BB), threshold);
+      return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));
     });
     return meanOfParts(results);
   });

@@ -1,9 +1,66 @@
-import { type CircleParameters, circlePresets, failOn, fiveParameters, wordProblems } from './circle-parameters.ts';
+import * as tf from '@tensorflow/tfjs-core';
 import type { MemoryLoss, ShardableLoss } from './contract.ts';
-import { circleExponents } from './exponents.ts';
+import { detached, withGradient } from './custom-gradient.ts';
+import { batchCosines } from './distances.ts';
+import type { Exponents } from './exponents.ts';
+import { EXCLUDED, logSumExp, softplus } from './log-sum-exp.ts';
 import { marginSoftmax } from './margin-softmax.ts';
-import { miningProblems, type PairMining } from './mining.ts';
-import { PAIR_REDUCTIONS, pairLevel, type PairReduction } from './pair-level.ts';
+import { normalizeMemory } from './memory.ts';
+import { minePairs, miningProblems, type PairMining } from './mining.ts';
+import { throwIfAny, numberProblems, enumProblems } from './option-checks.ts';
+import { pairLoss } from './pair-loss.ts';
+import { pairMasks, pairTallies, upperTriangle } from './pairs.ts';
+import { lossResult } from './result.ts';
+
+// Shapes: B = batch size, R = the anchors' partners (the batch, then the cross-batch memory if any), D = embedding dimension.
+
+/** The paper's form (Eq. 8): O_p = 1 + m, O_n = −m, Δ_p = 1 − m, Δ_n = m. */
+export interface CircleMargin {
+  /** The scale γ, above 0. */
+  readonly gamma: number;
+  /** The relaxation m. The decision boundary is a circle of radius m√2 around s_n = 0, s_p = 1. The paper sweeps −0.2 to 0.3. */
+  readonly margin: number;
+}
+
+/** The general form (Eq. 6 and 7), with all five parameters. */
+export interface CircleFive {
+  /** The scale γ, above 0. */
+  readonly gamma: number;
+  /** The similarity O_p at which a positive is no longer pulled. */
+  readonly optimumPositive: number;
+  /** The similarity O_n at which a negative is no longer pushed. */
+  readonly optimumNegative: number;
+  /** The margin Δ_p of the positives. */
+  readonly deltaPositive: number;
+  /** The margin Δ_n of the negatives. */
+  readonly deltaNegative: number;
+}
+
+export type CircleParameters = CircleMargin | CircleFive;
+
+/**
+ * The γ and m of each task in section 4 of the paper (arXiv 2002.10857v2). It uses `face` and `reid` at class level, and
+ * `retrieval` at pair level.
+ */
+export const circlePresets: Readonly<Record<'face' | 'reid' | 'retrieval', CircleMargin>> = {
+  face: { gamma: 256, margin: 0.25 },
+  reid: { gamma: 128, margin: 0.25 },
+  retrieval: { gamma: 80, margin: 0.4 },
+};
+
+/**
+ * How the pairs of a batch are reduced to one loss.
+ *
+ * - `anchor-mean` computes one loss per anchor, as in the paper, and averages over the anchors that have a positive and
+ * a negative.
+ * - `pooled` computes one loss over all ordered pairs, so each pair counts twice.
+ * - `pooled-triangle` computes one loss over all unordered pairs.
+ *
+ * The pooled losses of two batches cannot be combined into the loss of both.
+ */
+export type PairReduction = 'anchor-mean' | 'pooled' | 'pooled-triangle';
+
+export const PAIR_REDUCTIONS: readonly PairReduction[] = ['anchor-mean', 'pooled', 'pooled-triangle'];
 
 /** The options of class-level Circle loss: γ and m, or all five parameters. */
 export type ClassCircleOptions = CircleParameters & {
@@ -34,8 +91,8 @@ export type CircleOptions = ClassCircleOptions & {
  */
 export function circleLoss(options: CircleOptions = circlePresets.retrieval): MemoryLoss {
   const { reduction = 'anchor-mean', detach = true, mining } = options;
-  failOn('circle', [...wordProblems('reduction', reduction, PAIR_REDUCTIONS), ...miningProblems(mining)]);
-  return pairLevel('circle', circleExponents(fiveParameters('circle', options), detach), { reduction, mining });
+  throwIfAny('circle', [...enumProblems('reduction', reduction, PAIR_REDUCTIONS), ...miningProblems(mining)]);
+  return pairLevel('circle', circleExponents(fiveParameters('circle', options), detach), reduction, mining);
 }
 
 /**
@@ -52,4 +109,101 @@ export function classCircleLoss(options: ClassCircleOptions = circlePresets.face
   const name = 'class-circle';
   const exponents = circleExponents(fiveParameters(name, options), options.detach ?? true);
   return marginSoftmax({ name, logits: 'cosine', exponents });
+}
+
+/** Eq. 5 and 6: the logits are −γ α_p (s_p − Δ_p) with α_p = [O_p − s_p]₊, and γ α_n (s_n − Δ_n) with α_n = [s_n − O_n]₊. */
+function circleExponents(parameters: CircleFive, detach: boolean): Exponents {
+  const { gamma, optimumPositive, optimumNegative, deltaPositive, deltaNegative } = parameters;
+  return {
+    positive: (s) => circleLogits(s, -gamma, optimumPositive, deltaPositive, detach),
+    negative: (s) => circleLogits(s, gamma, optimumNegative, deltaNegative, detach),
+  };
+}
+
+/** `scale` is −γ for positives and γ for negatives. With `detach`, α is a constant in the gradient, as in Eq. 9 and 10. */
+function circleLogits<S extends tf.Tensor>(s: S, scale: number, optimum: number, delta: number, detach: boolean): S {
+  return withGradient<S>([s], () => {
+    const gammaAlpha = tf.relu(tf.sub(tf.mul(s, scale), scale * optimum));
+    const violation = scale < 0 ? tf.sub(delta, s) : tf.sub(s, delta);
+    return {
+      value: tf.mul<S>(gammaAlpha, violation),
+      saved: detach ? [gammaAlpha] : [gammaAlpha, violation],
+      gradient: (dy, [savedGammaAlpha, savedViolation]) => {
+        const throughViolation = tf.mul(dy, scale < 0 ? tf.neg(savedGammaAlpha!) : savedGammaAlpha!);
+        if (detach) return [throughViolation];
+        const throughAlpha = tf.mul(tf.mul(tf.step(savedGammaAlpha!), savedViolation!), scale);
+        return [tf.add(throughViolation, tf.mul(dy, throughAlpha))];
+      },
+    };
+  });
+}
+
+/** Computes L = softplus(logsumexp(positive(s_p)) + logsumexp(negative(s_n))). The unified loss shares this with Circle loss. */
+export function pairLevel(
+  name: string,
+  exponents: Exponents,
+  reduction: PairReduction,
+  mining: PairMining | undefined,
+): MemoryLoss {
+  return pairLoss(name, (embeddings_BD, labels_B, memory) => {
+    const stored = normalizeMemory(name, memory, embeddings_BD);
+    const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, stored);
+    const masks = pairMasks(labels_B, nonzero_B, stored);
+    const mined = minePairs(masks, cosines_BR, mining);
+    const positive_BR = exponents.positive(cosines_BR);
+    const negative_BR = exponents.negative(cosines_BR);
+
+    const once_BR = reduction === 'pooled-triangle' ? upperTriangle(...cosines_BR.shape) : undefined;
+    const kept = (mask_BR: tf.Tensor2D): tf.Tensor2D => (once_BR === undefined ? mask_BR : tf.mul(mask_BR, once_BR));
+    const positive_B = logSumExp(positive_BR, tf.sub(1, kept(mined.positive_BR)));
+    const negative_B = logSumExp(negative_BR, tf.sub(1, kept(mined.negative_BR)));
+    const losses_B =
+      reduction === 'anchor-mean'
+        ? softplus(tf.add(positive_B, negative_B))
+        : // Every valid anchor gets the pooled loss, so that their mean equals it.
+          softplus(tf.add(overAnchors(positive_B), overAnchors(negative_B)));
+
+    // The rest is a statistic: which negatives are separated from their anchor's hardest positive.
+    const hardest_B1 = tf.max(tf.sub(detached(positive_BR), tf.mul(tf.sub(1, masks.positive_BR), EXCLUDED)), 1, true);
+    const separated_BR = tf.less<tf.Tensor2D>(detached(negative_BR), tf.neg(hardest_B1));
+    return lossResult(
+      tf.mul(losses_B, masks.valid_B),
+      masks.valid_B,
+      pairTallies(masks, cosines_BR, separated_BR, nonzero_B),
+    );
+  });
+}
+
+/** Combines the anchors' logsumexps [B] into that of the whole batch [1]. */
+function overAnchors(sums_B: tf.Tensor1D): tf.Tensor1D {
+  return logSumExp(tf.expandDims(sums_B, 0) as tf.Tensor2D);
+}
+
+const FIVE = ['optimumPositive', 'optimumNegative', 'deltaPositive', 'deltaNegative'] as const;
+
+/** Validates either form of the parameters, and returns all five. @throws LossOptionsError */
+export function fiveParameters(loss: string, parameters: CircleParameters): CircleFive {
+  const given = parameters as Partial<CircleMargin & CircleFive>;
+  const numFive = FIVE.filter((name) => given[name] !== undefined).length;
+  const problems = [...numberProblems(given, ['gamma'], { positive: true })];
+  if (given.margin !== undefined && numFive > 0) {
+    problems.push('margin and the five-parameter form exclude each other, give one of them');
+  } else if (numFive > 0) {
+    problems.push(...numberProblems(given, FIVE));
+  } else {
+    problems.push(...numberProblems(given, ['margin']));
+  }
+  throwIfAny(loss, problems);
+  if (numFive > 0) {
+    const { gamma, optimumPositive, optimumNegative, deltaPositive, deltaNegative } = parameters as CircleFive;
+    return { gamma, optimumPositive, optimumNegative, deltaPositive, deltaNegative };
+  }
+  const { gamma, margin } = parameters as CircleMargin;
+  return {
+    gamma,
+    optimumPositive: 1 + margin,
+    optimumNegative: -margin,
+    deltaPositive: 1 - margin,
+    deltaNegative: margin,
+  };
 }

@@ -3,7 +3,7 @@ import type { ClassHead, ClassLevelLoss, ClassShard, ShardableLoss } from './con
 import { LossOptionsError } from './errors.ts';
 import { labelTensor } from './inputs.ts';
 import { tidyResult } from './result.ts';
-import { directedRows } from './unit-vectors.ts';
+import { nonzeroRows } from './unit-vectors.ts';
 
 /**
  * Combines a class-level loss with the logits that it needs.
@@ -18,7 +18,7 @@ export function classHead(loss: ClassLevelLoss): ClassHead {
     tidyResult(() => {
       const logits_BC = logits(embeddings_BD, weights_CD);
       const labels_B = labelTensor(loss.name, labels);
-      return loss(logits_BC, labels_B, loss.logits === 'cosine' ? directedRows(embeddings_BD) : undefined);
+      return loss(logits_BC, labels_B, loss.logits === 'cosine' ? nonzeroRows(embeddings_BD) : undefined);
     });
 }
 

@@ -1,4 +1,4 @@
-import { failOn } from './circle-parameters.ts';
+import { throwIfAny } from './option-checks.ts';
 
 export interface ClassWeightOptions {
   /** The embedding dimension D. */
@@ -7,7 +7,7 @@ export interface ClassWeightOptions {
   readonly seed: number;
   /** The standard deviation. Default: 0.01, as in Partial FC. Losses on cosines use only the direction. */
   readonly standardDeviation?: number;
-  /** Rows firstClass … firstClass + numRows − 1 only, for a sharded head. Default: all. */
+  /** Draws only `numRows` rows from this class on, for a sharded head. Default: all rows. */
   readonly firstClass?: number;
   readonly numRows?: number;
 }
@@ -24,7 +24,7 @@ export function initialClassWeights(options: ClassWeightOptions): Float32Array<A
   const { dimension, numClasses, seed, standardDeviation = 0.01, firstClass = 0 } = options;
   const { numRows = numClasses - firstClass } = options;
   const counts = Object.entries({ dimension, numClasses, numRows });
-  failOn('initialClassWeights', [
+  throwIfAny('initialClassWeights', [
     ...counts
       .filter(([, value]) => !(Number.isInteger(value) && value > 0))
       .map(([name, value]) => `${name} must be a positive integer, got ${value}`),
@@ -36,7 +36,7 @@ export function initialClassWeights(options: ClassWeightOptions): Float32Array<A
   for (let row = 0; row < numRows; row++) {
     const uniform = uniformStream(seed, firstClass + row);
     for (let column = 0; column < dimension; column++) {
-      // Box and Muller; 1 − u keeps the logarithm off 0.
+      // This is the Box–Muller transform. 1 − u keeps the logarithm's argument above 0.
       const normal = Math.sqrt(-2 * Math.log(1 - uniform())) * Math.cos(2 * Math.PI * uniform());
       weights[row * dimension + column] = normal * standardDeviation;
     }
@@ -44,7 +44,7 @@ export function initialClassWeights(options: ClassWeightOptions): Float32Array<A
   return weights;
 }
 
-/** Mulberry32, started from a hash of both numbers. Uniform in [0, 1). */
+/** Returns a Mulberry32 generator of uniform numbers in [0, 1), seeded with a hash of both arguments. */
 function uniformStream(seed: number, stream: number): () => number {
   let state = mix(mix(seed | 0) + Math.imul(stream + 1, 0x9e3779b1));
   return () => {

@@ -43,15 +43,16 @@ export type Labels = Tensor1D | ArrayLike<number>;
  */
 interface Signatures {
   pair(this: void, embeddings_BD: Tensor2D, labels_B: Labels): LossResult;
-  /** @param memory further partners, of past batches (`remember`) or, with a gradient, of other ranks; none is an anchor. Default: none. */
+  /** @param memory Further partners that are never anchors: from past batches (`remember`), or from other ranks. */
   memory(this: void, embeddings_BD: Tensor2D, labels_B: Labels, memory?: EmbeddingMemory): LossResult;
   /**
-   * logits_BC come from `classLogits`; labels are class indices, a label outside 0 … C − 1 leaves its sample out.
+   * The logits come from `classLogits`. Labels are class indices, and a sample whose label is outside 0 … C − 1 is
+   * ignored.
    *
-   * @param directed_B 0 for embeddings without a direction, which are left out and counted, else 1. `classHead` passes it for
-   *   cosines: they are 0 for such an embedding, but also for one that is orthogonal to every weight. Default: all have one.
+   * @param nonzero_B A mask that is 0 for zero embeddings, which are ignored and counted. `classHead` passes it,
+   * because cosines of 0 alone do not tell them from embeddings that are orthogonal to all weights. Default: all 1.
    */
-  logits(this: void, logits_BC: Tensor2D, labels_B: Labels, directed_B?: Tensor1D): LossResult;
+  logits(this: void, logits_BC: Tensor2D, labels_B: Labels, nonzero_B?: Tensor1D): LossResult;
   head(this: void, embeddings_BD: Tensor2D, weights_CD: Tensor2D, labels_B: Labels): LossResult;
 }
 
@@ -99,7 +100,7 @@ export interface ClassShard {
 
 /** A class-level loss whose classes may be spread over ranks. */
 export interface ShardableLoss extends ClassLevelLoss {
-  /** The same loss where each rank has the logits of its own classes only; `shardedClassHead` puts it to use. */
+  /** Returns the same loss for a rank that has only the logits of its own classes; see `shardedClassHead`. */
   shard(shard: ClassShard): ClassLevelLoss;
 }
 

@@ -1,10 +1,10 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { detached } from './custom-gradient.ts';
 import { batchGeometry } from './distances.ts';
 import { hinge } from './hinge.ts';
-import { remembered } from './memory.ts';
+import { normalizeMemory } from './memory.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
 import { lossResult } from './result.ts';
@@ -32,18 +32,18 @@ export interface ContrastiveOptions {
 export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
   const { margin = 1, normalize = true, squared = false } = options;
   const name = 'contrastive';
-  failOn(name, numberProblems({ margin }, ['margin'], { positive: true }));
+  throwIfAny(name, numberProblems({ margin }, ['margin'], { positive: true }));
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
-    const past = remembered(name, memory, embeddings_BD);
-    const { cosines_BR, distances_BR, directed_B } = batchGeometry(embeddings_BD, normalize, past);
-    const masks = withAnyPair(pairMasks(labels_B, directed_B, past));
+    const stored = normalizeMemory(name, memory, embeddings_BD);
+    const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, stored);
+    const masks = withAnyPair(pairMasks(labels_B, nonzero_B, stored));
     const apart_BR = tf.square(distances_BR);
     const close_BR = squared ? hinge(tf.sub(margin, apart_BR)) : tf.square(hinge(tf.sub(margin, distances_BR)));
     const positive_B = tf.div(tf.sum(tf.mul(apart_BR, masks.positive_BR), 1), tf.maximum(masks.numPositive_B, 1));
     const negative_B = tf.div(tf.sum(tf.mul(close_BR, masks.negative_BR), 1), tf.maximum(masks.numNegative_B, 1));
     const losses_B = tf.mul<tf.Tensor1D>(tf.add(positive_B, negative_B), 0.5);
-    const past_BR = tf.greater<tf.Tensor2D>(detached(squared ? apart_BR : distances_BR), margin);
-    const tallies = pairTallies(masks, cosines_BR, past_BR, directed_B);
+    const separated_BR = tf.greater<tf.Tensor2D>(detached(squared ? apart_BR : distances_BR), margin);
+    const tallies = pairTallies(masks, cosines_BR, separated_BR, nonzero_B);
     return lossResult(losses_B, masks.valid_B, tallies);
   });
 }

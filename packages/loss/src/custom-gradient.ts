@@ -2,13 +2,13 @@ import * as tf from '@tensorflow/tfjs-core';
 
 export interface ValueAndGradient<Y extends tf.Tensor> {
   readonly value: Y;
-  /** What `gradient` needs. A tensor it only closed over would be gone by the time it runs. */
+  /** The tensors that `gradient` needs, like `ctx.save_for_backward`. Any others are disposed before it runs. */
   readonly saved: tf.Tensor[];
-  /** From the gradient of the value to that of each input. */
+  /** Maps the gradient of the value to the gradient of each input. */
   readonly gradient: (dy: Y, saved: tf.Tensor[]) => tf.Tensor[];
 }
 
-/** Runs `compute` with the gradient it names, in place of the one tfjs would derive from its ops. */
+/** Runs `compute` with a custom gradient, like a `torch.autograd.Function`. */
 export function withGradient<Y extends tf.Tensor>(inputs: tf.Tensor[], compute: () => ValueAndGradient<Y>): Y {
   const op = tf.customGrad((...args: (tf.Tensor | tf.GradSaveFunc)[]) => {
     const save = args.at(-1) as tf.GradSaveFunc;
@@ -19,16 +19,16 @@ export function withGradient<Y extends tf.Tensor>(inputs: tf.Tensor[], compute: 
   return op(...inputs) as Y;
 }
 
-/** x as a constant: what is computed from it has no gradient. For statistics. */
+/** Returns x without a gradient, like `x.detach()`. */
 export function detached<X extends tf.Tensor>(x: X): X {
   return withGradient([x], () => ({ value: tf.clone(x), saved: [], gradient: (dy) => [tf.zerosLike(dy)] }));
 }
 
 /**
- * What is computed from the inputs, as a constant: a mask by comparison, for example. tfjs wants a gradient function of every op
- * between an input and the loss, even where nothing uses it, and comparisons have none; what runs in here it does not record.
+ * Runs `compute` without a gradient, like `torch.no_grad()`. Comparisons need this: they have no gradient function, and
+ * tfjs demands one of every op between an input and the loss.
  */
-export function constantOf<Y extends tf.Tensor>(inputs: tf.Tensor[], compute: () => Y): Y {
+export function noGrad<Y extends tf.Tensor>(inputs: tf.Tensor[], compute: () => Y): Y {
   return withGradient(inputs, () => ({
     value: compute(),
     saved: inputs,
@@ -36,7 +36,7 @@ export function constantOf<Y extends tf.Tensor>(inputs: tf.Tensor[], compute: ()
   }));
 }
 
-/** Where a mask is 1, as a constant that `tf.where` takes. */
-export function above0(mask: tf.Tensor): tf.Tensor {
-  return constantOf([mask], () => tf.greater(mask, 0));
+/** Converts a float mask to the boolean condition that `tf.where` takes. */
+export function asCondition(mask: tf.Tensor): tf.Tensor {
+  return noGrad([mask], () => tf.greater(mask, 0));
 }

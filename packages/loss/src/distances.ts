@@ -2,29 +2,34 @@ import * as tf from '@tensorflow/tfjs-core';
 import { detached, withGradient } from './custom-gradient.ts';
 import { positivePart } from './hinge.ts';
 import { EXCLUDED } from './log-sum-exp.ts';
-import type { Remembered } from './memory.ts';
+import type { NormalizedMemory } from './memory.ts';
 import { unitRows } from './unit-vectors.ts';
 
-// Shapes: B = samples of the batch, R = partners: the batch and, behind it, the memory where there is one; D = embedding dimension.
+// Shapes: B = batch size, R = the anchors' partners (the batch, then the cross-batch memory if any), D = embedding
+// dimension.
 
 export interface BatchCosines {
   readonly cosines_BR: tf.Tensor2D;
-  /** Of the batch. */
-  readonly directed_B: tf.Tensor1D;
+  /** The mask is 1 for each embedding of the batch that is not a zero vector. */
+  readonly nonzero_B: tf.Tensor1D;
 }
 
 export interface BatchGeometry extends BatchCosines {
-  /** Euclidean, of the unit vectors or, unnormalised, of the embeddings as they are. */
+  /** The Euclidean distances, between L2-normalized embeddings if `normalize` is set. */
   readonly distances_BR: tf.Tensor2D;
 }
 
-export function batchCosines(embeddings_BD: tf.Tensor2D, memory?: Remembered): BatchCosines {
-  const { unit_BD, directed_B } = unitRows(embeddings_BD);
+export function batchCosines(embeddings_BD: tf.Tensor2D, memory?: NormalizedMemory): BatchCosines {
+  const { unit_BD, nonzero_B } = unitRows(embeddings_BD);
   const unit_RD = memory === undefined ? unit_BD : tf.concat2d([unit_BD, memory.unit_MD], 0);
-  return { cosines_BR: tf.matMul(unit_BD, unit_RD, false, true), directed_B };
+  return { cosines_BR: tf.matMul(unit_BD, unit_RD, false, true), nonzero_B };
 }
 
-export function batchGeometry(embeddings_BD: tf.Tensor2D, normalize: boolean, memory?: Remembered): BatchGeometry {
+export function batchGeometry(
+  embeddings_BD: tf.Tensor2D,
+  normalize: boolean,
+  memory?: NormalizedMemory,
+): BatchGeometry {
   const cosines = batchCosines(embeddings_BD, memory);
   if (normalize) return { ...cosines, distances_BR: root(tf.mul(tf.sub(1, cosines.cosines_BR), 2)) };
   const partners_RD = memory === undefined ? embeddings_BD : tf.concat2d([embeddings_BD, memory.embeddings_MD], 0);
@@ -35,7 +40,7 @@ export function batchGeometry(embeddings_BD: tf.Tensor2D, normalize: boolean, me
   return { ...cosines, distances_BR: root(squared_BR) };
 }
 
-/** √x with gradient 0 where x is rounding noise about 0: the distance of equal vectors has no gradient. */
+/** Returns √x, with gradient 0 where x is rounding noise around 0, so that equal vectors get no infinite gradient. */
 function root(squared_BR: tf.Tensor2D): tf.Tensor2D {
   return withGradient([squared_BR], () => {
     const value = tf.sqrt<tf.Tensor2D>(positivePart(squared_BR));
@@ -50,8 +55,10 @@ function root(squared_BR: tf.Tensor2D): tf.Tensor2D {
   });
 }
 
-/** The largest entry of each row (last axis) among those with mask 1; ties share the gradient. Rows without any: −1e30. */
-export function largest(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
+/**
+ * Returns the maximum over the last axis among entries with mask 1, or −1e30 if there is none. Ties share the gradient.
+ */
+export function maskedMax(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
   return withGradient([x], () => {
     const kept = tf.sub(x, tf.mul(tf.sub(1, mask), EXCLUDED));
     const value = tf.max(kept, -1);
@@ -67,13 +74,17 @@ export function largest(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
   });
 }
 
-/** The smallest entry of each row among those with mask 1. Rows without any: 1e30. */
-export function smallest(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
-  return tf.neg(largest(tf.neg(x), mask));
+/** Returns the minimum over the last axis among entries with mask 1, or 1e30 if there is none. */
+export function maskedMin(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
+  return tf.neg(maskedMax(tf.neg(x), mask));
 }
 
 /** True where a partner is farther from the anchor than the farthest positive, by more than the margin. */
-export function pastFarthest(distances_BR: tf.Tensor2D, positive_BR: tf.Tensor2D, margin: number): tf.Tensor2D {
-  const farthest_B1 = tf.expandDims(largest(detached(distances_BR), positive_BR), 1);
+export function beyondHardestPositive(
+  distances_BR: tf.Tensor2D,
+  positive_BR: tf.Tensor2D,
+  margin: number,
+): tf.Tensor2D {
+  const farthest_B1 = tf.expandDims(maskedMax(detached(distances_BR), positive_BR), 1);
   return tf.greater(detached(distances_BR), tf.add(farthest_B1, margin));
 }

@@ -1,15 +1,15 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { LossResult, PairLevelLoss } from './contract.ts';
-import { constantOf, detached } from './custom-gradient.ts';
+import { noGrad, detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
 import { hinge } from './hinge.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, upperTriangle, withAnyPair } from './pairs.ts';
-import { cut, meanOfParts } from './parts.ts';
+import { splitEqually, meanOfParts } from './parts.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = samples of the batch, E = dimensions of one level, D = of all, N = B².
+// Shapes: B = batch size, E = embedding dimension of one level, D = that of all levels, N = B².
 
 export interface HdcLossOptions {
   /** The fraction of the hardest pairs that each level trains on, in (0, 1]. Default: [1, 0.5, 0.2]. */
@@ -37,43 +37,52 @@ export interface HdcLossOptions {
 export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   const { hardShares = [1, 0.5, 0.2], margin = 1, negativeWeight = 10 } = options;
   const name = 'hdc';
-  const areShares = hardShares.length > 0 && hardShares.every((share) => share > 0 && share <= 1);
-  failOn(name, [
-    ...(areShares ? [] : [`hardShares must be numbers above 0 and at most 1, got [${hardShares.join(', ')}]`]),
+  const areFractions = hardShares.length > 0 && hardShares.every((fraction) => fraction > 0 && fraction <= 1);
+  throwIfAny(name, [
+    ...(areFractions ? [] : [`hardShares must be numbers above 0 and at most 1, got [${hardShares.join(', ')}]`]),
     ...numberProblems({ margin, negativeWeight }, ['margin', 'negativeWeight'], { positive: true }),
   ]);
 
-  const ofLevel = (level_BE: tf.Tensor2D, labels_B: tf.Tensor1D, share: number): LossResult => {
-    const { cosines_BR: cosines_BB, directed_B } = batchCosines(level_BE);
-    const masks = withAnyPair(pairMasks(labels_B, directed_B));
+  const levelLoss = (level_BE: tf.Tensor2D, labels_B: tf.Tensor1D, fraction: number): LossResult => {
+    const { cosines_BR: cosines_BB, nonzero_B } = batchCosines(level_BE);
+    const masks = withAnyPair(pairMasks(labels_B, nonzero_B));
     const apart_BB = hinge(tf.mul<tf.Tensor2D>(tf.sub(1, cosines_BB), 2));
     const close_BB = tf.mul<tf.Tensor2D>(hinge(tf.sub(margin, apart_BB)), negativeWeight);
-    const positive_BB = hardest(apart_BB, masks.positive_BR, share);
-    const negative_BB = hardest(close_BB, masks.negative_BR, share);
+    const positive_BB = hardest(apart_BB, masks.positive_BR, fraction);
+    const negative_BB = hardest(close_BB, masks.negative_BR, fraction);
     const pairs_BB = tf.add(tf.mul(apart_BB, positive_BB), tf.mul(close_BB, negative_BB));
     const count = tf.maximum(tf.add(tf.sum(positive_BB), tf.mul(tf.sum(negative_BB), 2)), 1);
     // Half of a pair goes to each of its samples, scaled so that the mean over anchors and levels is L.
     const scale = tf.div(tf.mul(tf.sum(masks.valid_B), hardShares.length / 4), count);
     const losses_B = tf.mul<tf.Tensor1D>(tf.add(tf.sum(pairs_BB, 0), tf.sum(pairs_BB, 1)), scale);
-    const past_BB = tf.greater<tf.Tensor2D>(detached(apart_BB), margin);
-    return lossResult(losses_B, masks.valid_B, pairTallies(masks, cosines_BB, past_BB, directed_B));
+    const separated_BB = tf.greater<tf.Tensor2D>(detached(apart_BB), margin);
+    return lossResult(losses_B, masks.valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));
   };
 
   return pairLoss(name, (embeddings_BD, labels_B) => {
-    const levels = cut('embeddings', embeddings_BD, { of: hardShares.length });
-    return meanOfParts(hardShares.map((share, level) => ofLevel(levels[level] as tf.Tensor2D, labels_B, share)));
+    const levels = splitEqually('embeddings', embeddings_BD, { of: hardShares.length });
+    return meanOfParts(
+      hardShares.map((fraction, level) => levelLoss(levels[level] as tf.Tensor2D, labels_B, fraction)),
+    );
   });
 }
 
-/** 1 for the share of these pairs, rounded down, that lose most, where they lose anything; each pair once, above the diagonal. */
-function hardest(losses_BB: tf.Tensor2D, pairs_BB: tf.Tensor2D, share: number): tf.Tensor2D {
-  return constantOf([losses_BB, pairs_BB], () => {
+/**
+ * Returns a mask of the given fraction of pairs with the largest nonzero losses. Each pair counts once, above the
+ * diagonal.
+ */
+function hardest(losses_BB: tf.Tensor2D, pairs_BB: tf.Tensor2D, fraction: number): tf.Tensor2D {
+  return noGrad([losses_BB, pairs_BB], () => {
     const once_BB = tf.mul(pairs_BB, upperTriangle(...pairs_BB.shape));
-    const own_BB = tf.mul(losses_BB, once_BB);
-    const falling_N = tf.topk(tf.reshape(own_BB, [-1]), own_BB.size).values;
-    // How many are taken depends on the labels, which a traced program does not know: a mask in the place of an index.
-    const isTaken_N = tf.lessEqual(tf.range(1, own_BB.size + 1), tf.mul(tf.sum(once_BB), share));
-    const least = tf.min(tf.where(isTaken_N, falling_N, tf.fill(falling_N.shape, Infinity)));
-    return tf.cast(tf.logicalAnd<tf.Tensor2D>(tf.greaterEqual(own_BB, least), tf.greater(own_BB, 0)), 'float32');
+    const pairLosses_BB = tf.mul(losses_BB, once_BB);
+    const sorted_N = tf.topk(tf.reshape(pairLosses_BB, [-1]), pairLosses_BB.size).values;
+    // The number of selected pairs depends on the labels, which a traced graph does not know, so a mask replaces the
+    // index.
+    const isTaken_N = tf.lessEqual(tf.range(1, pairLosses_BB.size + 1), tf.mul(tf.sum(once_BB), fraction));
+    const threshold = tf.min(tf.where(isTaken_N, sorted_N, tf.fill(sorted_N.shape, Infinity)));
+    return tf.cast(
+      tf.logicalAnd<tf.Tensor2D>(tf.greaterEqual(pairLosses_BB, threshold), tf.greater(pairLosses_BB, 0)),
+      'float32',
+    );
   });
 }

@@ -16,7 +16,7 @@ export { abeLoss, type AbeLossOptions } from './abe-loss.ts';
 export { bierLoss, type BierLossOptions } from './bier-loss.ts';
 export { hdcLoss, type HdcLossOptions } from './hdc-loss.ts';
 export { circleLoss, classCircleLoss, type CircleOptions, type ClassCircleOptions } from './circle-loss.ts';
-export { circlePresets, type CircleFive, type CircleMargin, type CircleParameters } from './circle-parameters.ts';
+export { circlePresets, type CircleFive, type CircleMargin, type CircleParameters } from './circle-loss.ts';
 export { classHead, classRange, shardedClassHead } from './class-head.ts';
 export { classLogits } from './class-logits.ts';
 export { initialClassWeights, type ClassWeightOptions } from './class-weights.ts';
@@ -42,7 +42,7 @@ export { emptyMemory, remember } from './memory.ts';
 export type { PairMining } from './mining.ts';
 export { multiSimilarityLoss, type MultiSimilarityOptions } from './multi-similarity-loss.ts';
 export { nPairLoss, type NPairOptions } from './n-pair-loss.ts';
-export type { PairReduction } from './pair-level.ts';
+export type { PairReduction } from './circle-loss.ts';
 export { classHeadOfParts, pairLossOfParts, type EmbeddingParts } from './parts.ts';
 export { proxyAnchorLoss, proxyNcaLoss, type ProxyAnchorOptions, type ProxyNcaOptions } from './proxy-losses.ts';
 export {

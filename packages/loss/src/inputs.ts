@@ -3,8 +3,8 @@ import type { Labels } from './contract.ts';
 import { LossInputError } from './errors.ts';
 
 /**
- * Holds what a loss gets to ranks, types and matching sizes: all that is known without reading a value, so the checks also work
- * while a program is traced. Labels of shape [B, 1] would broadcast to a loss of 0, hence the exact rank.
+ * Checks the ranks, dtypes and sizes of a loss's inputs. It reads no values, so it also works while a graph is traced.
+ * The rank must be exact, because labels [B, 1] would broadcast to a loss of 0.
  *
  * @returns The labels as a tensor. For an array that is a new one, so call this inside `tf.tidy`.
  * @throws LossInputError
@@ -58,12 +58,12 @@ function isTensor(value: unknown): value is Tensor {
 }
 
 /** @throws LossInputError unless there is one float32 number per label */
-export function checkDirected(loss: string, directed_B: Tensor1D, labels_B: Tensor1D): void {
-  if (directed_B.rank !== 1 || directed_B.size !== labels_B.size || directed_B.dtype !== 'float32') {
+export function checkNonzeroMask(loss: string, nonzero_B: Tensor1D, labels_B: Tensor1D): void {
+  if (nonzero_B.rank !== 1 || nonzero_B.size !== labels_B.size || nonzero_B.dtype !== 'float32') {
     throw new LossInputError(
       loss,
       'directed',
-      `must be float32 of shape [${labels_B.size}], got ${directed_B.dtype} of ${shapeOf(directed_B)}`,
+      `must be float32 of shape [${labels_B.size}], got ${nonzero_B.dtype} of ${shapeOf(nonzero_B)}`,
     );
   }
 }

@@ -17,7 +17,7 @@ export function layersLoss(
   return (targets, outputs) =>
     tf.tidy(() => {
       const targets_BK = tf.reshape<tf.Rank.R2>(targets, [targets.shape[0] ?? 1, -1]);
-      mustBeLabels(loss.name, targets_BK);
+      assertIntegerTargets(loss.name, targets_BK);
       const labels_B = tf.cast(tf.reshape<tf.Rank.R1>(tf.slice2d(targets_BK, [0, 0], [-1, 1]), [-1]), 'int32');
       return loss(outputs as tf.Tensor2D, labels_B).loss;
     });
@@ -48,13 +48,13 @@ export function layersTargets(model: { readonly outputShape: readonly unknown[] 
   return tf.tidy(() => {
     const given: tf.Tensor = labelTensor('layersTargets', labels);
     const labels_NK = tf.reshape<tf.Rank.R2>(given, [given.shape[0] ?? 1, -1]);
-    mustBeLabels('layersTargets', labels_NK);
+    assertIntegerTargets('layersTargets', labels_NK);
     return tf.tile(tf.cast(tf.slice2d(labels_NK, [0, 0], [-1, 1]), 'int32'), [1, width]);
   });
 }
 
 /** One-hot rows have the right shape too, and their first column would train silently on two classes. So this reads the values. */
-function mustBeLabels(loss: string, targets_BK: tf.Tensor2D): void {
+function assertIntegerTargets(loss: string, targets_BK: tf.Tensor2D): void {
   const values = targets_BK.dataSync();
   const width = targets_BK.shape[1];
   const index = values.findIndex((value, at) => !Number.isInteger(value) || value !== values[at - (at % width)]);

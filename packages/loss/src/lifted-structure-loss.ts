@@ -1,8 +1,8 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { PairLevelLoss } from './contract.ts';
-import { above0 } from './custom-gradient.ts';
-import { batchGeometry, pastFarthest } from './distances.ts';
+import { asCondition } from './custom-gradient.ts';
+import { batchGeometry, beyondHardestPositive } from './distances.ts';
 import { hinge } from './hinge.ts';
 import { logSumExp, softplus } from './log-sum-exp.ts';
 import { pairLoss } from './pair-loss.ts';
@@ -33,25 +33,25 @@ export interface LiftedStructureOptions {
 export function liftedStructureLoss(options: LiftedStructureOptions = {}): PairLevelLoss {
   const { margin = 1, normalize = true } = options;
   const name = 'lifted-structure';
-  failOn(name, numberProblems({ margin }, ['margin']));
+  throwIfAny(name, numberProblems({ margin }, ['margin']));
   return pairLoss(name, (embeddings_BD, labels_B) => {
-    const { cosines_BR: cosines_BB, distances_BR: distances_BB, directed_B } = batchGeometry(embeddings_BD, normalize);
-    const masks = pairMasks(labels_B, directed_B);
+    const { cosines_BR: cosines_BB, distances_BR: distances_BB, nonzero_B } = batchGeometry(embeddings_BD, normalize);
+    const masks = pairMasks(labels_B, nonzero_B);
     const { positive_BR: positive_BB, negative_BR: negative_BB, valid_B } = masks;
     const negative_B = logSumExp(tf.sub<tf.Tensor2D>(margin, distances_BB), tf.sub(1, negative_BB));
-    const own_B1 = tf.expandDims(negative_B, 1);
+    const negative_B1 = tf.expandDims(negative_B, 1);
     // log(exp a + exp b) = a + softplus(b − a).
-    const both_BB = tf.add(own_B1, softplus(tf.sub(tf.expandDims(negative_B, 0), own_B1)));
+    const both_BB = tf.add(negative_B1, softplus(tf.sub(tf.expandDims(negative_B, 0), negative_B1)));
     const losses_BB = tf.mul(tf.square(hinge(tf.add(both_BB, distances_BB))), 0.5);
-    // No product: without negatives J is past the range of its square.
+    // This selects instead of multiplying by the mask, because J² overflows for an anchor without negatives.
     const counted_BB = tf.mul<tf.Tensor2D>(positive_BB, tf.expandDims(valid_B, 1));
-    const kept_BB = tf.where(above0(counted_BB), losses_BB, tf.zerosLike(losses_BB));
-    const share = tf.div(tf.sum(valid_B), tf.maximum(tf.sum(counted_BB), 1));
-    const past_BB = pastFarthest(distances_BB, positive_BB, margin);
+    const kept_BB = tf.where(asCondition(counted_BB), losses_BB, tf.zerosLike(losses_BB));
+    const scale = tf.div(tf.sum(valid_B), tf.maximum(tf.sum(counted_BB), 1));
+    const separated_BB = beyondHardestPositive(distances_BB, positive_BB, margin);
     return lossResult(
-      tf.mul(tf.sum<tf.Tensor1D>(kept_BB, 1), share),
+      tf.mul(tf.sum<tf.Tensor1D>(kept_BB, 1), scale),
       valid_B,
-      pairTallies(masks, cosines_BB, past_BB, directed_B),
+      pairTallies(masks, cosines_BB, separated_BB, nonzero_B),
     );
   });
 }

@@ -2,20 +2,16 @@ import * as tf from '@tensorflow/tfjs-core';
 import { withGradient } from './custom-gradient.ts';
 
 /**
- * Taken off an exponent to leave it out. Finite, because −Infinity gives NaN where a whole row is left out, and so far below
- * every exponent (γ = 1024 reaches ±4032) that two of them can still be added in float32.
+ * Subtracting this masks an exponent out. It is finite, because −Infinity gives NaN for a fully masked row. It lies far
+ * beyond every real exponent (γ = 1024 reaches ±4032), and two of them can still be added in float32.
  */
 export const EXCLUDED = 1e30;
 
 /**
- * log Σ_k exp(z_nk) over the k with excluded_nk = 0, for each row.
+ * Computes a masked `logsumexp` of each row. A fully masked row gives about −1e30, which a softplus turns into a loss
+ * of 0 with gradient 0. The gradient reuses the exponentials of the forward pass.
  *
- * A row with nothing left gives about −1e30, which the softplus of a loss turns into 0 with gradient 0.
- * The gradient reuses the exponentials, so that nothing of size [N, K] is computed twice.
- *
- * @param z_NK exponents
- * @param excluded_NK float32, 1 where the entry does not count, else 0; without gradient
- * @returns [N]
+ * @param excluded_NK A float32 mask that is 1 for the entries to leave out.
  */
 export function logSumExp(z_NK: tf.Tensor2D, excluded_NK?: tf.Tensor2D): tf.Tensor1D {
   return withGradient([z_NK], () => {
@@ -31,7 +27,7 @@ export function logSumExp(z_NK: tf.Tensor2D, excluded_NK?: tf.Tensor2D): tf.Tens
   });
 }
 
-/** log(1 + exp x), with all digits of a small result: a converged loss is 1e-12, and its gradient follows it. */
+/** Computes log(1 + exp x) with full relative precision, because a converged loss can be as small as 1e-12. */
 export function softplus<X extends tf.Tensor>(x: X): X {
   return withGradient<X>([x], () => ({
     value: tf.add<X>(tf.relu(x), log1p(tf.exp(tf.neg(tf.abs(x))))),

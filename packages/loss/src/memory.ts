@@ -4,7 +4,7 @@ import { checkedLabels } from './inputs.ts';
 import { LossInputError, LossOptionsError } from './errors.ts';
 import { unitRows } from './unit-vectors.ts';
 
-// Shapes: B = samples of the batch, M = places of the memory, D = embedding dimension.
+// Shapes: B = batch size, M = capacity of the memory, D = embedding dimension.
 
 /**
  * Creates an empty cross-batch memory for `capacity` embeddings. Fill it with {@link remember}.
@@ -45,25 +45,25 @@ export function remember(memory: EmbeddingMemory, embeddings_BD: tf.Tensor2D, ba
   });
 }
 
-/** A memory as losses compare with it, with the rows that have a direction. */
-export interface Remembered {
+/** A cross-batch memory with its L2-normalized embeddings, and a mask of the rows that are in use. */
+export interface NormalizedMemory {
   readonly embeddings_MD: tf.Tensor2D;
   readonly unit_MD: tf.Tensor2D;
   readonly labels_M: tf.Tensor1D;
-  readonly directed_M: tf.Tensor1D;
+  readonly nonzero_M: tf.Tensor1D;
 }
 
-/** @throws LossInputError where it does not go with the batch */
-export function remembered(
+/** Normalizes a memory for a loss. @throws LossInputError if its shape does not fit the batch */
+export function normalizeMemory(
   loss: string,
   memory: EmbeddingMemory | undefined,
   embeddings_BD: tf.Tensor2D,
-): Remembered | undefined {
+): NormalizedMemory | undefined {
   if (memory === undefined) return undefined;
   checkMemory(loss, memory, embeddings_BD);
   const { embeddings_MD, labels_M } = memory;
-  const { unit_BD: unit_MD, directed_B: directed_M } = unitRows(embeddings_MD);
-  return { embeddings_MD, unit_MD, labels_M, directed_M };
+  const { unit_BD: unit_MD, nonzero_B: nonzero_M } = unitRows(embeddings_MD);
+  return { embeddings_MD, unit_MD, labels_M, nonzero_M };
 }
 
 function checkMemory(loss: string, { embeddings_MD, labels_M }: EmbeddingMemory, embeddings_BD: tf.Tensor2D): void {

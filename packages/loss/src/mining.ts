@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { numberProblems, wordProblems } from './circle-parameters.ts';
-import { constantOf } from './custom-gradient.ts';
-import { largest, smallest } from './distances.ts';
+import { numberProblems, enumProblems } from './option-checks.ts';
+import { noGrad } from './custom-gradient.ts';
+import { maskedMax, maskedMin } from './distances.ts';
 import type { PairMasks } from './pairs.ts';
 
 // Shapes: B = anchors, R = partners.
@@ -20,16 +20,18 @@ export type PairMining =
   | { readonly kind: 'semi-hard'; readonly margin: number }
   | { readonly kind: 'multi-similarity'; readonly epsilon: number };
 
-/** One sentence for each thing that is wrong with it. */
+/** Returns a message for each bad option of a miner. */
 export function miningProblems(mining: PairMining | undefined): string[] {
   if (mining === undefined) return [];
-  const problems = wordProblems('mining.kind', mining.kind, ['hard', 'semi-hard', 'multi-similarity']);
+  const problems = enumProblems('mining.kind', mining.kind, ['hard', 'semi-hard', 'multi-similarity']);
   if (mining.kind === 'semi-hard') problems.push(...numberProblems(mining, ['margin'], { positive: true }));
   if (mining.kind === 'multi-similarity') problems.push(...numberProblems(mining, ['epsilon']));
   return problems;
 }
 
-/** The pairs that are left, as constants. Anchors stay valid where nothing is left of theirs: their loss is that of no pairs. */
+/**
+ * Returns the masks of the pairs that the miner selects. An anchor stays valid even if none of its pairs is selected.
+ */
 export function minePairs(
   { positive_BR, negative_BR }: PairMasks,
   similarities_BR: tf.Tensor2D,
@@ -38,27 +40,27 @@ export function minePairs(
   if (mining === undefined) return { positive_BR, negative_BR };
   const s = similarities_BR;
   const kept = (mask_BR: tf.Tensor2D, chosen: () => tf.Tensor): tf.Tensor2D =>
-    constantOf([s, mask_BR], () => tf.mul<tf.Tensor2D>(tf.cast(chosen(), 'float32'), mask_BR));
-  const leastPositive = (): tf.Tensor => tf.expandDims(smallest(s, positive_BR), 1);
-  const mostNegative = (): tf.Tensor => tf.expandDims(largest(s, negative_BR), 1);
+    noGrad([s, mask_BR], () => tf.mul<tf.Tensor2D>(tf.cast(chosen(), 'float32'), mask_BR));
+  const hardestPositive = (): tf.Tensor => tf.expandDims(maskedMin(s, positive_BR), 1);
+  const hardestNegative = (): tf.Tensor => tf.expandDims(maskedMax(s, negative_BR), 1);
   switch (mining.kind) {
     case 'hard':
       return {
-        positive_BR: kept(positive_BR, () => tf.lessEqual(s, leastPositive())),
-        negative_BR: kept(negative_BR, () => tf.greaterEqual(s, mostNegative())),
+        positive_BR: kept(positive_BR, () => tf.lessEqual(s, hardestPositive())),
+        negative_BR: kept(negative_BR, () => tf.greaterEqual(s, hardestNegative())),
       };
     case 'semi-hard':
       return {
         positive_BR,
         negative_BR: kept(negative_BR, () => {
-          const least_B1 = leastPositive();
-          return tf.logicalAnd(tf.less(s, least_B1), tf.greater(tf.add(s, mining.margin), least_B1));
+          const hardest_B1 = hardestPositive();
+          return tf.logicalAnd(tf.less(s, hardest_B1), tf.greater(tf.add(s, mining.margin), hardest_B1));
         }),
       };
     case 'multi-similarity':
       return {
-        positive_BR: kept(positive_BR, () => tf.less(s, tf.add(mostNegative(), mining.epsilon))),
-        negative_BR: kept(negative_BR, () => tf.greater(s, tf.sub(leastPositive(), mining.epsilon))),
+        positive_BR: kept(positive_BR, () => tf.less(s, tf.add(hardestNegative(), mining.epsilon))),
+        negative_BR: kept(negative_BR, () => tf.greater(s, tf.sub(hardestPositive(), mining.epsilon))),
       };
   }
 }

@@ -1,10 +1,10 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
 import { logSumExp, softplus } from './log-sum-exp.ts';
-import { remembered } from './memory.ts';
+import { normalizeMemory } from './memory.ts';
 import { minePairs } from './mining.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies } from './pairs.ts';
@@ -37,22 +37,22 @@ export interface MultiSimilarityOptions {
 export function multiSimilarityLoss(options: MultiSimilarityOptions = {}): MemoryLoss {
   const { alpha = 2, beta = 50, base = 0.5, epsilon = 0.1 } = options;
   const name = 'multi-similarity';
-  failOn(name, [
+  throwIfAny(name, [
     ...numberProblems({ alpha, beta }, ['alpha', 'beta'], { positive: true }),
     ...numberProblems({ base, epsilon: epsilon ?? 0 }, ['base', 'epsilon']),
   ]);
   const mining = epsilon === null ? undefined : ({ kind: name, epsilon } as const);
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
-    const past = remembered(name, memory, embeddings_BD);
-    const { cosines_BR, directed_B } = batchCosines(embeddings_BD, past);
-    const masks = pairMasks(labels_B, directed_B, past);
+    const stored = normalizeMemory(name, memory, embeddings_BD);
+    const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, stored);
+    const masks = pairMasks(labels_B, nonzero_B, stored);
     const { positive_BR, negative_BR } = minePairs(masks, cosines_BR, mining);
     const above_BR = tf.sub<tf.Tensor2D>(cosines_BR, base);
     const side = (scale: number, mask_BR: tf.Tensor2D): tf.Tensor1D =>
       tf.div(softplus(logSumExp(tf.mul(above_BR, scale), tf.sub(1, mask_BR))), Math.abs(scale));
     const losses_B = tf.add<tf.Tensor1D>(side(-alpha, positive_BR), side(beta, negative_BR));
-    const past_BR = tf.less<tf.Tensor2D>(detached(cosines_BR), base);
-    const tallies = pairTallies(masks, cosines_BR, past_BR, directed_B);
+    const separated_BR = tf.less<tf.Tensor2D>(detached(cosines_BR), base);
+    const tallies = pairTallies(masks, cosines_BR, separated_BR, nonzero_B);
     return lossResult(tf.mul(losses_B, masks.valid_B), masks.valid_B, tallies);
   });
 }

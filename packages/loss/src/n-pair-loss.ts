@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { PairLevelLoss } from './contract.ts';
-import { constantOf, detached } from './custom-gradient.ts';
+import { noGrad, detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
 import { logSumExp, softplus } from './log-sum-exp.ts';
 import { pairLoss } from './pair-loss.ts';
@@ -33,31 +33,34 @@ export interface NPairOptions {
 export function nPairLoss(options: NPairOptions = {}): PairLevelLoss {
   const { normWeight = 0.002, normalize = false } = options;
   const name = 'n-pair';
-  failOn(name, [
+  throwIfAny(name, [
     ...numberProblems({ normWeight }, ['normWeight']),
     ...(normWeight < 0 ? [`normWeight must be at least 0, got ${normWeight}`] : []),
   ]);
   return pairLoss(name, (embeddings_BD, labels_B) => {
-    const { cosines_BR: cosines_BB, directed_B } = batchCosines(embeddings_BD);
+    const { cosines_BR: cosines_BB, nonzero_B } = batchCosines(embeddings_BD);
     const products_BB = normalize ? cosines_BB : tf.matMul<tf.Tensor2D>(embeddings_BD, embeddings_BD, false, true);
-    const masks = anchorsAndPositives(labels_B, directed_B);
-    const own_B = tf.sum<tf.Tensor1D>(tf.mul(products_BB, masks.positive_BR), 1);
+    const masks = anchorsAndPositives(labels_B, nonzero_B);
+    const target_B = tf.sum<tf.Tensor1D>(tf.mul(products_BB, masks.positive_BR), 1);
     const others_B = logSumExp(products_BB, tf.sub(1, masks.negative_BR));
     const squares_B = tf.sum<tf.Tensor1D>(tf.square(embeddings_BD), 1);
-    const ofPair_B = tf.add(squares_B, tf.sum(tf.mul(tf.expandDims(squares_B, 0), masks.positive_BR), 1));
-    const losses_B = tf.add<tf.Tensor1D>(softplus(tf.sub(others_B, own_B)), tf.mul(ofPair_B, normWeight / 4));
-    const past_BB = tf.less<tf.Tensor2D>(detached(products_BB), tf.expandDims(detached(own_B), 1));
-    const tallies = pairTallies(masks, cosines_BB, past_BB, directed_B);
+    const pairNorms_B = tf.add(squares_B, tf.sum(tf.mul(tf.expandDims(squares_B, 0), masks.positive_BR), 1));
+    const losses_B = tf.add<tf.Tensor1D>(softplus(tf.sub(others_B, target_B)), tf.mul(pairNorms_B, normWeight / 4));
+    const separated_BB = tf.less<tf.Tensor2D>(detached(products_BB), tf.expandDims(detached(target_B), 1));
+    const tallies = pairTallies(masks, cosines_BB, separated_BB, nonzero_B);
     return lossResult(tf.mul(losses_B, masks.valid_B), masks.valid_B, tallies);
   });
 }
 
-/** Pairs of a class's first sample with its second, and with the second ones of others. */
-function anchorsAndPositives(labels_B: tf.Tensor1D, directed_B: tf.Tensor1D): PairMasks {
-  const { positive_BR: positive_BB, negative_BR: negative_BB } = pairMasks(labels_B, directed_B);
+/**
+ * Pairs the first sample of each class with its second as the positive, and with the other classes' second samples as
+ * negatives.
+ */
+function anchorsAndPositives(labels_B: tf.Tensor1D, nonzero_B: tf.Tensor1D): PairMasks {
+  const { positive_BR: positive_BB, negative_BR: negative_BB } = pairMasks(labels_B, nonzero_B);
   const size = labels_B.shape[0];
-  const roles_BB = constantOf([positive_BB], () => {
-    // Of each sample, how many of its class stand before it in the batch.
+  const roles_BB = noGrad([positive_BB], () => {
+    // This counts, for each sample, the earlier samples of its class in the batch.
     const before_B = tf.sum(tf.mul(positive_BB, upperTriangle(size, size)), 0);
     const isAnchor_B = tf.cast(tf.equal(before_B, 0), 'float32');
     const isPositive_B = tf.cast(tf.equal(before_B, 1), 'float32');

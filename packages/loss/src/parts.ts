@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { failOn } from './circle-parameters.ts';
+import { throwIfAny } from './option-checks.ts';
 import type { ClassHead, LossResult, MemoryLoss, PairLevelLoss } from './contract.ts';
 import { LossInputError } from './errors.ts';
 import { labelTensor } from './inputs.ts';
@@ -26,12 +26,12 @@ export interface EmbeddingParts {
  * const { loss } = head(tf.randomNormal([4, 24]), tf.randomNormal([2, 24]), labels);
  */
 export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassHead {
-  mustBeParts(parts);
+  assertParts(parts);
   return (embeddings_BD, weights_CD, labels) =>
     tidyResult(() => {
       const labels_B = labelTensor('parts', labels);
-      const weights = cut('weights', weights_CD, parts);
-      const embeddings = cut('embeddings', embeddings_BD, parts);
+      const weights = splitEqually('weights', weights_CD, parts);
+      const embeddings = splitEqually('embeddings', embeddings_BD, parts);
       return meanOfParts(embeddings.map((part, index) => head(part, weights[index] as tf.Tensor2D, labels_B)));
     });
 }
@@ -45,11 +45,11 @@ export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassH
  * const { loss } = pairLossOfParts(tripletLoss(), { of: 8, first: 3 })(tf.randomNormal([4, 32]), labels);
  */
 export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): MemoryLoss {
-  mustBeParts(parts);
+  assertParts(parts);
   return pairLoss(loss.name, (embeddings_BD, labels_B, memory) => {
-    const past = memory === undefined ? [] : cut('memory', memory.embeddings_MD, parts);
-    const results = cut('embeddings', embeddings_BD, parts).map((part, index) => {
-      const embeddings_MD = past[index];
+    const stored = memory === undefined ? [] : splitEqually('memory', memory.embeddings_MD, parts);
+    const results = splitEqually('embeddings', embeddings_BD, parts).map((part, index) => {
+      const embeddings_MD = stored[index];
       if (memory === undefined || embeddings_MD === undefined) return loss(part, labels_B);
       return (loss as MemoryLoss)(part, labels_B, { embeddings_MD, labels_M: memory.labels_M });
     });
@@ -57,34 +57,28 @@ export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): Mem
   });
 }
 
-function mustBeParts({ of, first = of }: EmbeddingParts): void {
+function assertParts({ of, first = of }: EmbeddingParts): void {
   const areCounts = Number.isInteger(of) && Number.isInteger(first) && first >= 1 && first <= of;
-  failOn('parts', areCounts ? [] : [`expected 1 to \`of\` parts, as integers, got the first ${first} of ${of}`]);
+  throwIfAny('parts', areCounts ? [] : [`expected 1 to \`of\` parts, as integers, got the first ${first} of ${of}`]);
 }
 
-/** Equal parts. @throws LossInputError */
-export function cut(argument: string, x_ND: tf.Tensor2D, { of, first = of }: EmbeddingParts): tf.Tensor2D[] {
-  return cutByShares(argument, x_ND, new Array<number>(of).fill(1)).slice(0, first);
+/** Splits the columns into equal parts. @throws LossInputError */
+export function splitEqually(argument: string, x_ND: tf.Tensor2D, { of, first = of }: EmbeddingParts): tf.Tensor2D[] {
+  return splitBySizes(argument, x_ND, new Array<number>(of).fill(1)).slice(0, first);
 }
 
-/** Parts whose lengths are to each other as these whole numbers. @throws LossInputError */
-export function cutByShares(argument: string, x_ND: tf.Tensor2D, shares: readonly number[]): tf.Tensor2D[] {
+/** Splits the columns into parts with these relative integer sizes. @throws LossInputError */
+export function splitBySizes(argument: string, x_ND: tf.Tensor2D, sizes: readonly number[]): tf.Tensor2D[] {
   const [numRows, dimension] = x_ND.shape;
-  const sumOf = (some: readonly number[]): number => some.reduce((sum, share) => sum + share, 0);
-  const unit = dimension / sumOf(shares);
+  const sumOf = (some: readonly number[]): number => some.reduce((sum, size) => sum + size, 0);
+  const unit = dimension / sumOf(sizes);
   if (!Number.isInteger(unit)) {
-    throw new LossInputError(
-      'parts',
-      argument,
-      `must have a multiple of ${sumOf(shares)} dimensions, got ${dimension}`,
-    );
+    throw new LossInputError('parts', argument, `must have a multiple of ${sumOf(sizes)} dimensions, got ${dimension}`);
   }
-  return shares.map((share, part) =>
-    tf.slice2d(x_ND, [0, unit * sumOf(shares.slice(0, part))], [numRows, unit * share]),
-  );
+  return sizes.map((size, part) => tf.slice2d(x_ND, [0, unit * sumOf(sizes.slice(0, part))], [numRows, unit * size]));
 }
 
-/** An anchor counts when it does in any part. */
+/** Averages the parts' results. An anchor is valid if it is valid in any part. */
 export function meanOfParts(results: readonly LossResult[]): LossResult {
   const mean = <T extends tf.Tensor>(pick: (result: LossResult) => T): T =>
     tf.div<T>(tf.addN(results.map(pick)), results.length);

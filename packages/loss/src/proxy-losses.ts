@@ -1,15 +1,15 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { sampleOfClasses } from './class-sample.ts';
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { ClassShard, LossResult, ShardableLoss } from './contract.ts';
-import { constantOf, detached } from './custom-gradient.ts';
+import { noGrad, detached } from './custom-gradient.ts';
 import { linearExponents } from './exponents.ts';
 import { logSumExp, softplus } from './log-sum-exp.ts';
-import { marginSoftmax, ownClasses } from './margin-softmax.ts';
+import { marginSoftmax, oneHotTargets } from './margin-softmax.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss } from './shardable-loss.ts';
 
-// Shapes: B = samples, C = classes in these logits (a shard's share of them, when sharded).
+// Shapes: B = batch size, C = classes in these logits, which in a sharded head are this rank's classes.
 
 export interface ProxyNcaOptions {
   /** Factor on the squared distances. Default 1, as in the paper. */
@@ -30,8 +30,8 @@ export interface ProxyNcaOptions {
 export function proxyNcaLoss(options: ProxyNcaOptions = {}): ShardableLoss {
   const { scale = 1 } = options;
   const name = 'proxy-nca';
-  failOn(name, numberProblems({ scale }, ['scale'], { positive: true }));
-  return marginSoftmax({ name, logits: 'cosine', exponents: linearExponents(2 * scale, 0), ownInSum: false });
+  throwIfAny(name, numberProblems({ scale }, ['scale'], { positive: true }));
+  return marginSoftmax({ name, logits: 'cosine', exponents: linearExponents(2 * scale, 0), includesTarget: false });
 }
 
 export interface ProxyAnchorOptions {
@@ -56,7 +56,7 @@ export interface ProxyAnchorOptions {
 export function proxyAnchorLoss(options: ProxyAnchorOptions = {}): ShardableLoss {
   const { alpha = 32, margin = 0.1 } = options;
   const name = 'proxy-anchor';
-  failOn(name, [
+  throwIfAny(name, [
     ...numberProblems({ alpha }, ['alpha'], { positive: true }),
     ...numberProblems({ margin }, ['margin']),
   ]);
@@ -69,17 +69,17 @@ function proxyAnchor(
   { alpha, margin }: Required<ProxyAnchorOptions>,
   logits_BC: tf.Tensor2D,
   labels_B: tf.Tensor1D,
-  directed_B: tf.Tensor1D,
+  nonzero_B: tf.Tensor1D,
   shard?: ClassShard,
 ): LossResult {
   const numClasses = shard?.numClasses ?? logits_BC.shape[1];
   const inRange = tf.logicalAnd(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses)) as tf.Tensor1D;
-  const used_B = tf.mul<tf.Tensor1D>(directed_B, tf.cast(inRange, 'float32'));
+  const used_B = tf.mul<tf.Tensor1D>(nonzero_B, tf.cast(inRange, 'float32'));
   const valid_B = tf.mul<tf.Tensor1D>(used_B, numClasses > 1 ? 1 : 0);
   const used_B1 = tf.expandDims(used_B, 1);
-  const here_BC = ownClasses(labels_B, shard?.firstClass ?? 0, logits_BC.shape[1]);
-  const positive_BC = tf.mul<tf.Tensor2D>(here_BC, used_B1);
-  const negative_BC = tf.mul<tf.Tensor2D>(tf.sub(1, here_BC), used_B1);
+  const oneHot_BC = oneHotTargets(labels_B, shard?.firstClass ?? 0, logits_BC.shape[1]);
+  const positive_BC = tf.mul<tf.Tensor2D>(oneHot_BC, used_B1);
+  const negative_BC = tf.mul<tf.Tensor2D>(tf.sub(1, oneHot_BC), used_B1);
 
   const overSamples = (exponents_BC: tf.Tensor2D, mask_BC: tf.Tensor2D): tf.Tensor1D =>
     softplus(logSumExp(tf.transpose(exponents_BC), tf.transpose(tf.sub<tf.Tensor2D>(1, mask_BC))));
@@ -87,32 +87,32 @@ function proxyAnchor(
   const negative_C = overSamples(tf.mul(tf.add(logits_BC, margin), alpha), negative_BC);
 
   const constants_BC = detached(logits_BC);
-  // A constant as a whole: with a shard it goes through the gather that the loss depends on, and a comparison has no gradient.
-  const past_BC = constantOf([logits_BC], () => tf.cast(tf.less(logits_BC, -margin), 'float32'));
-  const [pull, numPulled, push, own, others, numPast] = overRanks(
+  // This must have no gradient at all: a sharded head sends it through the same all-gather as the terms of the loss.
+  const separated_BC = noGrad([logits_BC], () => tf.cast(tf.less(logits_BC, -margin), 'float32'));
+  const [pull, numPulled, push, positiveSum, negativeSum, numSeparated] = overRanks(
     [
       tf.sum(positive_C),
       tf.sum(tf.minimum(tf.sum(positive_BC, 0), 1)),
       tf.sum(negative_C),
       tf.sum(tf.mul(constants_BC, positive_BC)),
       tf.sum(tf.mul(constants_BC, negative_BC)),
-      tf.sum(tf.mul(past_BC, negative_BC)),
+      tf.sum(tf.mul(separated_BC, negative_BC)),
     ],
     shard,
   ) as [tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar];
   const loss = tf.add(tf.div(pull, tf.maximum(numPulled, 1)), tf.div(push, numClasses));
   const numPairs = tf.mul<tf.Scalar>(tf.sum(valid_B), numClasses - 1);
   return lossResult(tf.mul(valid_B, loss), valid_B, {
-    positive: { sum: own, count: tf.sum(used_B) },
-    negative: { sum: others, count: numPairs },
-    pastBoundary: { sum: numPast, count: numPairs },
-    zeroVectors: tf.sub(labels_B.shape[0], tf.sum(directed_B)),
+    positive: { sum: positiveSum, count: tf.sum(used_B) },
+    negative: { sum: negativeSum, count: numPairs },
+    pastBoundary: { sum: numSeparated, count: numPairs },
+    zeroVectors: tf.sub(labels_B.shape[0], tf.sum(nonzero_B)),
     sample: sampleOfClasses(
       constants_BC,
-      tf.sum<tf.Tensor1D>(tf.mul(constants_BC, here_BC), 1),
-      here_BC,
+      tf.sum<tf.Tensor1D>(tf.mul(constants_BC, oneHot_BC), 1),
+      oneHot_BC,
       used_B,
-      tf.mul<tf.Tensor1D>(used_B, tf.sum(here_BC, 1)),
+      tf.mul<tf.Tensor1D>(used_B, tf.sum(oneHot_BC, 1)),
     ),
   });
 }

@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { LossResult } from './contract.ts';
 
-/** A sum and what it is a mean over; 0 when there is nothing. */
+/** The sum and count of a mean. The mean is 0 if the count is. */
 export interface Tally {
   readonly sum: tf.Scalar;
   readonly count: tf.Scalar;
@@ -15,14 +15,14 @@ export interface Tallies {
   readonly sample: Sample;
 }
 
-/** Some of what was compared: rows are anchors, columns their partners or classes. */
+/** A sample of the similarities, for plots. Rows are anchors, and columns are their partners or classes. */
 export interface Sample {
   readonly similarities_RK: tf.Tensor2D;
   /** 1 positive, −1 negative, 0 neither. */
   readonly kinds_RK: tf.Tensor2D;
 }
 
-/** @param losses_B 0 where the anchor is not valid */
+/** Builds a loss's result from its per-anchor losses, which must be 0 for invalid anchors. */
 export function lossResult(losses_B: tf.Tensor1D, valid_B: tf.Tensor1D, tallies: Tallies): LossResult {
   const validAnchors = tf.sum<tf.Scalar>(valid_B);
   return {

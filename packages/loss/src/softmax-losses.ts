@@ -1,4 +1,4 @@
-import { failOn, numberProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems } from './option-checks.ts';
 import type { ShardableLoss } from './contract.ts';
 import { angularExponents, linearExponents } from './exponents.ts';
 import { marginSoftmax } from './margin-softmax.ts';
@@ -18,7 +18,7 @@ export interface SoftmaxOptions {
 export function softmaxLoss(options: SoftmaxOptions = {}): ShardableLoss {
   const { labelSmoothing = 0 } = options;
   const fits = labelSmoothing >= 0 && labelSmoothing < 1;
-  failOn('softmax', fits ? [] : [`labelSmoothing must be from 0 to below 1, got ${String(labelSmoothing)}`]);
+  throwIfAny('softmax', fits ? [] : [`labelSmoothing must be from 0 to below 1, got ${String(labelSmoothing)}`]);
   return marginSoftmax({ name: 'softmax', logits: 'inner', exponents: linearExponents(1, 0), labelSmoothing });
 }
 
@@ -90,18 +90,21 @@ export function subCenterArcFaceLoss(options: SubCenterOptions = {}): ShardableL
   const { gamma = 64, margin = 0.5, centers = 3 } = options;
   const name = 'sub-center-arc-face';
   checkAngular(name, gamma, margin);
-  failOn(name, Number.isInteger(centers) && centers >= 1 ? [] : [`centers must be a positive integer, got ${centers}`]);
+  throwIfAny(
+    name,
+    Number.isInteger(centers) && centers >= 1 ? [] : [`centers must be a positive integer, got ${centers}`],
+  );
   const exponents = angularExponents(gamma, margin);
   return marginSoftmax({ name, logits: 'cosine', exponents, weightsPerClass: centers });
 }
 
 function checkAngular(loss: string, gamma: number, margin: number): void {
   checkMargin(loss, gamma, margin);
-  failOn(loss, margin < 0 || margin > Math.PI / 2 ? [`margin must be from 0 to π/2 radians, got ${margin}`] : []);
+  throwIfAny(loss, margin < 0 || margin > Math.PI / 2 ? [`margin must be from 0 to π/2 radians, got ${margin}`] : []);
 }
 
 function checkMargin(loss: string, gamma: number, margin: number): void {
-  failOn(loss, [
+  throwIfAny(loss, [
     ...numberProblems({ gamma }, ['gamma'], { positive: true }),
     ...numberProblems({ margin }, ['margin']),
   ]);

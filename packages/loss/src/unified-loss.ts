@@ -1,8 +1,8 @@
-import { failOn, numberProblems, wordProblems } from './circle-parameters.ts';
+import { throwIfAny, numberProblems, enumProblems } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { linearExponents } from './exponents.ts';
 import { miningProblems, type PairMining } from './mining.ts';
-import { PAIR_REDUCTIONS, pairLevel, type PairReduction } from './pair-level.ts';
+import { PAIR_REDUCTIONS, pairLevel, type PairReduction } from './circle-loss.ts';
 
 export interface UnifiedOptions {
   /** The scale γ. Default: 80. */
@@ -26,11 +26,11 @@ export interface UnifiedOptions {
  */
 export function unifiedLoss(options: UnifiedOptions = {}): MemoryLoss {
   const { gamma = 80, margin = 0.35, reduction = 'anchor-mean', mining } = options;
-  failOn('unified', [
+  throwIfAny('unified', [
     ...numberProblems({ gamma }, ['gamma'], { positive: true }),
     ...numberProblems({ margin }, ['margin']),
-    ...wordProblems('reduction', reduction, PAIR_REDUCTIONS),
+    ...enumProblems('reduction', reduction, PAIR_REDUCTIONS),
     ...miningProblems(mining),
   ]);
-  return pairLevel('unified', linearExponents(gamma, margin), { reduction, mining });
+  return pairLevel('unified', linearExponents(gamma, margin), reduction, mining);
 }

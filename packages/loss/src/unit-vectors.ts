@@ -4,20 +4,20 @@ import { withGradient } from './custom-gradient.ts';
 // Shapes: B = samples, D = embedding dimension, C = classes.
 
 /**
- * The square of the norm (1e-6) below which a vector has no direction. Dividing by a smaller norm would only blow up rounding
- * noise: libraries that divide by max(norm, 1e-12) or so return gradients of 1e14 for a zero vector.
+ * A vector whose squared norm is below this counts as zero. Dividing by a smaller norm would only amplify rounding
+ * noise: libraries that divide by max(norm, 1e-12) return gradients of 1e14 for a zero vector.
  */
 const SMALLEST_SQUARED_NORM = 1e-12;
 
 export interface UnitRows {
-  /** x / ‖x‖; rows without a direction become 0 and get no gradient. */
+  /** The rows x / ‖x‖. Zero vectors stay 0 and get no gradient. */
   readonly unit_BD: tf.Tensor2D;
-  /** 1 where the row has a direction, else 0. A row with NaN counts as one, so that the loss shows it. */
-  readonly directed_B: tf.Tensor1D;
+  /** The mask is 0 for zero vectors, and otherwise 1. A row with NaN gets 1, so that the loss shows it. */
+  readonly nonzero_B: tf.Tensor1D;
 }
 
 export function unitRows(x_BD: tf.Tensor2D): UnitRows {
-  const { inverse: inverse_B1, directed: directed_B1 } = inverseNorms(x_BD);
+  const { inverse: inverse_B1, nonzero: nonzero_B1 } = inverseNorms(x_BD);
   const unit_BD = withGradient([x_BD], () => {
     const value = tf.mul<tf.Tensor2D>(x_BD, inverse_B1);
     return {
@@ -29,12 +29,12 @@ export function unitRows(x_BD: tf.Tensor2D): UnitRows {
       ],
     };
   });
-  return { unit_BD, directed_B: tf.squeeze(directed_B1, [1]) };
+  return { unit_BD, nonzero_B: tf.squeeze(nonzero_B1, [1]) };
 }
 
-/** `directed_B` of `unitRows`, alone. */
-export function directedRows(x_BD: tf.Tensor2D): tf.Tensor1D {
-  return tf.squeeze(inverseNorms(x_BD).directed, [1]);
+/** Returns only the mask of {@link unitRows}. */
+export function nonzeroRows(x_BD: tf.Tensor2D): tf.Tensor1D {
+  return tf.squeeze(inverseNorms(x_BD).nonzero, [1]);
 }
 
 /**
@@ -62,9 +62,9 @@ export function rowCosines(unit_BD: tf.Tensor2D, weights_CD: tf.Tensor2D): tf.Te
   });
 }
 
-function inverseNorms(x: tf.Tensor2D): { inverse: tf.Tensor2D; directed: tf.Tensor2D } {
-  // Constants for the gradient, and computed where tfjs records nothing: a comparison on the path from x to the loss has no
-  // gradient function, which tfjs refuses even if the gradient is not used.
+function inverseNorms(x: tf.Tensor2D): { inverse: tf.Tensor2D; nonzero: tf.Tensor2D } {
+  // These results have no gradient. They are computed outside the tape, because tfjs rejects a comparison between x and
+  // the loss.
   const constant = (compute: (squared: tf.Tensor2D, none: tf.Tensor2D) => tf.Tensor2D): tf.Tensor2D =>
     withGradient([x], () => {
       const squared = tf.sum<tf.Tensor2D>(tf.square(x), 1, true);
@@ -73,6 +73,6 @@ function inverseNorms(x: tf.Tensor2D): { inverse: tf.Tensor2D; directed: tf.Tens
     });
   return {
     inverse: constant((squared, none) => tf.mul(tf.rsqrt(tf.add(squared, none)), tf.sub(1, none))),
-    directed: constant((_squared, none) => tf.sub(1, none)),
+    nonzero: constant((_squared, none) => tf.sub(1, none)),
   };
 }

@@ -6,24 +6,24 @@ import type { TrainingPlan } from '../plan/training-plan.ts';
 import type { LossInput } from './losses.ts';
 import { headOfParts, type Objective, pairObjective, shareOfRanks, sumOfObjectives } from './objective.ts';
 
-// Shapes: B = samples of the global batch; D = embedding dimension; R = class weights of this rank that take part.
+// Shapes: B = global batch size, D = embedding dimension, R = this rank's class weights that the step uses.
 
-/** What the losses over the global batch compare with. */
+/** The inputs of the losses over the global batch, besides the embeddings. */
 export interface BatchLossInputs {
-  /** [B]. */
   readonly labels_B: tf.Tensor1D;
-  /** Class weights of this rank; null where the head is not sharded. */
+  /** This rank's class weights, or null if the head is not sharded. */
   readonly head_RD: tf.Tensor2D | null;
-  /** Undefined where the recipe has none. */
+  /** The cross-batch memory, if the recipe has one. */
   readonly memory: EmbeddingMemory | undefined;
 }
 
 /**
- * Losses over the global batch: pair-level ones, and class-level ones whose class weights are spread over ranks. Every rank
- * computes the same value, and has the whole gradient of the embeddings.
+ * Computes the losses that need the global batch: pair-level ones, and class-level ones with a sharded head. Every rank
+ * gets the same value, and the full gradient of the embeddings.
  *
- * @param gathered [B, D] for each of `batchLossInputs`
- * @param numRanks how many compute it: the statistics are divided by it, so that they too can be summed over ranks
+ * @param gathered The all-gathered network outputs [B, D], one for each of `batchLossInputs`.
+ * @param numRanks The number of ranks that compute this. The statistics are divided by it, so that they can be summed
+ * over ranks.
  */
 export function batchObjective(
   plan: TrainingPlan,
@@ -43,7 +43,10 @@ export function batchObjective(
   return sumOfObjectives(terms);
 }
 
-/** Each rank compares all samples with its own classes; what the loss needs of the others are a few numbers per sample. */
+/**
+ * Each rank compares all samples with its own classes, and all-gathers only a few numbers per sample from the other
+ * ranks.
+ */
 function shardedClassObjective(
   { losses, head, rank, ranks, recipe }: TrainingPlan,
   gathered: Readonly<Partial<Record<LossInput, tf.Tensor2D>>>,
@@ -60,9 +63,9 @@ function shardedClassObjective(
   };
   return fp32(() => {
     const results = losses.classLevel.map(({ loss, weight, input, parts }) => {
-      // This rank's classes pull at all embeddings: their gradient is summed over ranks.
-      const whole_BD = withSummedGradient(gathered[input] as tf.Tensor2D, { name: 'head/embeddings' });
-      const result = headOfParts(shardedClassHead(loss, shard), parts)(whole_BD, head_RD, labels_B);
+      // Each rank's classes contribute to the gradient of every embedding, so that gradient is summed over ranks.
+      const embeddings_BD = withSummedGradient(gathered[input] as tf.Tensor2D, { name: 'head/embeddings' });
+      const result = headOfParts(shardedClassHead(loss, shard), parts)(embeddings_BD, head_RD, labels_B);
       return { value: tf.mul<tf.Scalar>(tf.sum(result.losses_B), weight / recipe.batch.global), result };
     });
     return shareOfRanks(results, numRanks);

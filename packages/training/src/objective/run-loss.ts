@@ -12,10 +12,10 @@ type Tensors = Readonly<Record<string, tf.Tensor>>;
 type Outputs = Readonly<Record<LossInput, tf.Tensor2D>>;
 
 /**
- * The loss of one run: its share of the weighted sum of all losses over the global batch, so that values and gradients of all
- * runs on all ranks add up to those of the whole.
+ * Computes the loss of one execution of the gradient graph, which covers one or more micro-batches. It is scaled so
+ * that the values and gradients of all executions on all ranks add up to those of the global batch.
  *
- * @param inputs of the program: `labels`, with losses over the global batch `allLabels` or `embeddingGradients`
+ * @param inputs The graph's inputs: `labels`, and `allLabels` or `embeddingGradients` if a loss needs the global batch.
  */
 export function lossOfRun(
   plan: TrainingPlan,
@@ -32,13 +32,16 @@ export function lossOfRun(
     const head_CD = parameters[HEAD] as tf.Tensor2D;
     terms.push(classObjective(losses.classLevel, outputs, head_CD, labels_B, recipe.batch.global));
   }
-  const shareOfBatch = plan.runSize / plan.batchesInRun / recipe.batch.global;
-  for (const penalty of penalties) terms.push(fp32(() => bare(tf.mul(penalty, shareOfBatch))));
-  // Statistics are those of the losses over the global batch where there are some.
+  const batchFraction = plan.runSize / plan.batchesInRun / recipe.batch.global;
+  for (const penalty of penalties) terms.push(fp32(() => withoutStatistics(tf.mul(penalty, batchFraction))));
+  // The statistics come from the losses over the global batch, if there are any.
   return sumOfObjectives(terms);
 }
 
-/** The value counts once over all ranks, its gradient in full on each: every rank owns the gradient of its own rows. */
+/**
+ * All-gathers the embeddings for the losses over the global batch. The value is divided among the ranks, but the
+ * gradient is not, because each rank backpropagates only its own rows.
+ */
 function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Objective {
   const { head, rank, rowCounts, ranks } = plan;
   return fp32(() => {
@@ -53,37 +56,42 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
       head_RD: head?.sharded === true ? (parameters[HEAD] as tf.Tensor2D) : null,
       memory: memoryIn(plan, parameters),
     };
-    const { value, ...beside } = batchObjective(plan, gathered, compared, ranks.length);
+    const { value, ...rest } = batchObjective(plan, gathered, compared, ranks.length);
     const rows =
       plan.memory === null ? {} : { remembered_BD: gathered[plan.losses.pairLevel[0]?.input ?? 'embeddings'] };
-    return { value: countedOnce(value, ranks.length), ...beside, ...rows } as Objective;
+    return { value: countedOnce(value, ranks.length), ...rest, ...rows } as Objective;
   });
 }
 
-/** 0, with the gradient that the losses over the global batch have for these embeddings: it was computed beside the program. */
+/**
+ * With gradient caching, the embeddings' gradient was computed in an earlier pass. This term has the value 0 and that
+ * gradient.
+ */
 function cachedBatchLoss(plan: TrainingPlan, outputs: Outputs, inputs: Tensors): Objective {
-  const own_BD = outputs[batchLossInputs(plan)[0] as LossInput];
-  return fp32(() => bare(withoutValue(tf.sum(tf.mul(own_BD, inputs['embeddingGradients'] as tf.Tensor)))));
+  const local_BD = outputs[batchLossInputs(plan)[0] as LossInput];
+  return fp32(() =>
+    withoutStatistics(withoutValue(tf.sum(tf.mul(local_BD, inputs['embeddingGradients'] as tf.Tensor)))),
+  );
 }
 
-/** A term that has compared nothing. */
-function bare(value: tf.Scalar): Objective {
+/** Wraps a term of the loss that has no statistics. */
+function withoutStatistics(value: tf.Scalar): Objective {
   return { value, statistics: tf.zeros([NUM_STATISTICS]), sample_2RK: null };
 }
 
-/** value / count with the gradient of value. */
+/** Returns value / count, with the gradient of the undivided value. */
 function countedOnce(value: tf.Scalar, count: number): tf.Scalar {
-  return gradientOf(value, (x) => tf.div(x, count));
+  return straightThrough(value, (x) => tf.div(x, count));
 }
 
-/** 0 with the gradient of value. */
+/** Returns 0, with the gradient of the value. */
 function withoutValue(value: tf.Scalar): tf.Scalar {
-  return gradientOf(value, (x) => tf.zerosLike(x));
+  return straightThrough(value, (x) => tf.zerosLike(x));
 }
 
-function gradientOf(value: tf.Scalar, shown: (x: tf.Scalar) => tf.Scalar): tf.Scalar {
+function straightThrough(value: tf.Scalar, forward: (x: tf.Scalar) => tf.Scalar): tf.Scalar {
   const op = tf.customGrad((...args) => ({
-    value: shown(args[0] as tf.Scalar),
+    value: forward(args[0] as tf.Scalar),
     gradFunc: (dy: tf.Tensor) => tf.clone(dy),
   }));
   return op(value) as tf.Scalar;
