@@ -27,29 +27,29 @@ const KEYS: Readonly<Record<DefinitionType, readonly [required: string, ...optio
 
 /** Checks what a user passed to a `define…` function and tags it. @throws PluginError (`CIRCLET_PLUGIN_DEFINITION`) */
 export function define<Spec extends { readonly name: string }>(type: DefinitionType, spec: Spec): Spec & Definition {
-  const refuse = (problem: string): never => {
+  const reject = (problem: string): never => {
     const caller = `define${type.charAt(0).toUpperCase()}${type.slice(1)}`;
     throw new PluginDefinitionError(`${caller}: ${problem}`);
   };
   const [required] = KEYS[type];
   if (typeof spec !== 'object' || spec === null) {
-    refuse(`expected one object { name, ${required} }, got ${describeValue(spec)}`);
+    reject(`expected one object { name, ${required} }, got ${describeValue(spec)}`);
   }
   const given = spec as Readonly<Record<string, unknown>>;
   const { name, options = {}, level = 'pair', read } = given;
   if (typeof name !== 'string' || !/^[a-z][\w.-]{0,63}$/i.test(name)) {
-    refuse(`expected a name of letters, digits and hyphens, such as "my-${type}", got ${describeValue(name)}`);
+    reject(`expected a name of letters, digits and hyphens, such as "my-${type}", got ${describeValue(name)}`);
   }
   const keys = ['name', 'options', ...KEYS[type]];
   const unknown = Object.keys(given).find((key) => !keys.includes(key));
-  if (unknown !== undefined) refuse(`unknown key ${unknown}; expected ${keys.join(', ')}`);
+  if (unknown !== undefined) reject(`unknown key ${unknown}; expected ${keys.join(', ')}`);
   for (const key of read === undefined ? [required] : [required, 'read']) {
-    if (typeof given[key] !== 'function') refuse(`expected a function as ${key}, got ${describeValue(given[key])}`);
+    if (typeof given[key] !== 'function') reject(`expected a function as ${key}, got ${describeValue(given[key])}`);
   }
   if (typeof options !== 'object' || options === null || Array.isArray(options) || '~standard' in options) {
-    refuse('expected options with a default or a schema for each key, such as { margin: 0.2, k: z.int().default(4) }');
+    reject('expected options with a default or a schema for each key, such as { margin: 0.2, k: z.int().default(4) }');
   }
-  if (level !== 'pair' && level !== 'class') refuse(`expected "pair" or "class" as level, got ${describeValue(level)}`);
+  if (level !== 'pair' && level !== 'class') reject(`expected "pair" or "class" as level, got ${describeValue(level)}`);
   return { ...spec, defines: type };
 }
 
@@ -64,8 +64,8 @@ export function pluginFailure(
   problem: string,
   cause?: unknown,
 ): PluginFailedError {
-  const place = placeInPlugin(cause) ?? file;
-  const message = `the ${defines} ${name}${place === undefined ? '' : ` (${place})`} ${problem}`;
+  const location = locationInPlugin(cause) ?? file;
+  const message = `the ${defines} ${name}${location === undefined ? '' : ` (${location})`} ${problem}`;
   return new PluginFailedError(message, cause === undefined ? {} : { cause });
 }
 
@@ -92,7 +92,7 @@ export function callPlugin<T>(definition: Definition, call: () => T): T {
 }
 
 /** Returns the innermost `file:line` of an error's stack that lies in a plugin. */
-export function placeInPlugin(error: unknown): string | undefined {
+export function locationInPlugin(error: unknown): string | undefined {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
   const [, path, line] = new RegExp(`file://(\\S+)\\?${PLUGIN_MARK}=\\w+:(\\d+)`).exec(stack) ?? [];
   return path === undefined ? undefined : `${decodeURIComponent(path)}:${line ?? ''}`;

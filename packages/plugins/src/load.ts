@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isFile, messageOf } from '@circlet/common';
-import { type Definition, isDefinition, placeInPlugin, PLUGIN_MARK } from './definition.ts';
+import { type Definition, isDefinition, locationInPlugin, PLUGIN_MARK } from './definition.ts';
 import { isPluginError, PluginDefinitionError, PluginLoadError } from './errors.ts';
 import { seedMathRandom } from './seeded-random.ts';
 import { shareModulesWith } from './shared-modules.ts';
@@ -81,9 +81,10 @@ async function importPlugin(file: string): Promise<{ readonly hash: string; read
     // The hash in the URL also makes a long-lived process import the file again after an edit.
     exports = (await import(`${pathToFileURL(file).href}?${PLUGIN_MARK}=${hash}`)) as object;
   } catch (cause) {
-    const place = placeInPlugin(cause) ?? (cause instanceof SyntaxError ? placeOfSyntaxError(file) : undefined) ?? file;
-    const Refusal = isPluginError(cause) ? PluginDefinitionError : PluginLoadError;
-    throw new Refusal(`the plugin ${place} cannot be loaded: ${reasonOf(cause)}`, { cause });
+    const location =
+      locationInPlugin(cause) ?? (cause instanceof SyntaxError ? locateSyntaxError(file) : undefined) ?? file;
+    const ErrorClass = isPluginError(cause) ? PluginDefinitionError : PluginLoadError;
+    throw new ErrorClass(`the plugin ${location} cannot be loaded: ${reasonOf(cause)}`, { cause });
   }
   const exported = [...new Set(Object.values(exports).flat().filter(isDefinition))];
   if (exported.length > 0) return { hash, exported };
@@ -93,7 +94,7 @@ async function importPlugin(file: string): Promise<{ readonly hash: string; read
 }
 
 /** The error of a failed `import()` has no position, but Node's syntax check prints one. */
-function placeOfSyntaxError(file: string): string | undefined {
+function locateSyntaxError(file: string): string | undefined {
   const { stderr } = spawnSync(process.execPath, ['--check', file], { encoding: 'utf8' });
   return stderr.split('\n').find((line) => line.startsWith(`${file}:`));
 }

@@ -3,7 +3,7 @@ import { optionsSchema, transformSchema } from './plugin-schema.ts';
 import { DATA_KINDS, type DataRecipe, RESIZE_KERNELS } from './recipe.ts';
 
 const count = z.int().positive();
-const share = z.number().min(0).max(1);
+const probability = z.number().min(0).max(1);
 
 const range = (bound: z.ZodNumber) =>
   z.tuple([bound, bound]).refine(([min, max]) => min <= max, 'expected [min, max] with min at most max');
@@ -25,7 +25,7 @@ const colorJitter = z.strictObject({
   contrast: jitterStrength('contrast'),
   saturation: jitterStrength('saturation'),
   hue: z.number().min(0).max(0.5).default(0).describe('Largest shift of the hue, as a fraction of the colour circle.'),
-  probability: share.default(1).describe('Probability that an image is jittered.'),
+  probability: probability.default(1).describe('Probability that an image is jittered.'),
 });
 
 const data = z.strictObject({
@@ -163,7 +163,7 @@ const data = z.strictObject({
         .max(0.9)
         .default(0)
         .describe('Largest random zoom in or out, as a fraction of the size.'),
-      flip: share.default(0).describe('Probability of a horizontal flip.'),
+      flip: probability.default(0).describe('Probability of a horizontal flip.'),
       cropPadding: z.int().min(0).default(0).describe('Pixels of padding before a random crop of the same size.'),
       cropFill: z
         .int()
@@ -174,8 +174,8 @@ const data = z.strictObject({
         .describe(
           'Pixel value that fills the padding and the corners of a rotated image. null means 255 for emoji, and otherwise 0.',
         ),
-      grey: share.default(0).describe('Probability of a conversion to grayscale.'),
-      erase: share.default(0).describe('Probability of random erasing.'),
+      grey: probability.default(0).describe('Probability of a conversion to grayscale.'),
+      erase: probability.default(0).describe('Probability of random erasing.'),
     })
     .prefault({})
     .describe('Random augmentation of the training images.'),

@@ -1,21 +1,21 @@
 import { CircletError, readable } from '@circlet/common';
 import { MAX_RECIPE_PROBLEMS } from './limits.ts';
 
-/** Of one problem, which may quote what was written. */
-const MOST_CHARACTERS = 400;
+/** Each problem is cut to this length, because it may quote the user's text. */
+const MAX_CHARACTERS = 400;
 
-/** What every failure of this package has; docs/reference/errors.md has what to do for each code. */
+/** The base class of this package's errors. */
 export abstract class RecipeError extends CircletError {
   abstract override readonly code: `CIRCLET_RECIPE_${string}`;
 }
 
-/** A recipe does not fit the schema. All its problems are in one message, the first ones where they are very many. */
+/** A recipe does not fit the schema. The message lists its problems, up to `MAX_RECIPE_PROBLEMS`. */
 export class RecipeInvalidError extends RecipeError {
   readonly code = 'CIRCLET_RECIPE_INVALID';
   readonly problems: readonly string[];
 
   constructor(problems: readonly string[], options?: ErrorOptions) {
-    const shown = problems.slice(0, MAX_RECIPE_PROBLEMS).map((problem) => readable(problem, MOST_CHARACTERS));
+    const shown = problems.slice(0, MAX_RECIPE_PROBLEMS).map((problem) => readable(problem, MAX_CHARACTERS));
     const rest = problems.length > shown.length ? `\n  and ${problems.length - shown.length} more` : '';
     super(
       problems.length === 1
@@ -33,7 +33,7 @@ export class RecipeNotFoundError extends RecipeError {
 
   constructor(name: string, presets: readonly string[], meant?: string) {
     const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
-    super(`expected a recipe file or one of ${presets.join(', ')}, got "${readable(name, MOST_CHARACTERS)}"${hint}`);
+    super(`expected a recipe file or one of ${presets.join(', ')}, got "${readable(name, MAX_CHARACTERS)}"${hint}`);
   }
 }
 

@@ -15,7 +15,7 @@ interface Schema {
   readonly enum?: readonly unknown[];
 }
 
-/** JSON Schema of what a user may write, for editors; committed as `recipe.schema.json`. */
+/** Returns the JSON Schema of a recipe file, for editors. It is committed as `recipe.schema.json`. */
 export function recipeJsonSchema(): Record<string, unknown> {
   const root = schemaWithoutAliases();
   for (const { section, alias, key } of ALIASES) {
@@ -30,11 +30,11 @@ function schemaWithoutAliases(): Schema {
   return z.toJSONSchema(recipeSchema, { io: 'input' }) as Schema;
 }
 
-/** Made once: a recipe may have many problems. */
-let whole: Schema | undefined;
+/** The schema is cached, because each of a recipe's problems looks keys up in it. */
+let rootSchema: Schema | undefined;
 
 /**
- * The keys that the schema knows at a path, each with the fixed values it may have (empty where any will do).
+ * Returns the keys that the schema allows at a path, each with its enumerated values, if it has any.
  * @param kind narrows a discriminated union to the branch with this `kind`
  */
 export function keysAt(path: readonly PropertyKey[], kind?: string): Map<string, unknown[]> {
@@ -68,8 +68,8 @@ export function allKeys(): string[] {
 }
 
 function branchesAt(path: readonly PropertyKey[]): Schema[] {
-  whole ??= schemaWithoutAliases();
-  let branches = flatten([whole]);
+  rootSchema ??= schemaWithoutAliases();
+  let branches = flatten([rootSchema]);
   for (const part of path) {
     branches = flatten(
       branches.flatMap(({ items, properties = {} }) => {

@@ -1,9 +1,6 @@
 import type { Recipe } from './recipe.ts';
 
-/**
- * What whoever trains should know where a recipe lacks the weights that it was made for; null: it lacks none. Such a run is a trial:
- * it works, and its scores say nothing of the recipe.
- */
+/** Returns a warning if a recipe is meant for pretrained weights but names none, and otherwise null. */
 export function missingWeights({ model }: Pick<Recipe, 'model'>): string | null {
   const { pretrainedOn, initialWeights, batchNorm } = model;
   if (initialWeights !== null || (pretrainedOn === null && batchNorm !== 'frozen')) return null;

@@ -1,9 +1,9 @@
-/** Longer ones are no slip of a finger, and would take long to compare. */
-const MOST_CHARACTERS = 64;
+/** Longer text is not a typo, and would take long to compare. */
+const MAX_CHARACTERS = 64;
 
-/** The known word that `written` probably meant: fewest edits, at most a third of its length; undefined if none is near. */
+/** Returns the known word with the smallest edit distance, if that is at most 2 or a third of the text's length. */
 export function nearest(written: string, known: readonly string[]): string | undefined {
-  if (written.length > MOST_CHARACTERS) return undefined;
+  if (written.length > MAX_CHARACTERS) return undefined;
   let best: string | undefined;
   let bestEdits = Math.max(2, Math.floor(written.length / 3)) + 1;
   for (const word of known) {

@@ -49,19 +49,20 @@ export function overrideWritten(
     const spelling = pathOf(key).join('.');
     const path = pathOf(resolveAliasInKey(spelling));
     const [parent, last = ''] = [path.slice(0, -1), path.at(-1)];
-    const place = placeAt(document, parent);
-    if (place === undefined || !isPlace(place, String(last))) {
+    const container = containerAt(document, parent);
+    if (container === undefined || !isSettable(container, String(last))) {
       problems.push(`${key}: the recipe has no such key${hintFor(path)}`);
       continue;
     }
-    place[last] = typeof value === 'string' ? valueOf(value, path) : value;
+    container[last] = typeof value === 'string' ? valueOf(value, path) : value;
     const earlier = applied.get(path.join('.'));
-    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, place[last]]);
-    applied.set(path.join('.'), [spelling, place[last]]);
-    if (last !== 'kind' || typeof place[last] !== 'string') continue;
-    const [ofAnyKind, ofNewKind] = [keysAt(parent), keysAt(parent, place[last])];
-    for (const name of ofAnyKind.keys()) {
-      if (!ofNewKind.has(name) && !written.has([...parent, name].join('.'))) Reflect.deleteProperty(place, name);
+    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, container[last]]);
+    applied.set(path.join('.'), [spelling, container[last]]);
+    if (last !== 'kind' || typeof container[last] !== 'string') continue;
+    const [keysOfAnyKind, keysOfNewKind] = [keysAt(parent), keysAt(parent, container[last])];
+    for (const name of keysOfAnyKind.keys()) {
+      if (!keysOfNewKind.has(name) && !written.has([...parent, name].join('.')))
+        Reflect.deleteProperty(container, name);
     }
   }
   if (problems.length > 0) throw new RecipeInvalidError(problems);
@@ -77,18 +78,18 @@ function pathOf(key: string): Path {
 }
 
 /** Follows own properties only, since every object has a `__proto__`. A mapping is created where the schema allows one. */
-function placeAt(document: Record<string, unknown>, path: Path): Record<string, unknown> | undefined {
-  let place = document;
+function containerAt(document: Record<string, unknown>, path: Path): Record<string, unknown> | undefined {
+  let container = document;
   for (const [depth, part] of path.entries()) {
-    const isOwn = Object.hasOwn(place, part);
-    if (!isOwn && (typeof part === 'number' || Array.isArray(place))) return undefined;
-    if (!isOwn || typeof place[part] !== 'object' || place[part] === null) {
+    const isOwn = Object.hasOwn(container, part);
+    if (!isOwn && (typeof part === 'number' || Array.isArray(container))) return undefined;
+    if (!isOwn || typeof container[part] !== 'object' || container[part] === null) {
       if (keysAt(path.slice(0, depth + 1)).size === 0) return undefined;
-      place[part] = {};
+      container[part] = {};
     }
-    place = place[part] as Record<string, unknown>;
+    container = container[part] as Record<string, unknown>;
   }
-  return place;
+  return container;
 }
 
 function hintFor(path: Path): string {
@@ -105,9 +106,9 @@ function hintFor(path: Path): string {
   return meant === undefined ? '' : `; did you mean ${meant}?`;
 }
 
-/** A list keeps its length; of a mapping, the schema judges the key. */
-function isPlace(place: Record<string, unknown>, last: string): boolean {
-  if (Array.isArray(place)) return /^\d+$/.test(last) && Object.hasOwn(place, last);
+/** An override cannot lengthen a list. A mapping takes any key here, and the schema checks it later. */
+function isSettable(container: Record<string, unknown>, last: string): boolean {
+  if (Array.isArray(container)) return /^\d+$/.test(last) && Object.hasOwn(container, last);
   return last !== '__proto__';
 }
 

@@ -67,7 +67,7 @@ export function checkSchema(document: unknown): WrittenRecipe {
 }
 
 /**
- * Settles every `auto`, then checks that the keys fit each other. A head that works in either layout comes out replicated,
+ * Resolves every `auto`, then checks that the keys fit each other. A head that works in either layout comes out replicated,
  * because the number of classes is not known here; see `shardedIfLarge`.
  */
 export function settleRecipe(written: WrittenRecipe, auto: Recipe['precision']): Recipe {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { RecipeNotFoundError } from './errors.ts';
 import { nearest } from './nearest.ts';
 
-/** The recipes that come with Circlet, the quick start first; those of the paper's tables besides ({@link paperNames}). */
+/** The built-in recipes. {@link paperNames} lists those that reproduce the paper's tables. */
 export const presetNames: readonly [
   'emoji-quickstart',
   'face-r34',
@@ -16,13 +16,13 @@ export const presetNames: readonly [
 
 export type PresetName = (typeof presetNames)[number];
 
-/** Folder of the paper's recipes, and how their names begin. */
+/** The paper's recipes are in this folder, and have it as a prefix. */
 const PAPER = 'paper';
 
-/** src/ and dist/ both lie beside it. */
+/** This path holds from both src/ and dist/. */
 const folder = join(import.meta.dirname, '../recipes');
 
-/** One recipe for each row of the paper's tables whose method is built here, sorted: `paper/table1-megaface-r100-circle` and so on. */
+/** Returns the sorted names of the recipes for the paper's tables, such as `paper/table1-megaface-r100-circle`. */
 export function paperNames(): readonly string[] {
   return readdirSync(join(folder, PAPER))
     .filter((file) => file.endsWith('.yaml'))
@@ -38,11 +38,13 @@ export function paperNames(): readonly string[] {
  * parseRecipe(presetText('face-r100')).model.depth; // => 100
  */
 export function presetText(name: string): string {
-  const ofPaper = paperNames();
-  const all = [...presetNames, ...ofPaper];
+  const paperPresets = paperNames();
+  const all = [...presetNames, ...paperPresets];
   if (all.includes(name)) return readFileSync(join(folder, `${name}.yaml`), 'utf8');
-  // Who asks for one of the paper's is shown them all; others only that they are there.
-  const isOfPaper = name === PAPER || name.startsWith(`${PAPER}/`);
-  const shown = isOfPaper ? ofPaper : [...presetNames, `the ${ofPaper.length} that --recipe=${PAPER} lists`];
+  // The error lists the paper's many recipes only if the user asked for one of them.
+  const isPaperName = name === PAPER || name.startsWith(`${PAPER}/`);
+  const shown = isPaperName
+    ? paperPresets
+    : [...presetNames, `the ${paperPresets.length} that --recipe=${PAPER} lists`];
   throw new RecipeNotFoundError(name, shown, nearest(name, all));
 }

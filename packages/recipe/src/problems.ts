@@ -6,7 +6,7 @@ import { suggestKey } from './suggest-key.ts';
 
 type Issue = z.core.$ZodIssue;
 
-/** One line for each problem: `path: expected …, got …`, unknown keys with the key that was probably meant. */
+/** Turns zod's issues into messages of the form `path: expected …, got …`, with a suggestion for an unknown key. */
 export function problemsOf(issues: readonly Issue[]): string[] {
   return issues.flatMap((issue) => lines(issue, [])).map(withPluginHint);
 }
@@ -17,13 +17,13 @@ function withPluginHint(problem: string): string {
   return isUnknownName ? `${problem}; if a plugin defines it, pass --plugin=FILE` : problem;
 }
 
-function lines(issue: Issue, above: readonly PropertyKey[]): string[] {
-  const path = [...above, ...issue.path];
+function lines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
+  const path = [...parentPath, ...issue.path];
   const at = printPath(path);
   const got = `got ${printValue(issue.input)}`;
   switch (issue.code) {
     case 'unrecognized_keys':
-      // Those behind are only counted.
+      // Keys beyond the limit are only counted, so they need no suggestion.
       return issue.keys.map((key, index) => (index < MAX_RECIPE_PROBLEMS ? unknownKey(path, key, issue.input) : key));
     case 'invalid_type':
       return [
@@ -54,7 +54,9 @@ function lines(issue: Issue, above: readonly PropertyKey[]): string[] {
   }
 }
 
-/** A union without a discriminator reports the branch that came furthest; with one, its possible values. */
+/**
+ * Reports a discriminated union's allowed values, or the problems of the branch of a plain union that matched furthest.
+ */
 function unionLines(issue: Extract<Issue, { code: 'invalid_union' }>, path: readonly PropertyKey[]): string[] {
   if (issue.errors.length === 0) {
     const key = issue.discriminator ?? 'kind';
@@ -90,15 +92,15 @@ function suggestion(written: unknown, known: readonly string[]): string {
   return meant === undefined ? '' : `; did you mean ${meant}?`;
 }
 
-function bound(origin: string, word: string, limit: number | bigint): string {
-  if (origin === 'array') return `${word} ${limit} entries`;
-  if (origin === 'string') return `${word} ${limit} characters`;
-  return `${word} ${limit}`;
+function bound(origin: string, relation: string, limit: number | bigint): string {
+  if (origin === 'array') return `${relation} ${limit} entries`;
+  if (origin === 'string') return `${relation} ${limit} characters`;
+  return `${relation} ${limit}`;
 }
 
 function alternatives(values: readonly unknown[]): string {
-  const words = values.map((value) => String(value));
-  return words.length <= 1 ? (words[0] ?? 'nothing') : `${words.slice(0, -1).join(', ')} or ${words.at(-1) ?? ''}`;
+  const texts = values.map((value) => String(value));
+  return texts.length <= 1 ? (texts[0] ?? 'nothing') : `${texts.slice(0, -1).join(', ')} or ${texts.at(-1) ?? ''}`;
 }
 
 function printPath(path: readonly PropertyKey[]): string {

@@ -3,8 +3,8 @@ import type { OptionValues } from '@circlet/plugins';
 import type { LossRecipe } from './loss-schema.ts';
 
 /**
- * A recipe in its effective form: every default filled in. What a user writes is a YAML file with any subset of it
- * (`schema.ts`, where each key's meaning stands); `null` means off or chosen at the start.
+ * A training configuration with all defaults filled in. A user writes a subset of it as YAML, and `schema.ts` describes
+ * each key. `null` means that a feature is off, or that its value is chosen when the run starts.
  */
 export interface Recipe {
   readonly name: string;
@@ -33,7 +33,7 @@ export interface Recipe {
   readonly maxSteps: number | null;
   readonly precision: 'fp32' | 'bf16' | 'fp16';
   readonly tf32: boolean;
-  /** Absent: a GPU fuses PReLU and the optimiser's update, unless the run is deterministic. */
+  /** If this is absent, a GPU fuses PReLU and the optimiser's update, unless the run is deterministic. */
   readonly xla?: boolean | undefined;
   readonly seed: number;
   readonly movingAverage: { readonly decay: number } | null;
@@ -45,7 +45,7 @@ export interface Recipe {
   readonly deterministic: boolean;
 }
 
-/** A recipe as it may be written: what is to be settled on the host that trains is not settled yet. */
+/** A recipe that may still have `auto` values, which the training host resolves. */
 export type WrittenRecipe = Omit<Recipe, 'precision' | 'head'> & {
   readonly precision: Recipe['precision'] | 'auto';
   readonly head: Omit<Recipe['head'], 'sharded'> & { readonly sharded: boolean | 'auto' };
@@ -73,7 +73,7 @@ export interface ModelRecipe {
   readonly pretrainedOn: string | null;
 }
 
-/** Kinds of data sets, those of @circlet/data; a test of the worker holds the two lists together. */
+/** The dataset formats of @circlet/data, which this package does not import. A test keeps the two lists equal. */
 export const DATA_KINDS = [
   'auto',
   'emoji',

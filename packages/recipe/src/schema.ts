@@ -309,7 +309,7 @@ const recipe = z.strictObject({
     ),
 });
 
-/** What a user may write. The effective recipe, with every default and everything settled, is `Recipe`. */
+/** Validates a recipe file and fills in its defaults. */
 export const recipeSchema: z.ZodType<WrittenRecipe> = recipe;
 
 /** Returns the schema of a recipe that has plugins. It takes any names; `resolvePlugins` checks them and their options. */

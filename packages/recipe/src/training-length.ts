@@ -1,11 +1,13 @@
 import { type Recipe } from './recipe.ts';
 
-/** Steps of all epochs, rounded to whole steps and at least one: over these the learning rate's schedule runs. */
+/**
+ * Returns the number of steps that the learning rate schedule spans: those of all epochs, rounded, and at least one.
+ */
 export function scheduledSteps({ epochs }: Pick<Recipe, 'epochs'>, stepsPerEpoch: number): number {
   return Math.max(1, Math.round(epochs * stepsPerEpoch));
 }
 
-/** Steps of a whole training: of all epochs, or fewer where `maxSteps` says so. */
+/** Returns the number of steps to train, which `maxSteps` may make fewer than the schedule's. */
 export function totalSteps(recipe: Pick<Recipe, 'epochs' | 'maxSteps'>, stepsPerEpoch: number): number {
   return Math.min(scheduledSteps(recipe, stepsPerEpoch), recipe.maxSteps ?? Infinity);
 }

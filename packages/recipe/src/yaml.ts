@@ -3,8 +3,8 @@ import { RecipeInvalidError } from './errors.ts';
 import { MAX_RECIPE_ALIASES, MAX_RECIPE_BYTES, MAX_RECIPE_DEPTH } from './limits.ts';
 
 /**
- * The value that a YAML text describes, of a size and depth that a recipe can have.
- * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`)
+ * Parses YAML within a recipe's limits on size, depth and aliases. @throws RecipeInvalidError
+ * (`CIRCLET_RECIPE_INVALID`)
  */
 export function readYaml(text: string): unknown {
   const bytes = Buffer.byteLength(text);
@@ -39,34 +39,33 @@ function tooDeep(): RecipeInvalidError {
   return new RecipeInvalidError([problem]);
 }
 
-/** An alias may make a list hold itself. */
+/** Checks the depth of the parsed value too, because a YAML alias can make a list contain itself. */
 function isDeeper(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return depth === 0 || Object.values(value).some((inner) => isDeeper(inner, depth - 1));
 }
 
-/** What a token of YAML's concrete syntax may have within it. */
-interface Inner {
+/** The children that a token of YAML's concrete syntax tree may have. */
+interface SyntaxNode {
   readonly start?: readonly CST.SourceToken[];
   readonly key?: CST.Token | null;
   readonly value?: CST.Token | null | undefined;
-  readonly items?: readonly Inner[];
+  readonly items?: readonly SyntaxNode[];
 }
 
 /**
- * Whether a text has more lists and mappings within each other than `depth`. Goes by its concrete syntax, which is read without a
- * call within a call: what composes values from it makes one for each level, and where no stack is left even an expression that is
- * compiled there ends the process.
+ * Tells whether a text nests lists and mappings deeper than `depth`. It walks the syntax tree without recursion,
+ * because the YAML library builds values recursively, and a stack overflow there can crash the process.
  */
 function isNestedDeeper(text: string, depth: number): boolean {
-  const open = [...new Parser().parse(text)].map((token) => ({ inner: token as Inner, level: 0 }));
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+  const stack = [...new Parser().parse(text)].map((token) => ({ inner: token as SyntaxNode, level: 0 }));
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const { inner, level } = next;
     if (level > depth) return true;
     for (const child of [inner.key, inner.value]) {
-      if (child != null && typeof child === 'object') open.push({ inner: child as Inner, level });
+      if (child != null && typeof child === 'object') stack.push({ inner: child as SyntaxNode, level });
     }
-    for (const item of inner.items ?? []) open.push({ inner: item, level: level + 1 });
+    for (const item of inner.items ?? []) stack.push({ inner: item, level: level + 1 });
   }
   return false;
 }

@@ -3,9 +3,9 @@ import type { MatchedWeights } from './match-weights.ts';
 import type { WeightsFile } from './read-weights.ts';
 
 /** A list shows this many names, and counts the rest. */
-const MOST_NAMES = 4;
+const MAX_NAMES = 4;
 /** This many of a checkpoint's other entries are named. */
-const MOST_ENTRIES = 10;
+const MAX_ENTRIES = 10;
 
 /** Says which tensors were loaded from where, which were left out, and which are newly initialized. */
 export function describeMatch(
@@ -13,19 +13,19 @@ export function describeMatch(
   { names, prefix, tensors, leftOut, initial, numMerged }: MatchedWeights,
 ): string {
   // Every PyTorch batch norm has this counter, and no computation here needs it.
-  const missed = leftOut.filter((name) => !name.endsWith('num_batches_tracked'));
-  const told = names === 'graph' ? 'matched by its graph' : `${names} names`;
+  const unused = leftOut.filter((name) => !name.endsWith('num_batches_tracked'));
+  const scheme = names === 'graph' ? 'matched by its graph' : `${names} names`;
   const { keys = [], skipped = [] } = file.entry ?? {};
   const source = [
     file.format,
     ...(keys.length === 0 ? [] : [`entry ${listOf([keys.join('.')])}`]),
     ...(prefix === undefined ? [] : [`prefix ${listOf([prefix])}`]),
-    told,
+    scheme,
   ];
   return [
     `Loaded ${tensors.size - initial.length} tensors from ${file.path} (${source.join(', ')}).`,
-    skipped.length > 0 && `The file's other entries are skipped: ${listOf(skipped, MOST_ENTRIES)}.`,
-    missed.length > 0 && `The network does not use ${listOf(missed)}.`,
+    skipped.length > 0 && `The file's other entries are skipped: ${listOf(skipped, MAX_ENTRIES)}.`,
+    unused.length > 0 && `The network does not use ${listOf(unused)}.`,
     initial.length > 0 && `These are missing from the file and freshly initialized: ${listOf(initial)}.`,
     numMerged > 0 &&
       `${numMerged} BatchNorm layers were folded into other layers, so the model embeds correctly but is not suitable for fine-tuning.`,
@@ -34,10 +34,10 @@ export function describeMatch(
     .join(' ');
 }
 
-function listOf(names: readonly string[], most = MOST_NAMES): string {
+function listOf(names: readonly string[], maxNames = MAX_NAMES): string {
   const shown = names
-    .slice(0, most)
+    .slice(0, maxNames)
     .map((name) => readable(name, 120))
     .join(', ');
-  return names.length > most ? `${shown} and ${names.length - most} more` : shown;
+  return names.length > maxNames ? `${shown} and ${names.length - maxNames} more` : shown;
 }

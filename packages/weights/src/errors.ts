@@ -1,19 +1,19 @@
 import { CircletError, readable } from '@circlet/common';
 
-/** Names of tensors, and what the file system says. */
-const MOST_CHARACTERS = 3_000;
-/** Of a name in a list. */
-const MOST_NAME_CHARACTERS = 120;
-/** Names of a kind that one message tells; further ones are counted. */
-const MOST_NAMES = 10;
+/** A message is cut to this length, because it quotes tensor names and system errors. */
+const MAX_CHARACTERS = 3_000;
+/** Each name in a list is cut to this length. */
+const MAX_NAME_CHARACTERS = 120;
+/** A list in a message shows this many names, and counts the rest. */
+const MAX_NAMES = 10;
 
-/** What every failure of this package shares: a stable code and the file it is about. */
+/** The base class of this package's errors. `path` is the file that the error is about. */
 export abstract class WeightsError extends CircletError {
   abstract override readonly code: `CIRCLET_WEIGHTS_${string}`;
   readonly path: string;
 
   constructor(path: string, message: string, options?: ErrorOptions) {
-    super(readable(message, MOST_CHARACTERS), options);
+    super(readable(message, MAX_CHARACTERS), options);
     this.path = path;
   }
 }
@@ -36,7 +36,7 @@ export class WeightsFormatError extends WeightsError {
   }
 }
 
-/** A form of a format that is not read. */
+/** The file uses a variant of its format that Circlet does not read. */
 export class WeightsUnsupportedError extends WeightsError {
   readonly code = 'CIRCLET_WEIGHTS_UNSUPPORTED';
 
@@ -45,16 +45,16 @@ export class WeightsUnsupportedError extends WeightsError {
   }
 }
 
-/** What a file has and what the network needs, by names of the network but for `unexpected`. */
+/** The differences between a file and a network, like those that `load_state_dict` reports. */
 export interface WeightDifferences {
   readonly missing: readonly string[];
-  /** Names of the file. */
+  /** The tensors of the file that the network does not have. */
   readonly unexpected: readonly string[];
-  /** One sentence each: both shapes. */
+  /** One message for each shape mismatch. */
   readonly shapes: readonly string[];
 }
 
-/** The weights are those of another network, or have other names than was said. Nothing was taken from them. */
+/** The weights belong to another network, or use another naming scheme. Nothing was loaded. */
 export class WeightsMismatchError extends WeightsError {
   readonly code = 'CIRCLET_WEIGHTS_MISMATCH';
   readonly differences: WeightDifferences;
@@ -73,13 +73,13 @@ export class WeightsMismatchError extends WeightsError {
   }
 }
 
-/** The graph of an ONNX file computes something else than the network, or in ops that are not compared. Nothing was taken from it. */
+/** The ONNX graph differs from the network, or uses ops that cannot be compared. Nothing was loaded. */
 export class WeightsStructureError extends WeightsError {
   readonly code = 'CIRCLET_WEIGHTS_STRUCTURE';
   /** The first place where they differ. */
   readonly place: string;
 
-  /** @param byNames what kept the weights from being told by their names, where that was tried before */
+  /** @param byNames The differences that an earlier attempt to match by names found. */
   constructor(path: string, network: string, place: string, byNames?: WeightDifferences) {
     super(
       path,
@@ -126,6 +126,6 @@ function describe({ missing, unexpected, shapes }: WeightDifferences): string {
 }
 
 function listOf(names: readonly string[]): string {
-  const shown = names.slice(0, MOST_NAMES).map((name) => readable(name, MOST_NAME_CHARACTERS));
+  const shown = names.slice(0, MAX_NAMES).map((name) => readable(name, MAX_NAME_CHARACTERS));
   return `${shown.join(', ')}${names.length > shown.length ? ` and ${names.length - shown.length} more` : ''}`;
 }

@@ -6,12 +6,15 @@ import { type OnnxOptions, writeOnnx } from './onnx/write-onnx.ts';
 import { writeGraphModel } from './tfjs/write-graph-model.ts';
 import { writeSavedModel } from './tfjs/write-saved-model.ts';
 
-/** `onnx`: a file; `tfjs`: a folder, a graph model of TensorFlow.js; `savedmodel`: a folder, TensorFlow's own. */
+/**
+ * `onnx` writes a file. `tfjs` writes the folder of a TensorFlow.js graph model, and `savedmodel` that of a TensorFlow
+ * SavedModel.
+ */
 export type GraphFormat = 'onnx' | 'tfjs' | 'savedmodel';
 
 export interface ExportOptions extends OnnxOptions {
   readonly format: GraphFormat;
-  /** Whether batch norms go into the layers around them: fewer ops, the same embeddings within rounding. */
+  /** Folds batch norms into neighboring layers, which gives fewer ops and the same embeddings up to rounding. */
   readonly fold: boolean;
 }
 

@@ -1,40 +1,39 @@
 import { type Network, PROBE_PREFIX } from '@circlet/backbone';
 import type { NamedTensor } from '@circlet/checkpoint';
 
-// Shapes: O, I = channels out and in, H, W = height and width of a filter, D = outputs, F = inputs of a linear layer.
-// PyTorch has convolutions OIHW, linear layers [D, F] over features flattened in CHW order; Circlet HWIO, [F, D], HWC.
+// Converts weights between PyTorch's memory layout and Circlet's. PyTorch stores filters as OIHW, and linear layers as
+// [out, in] over features flattened in CHW order. Circlet uses HWIO, [in, out] and HWC.
 
-/** Where the axes of a tensor go, and which of two orders its flattened features have. */
 interface Layout {
-  /** Of Circlet's tensor. */
+  /** The tensor's shape in Circlet. */
   readonly shape: readonly number[];
-  /** Channels of the map that was flattened into F; 0 where the tensor is no linear layer. */
+  /** The channels of the feature map that is flattened into a linear layer's input, or 0 if there is none. */
   readonly channels: number;
 }
 
-/** PyTorch's shape of a tensor that here has `shape`. */
+/** Returns PyTorch's shape for one of Circlet's. */
 export function torchShape(shape: readonly number[]): number[] {
   const [a = 0, b = 0, c = 0, d = 0] = shape;
   if (shape.length === 4) return [d, c, a, b];
   return shape.length === 2 ? [b, a] : [...shape];
 }
 
-/** A tensor of PyTorch's layout in ours. */
+/** Converts values from PyTorch's layout to Circlet's. */
 export function fromTorch(values: Float32Array, { shape, channels }: Layout): Float32Array {
   return permuted(values, torchOrder(shape, channels), 'gather');
 }
 
-/** A tensor of our layout in PyTorch's. */
+/** Converts a tensor from Circlet's layout to PyTorch's. */
 export function toTorch({ shape, values }: NamedTensor, channels: number): NamedTensor {
   return { shape: torchShape(shape), values: permuted(values, torchOrder(shape, channels), 'scatter') };
 }
 
-/** A filter [H, W, I, O] that sees the channels of its input in the other order. */
+/** Reverses the input channels of a filter [H, W, I, O], which converts between BGR and RGB. */
 export function withInputsReversed({ shape, values }: NamedTensor): NamedTensor {
   const [, , inputs = 0, outputs = 0] = shape;
   const reversed = values.map((_, at) => {
-    const [cell, input] = [Math.floor(at / (inputs * outputs)), Math.floor(at / outputs) % inputs];
-    return values[(cell * inputs + inputs - 1 - input) * outputs + (at % outputs)] as number;
+    const [position, input] = [Math.floor(at / (inputs * outputs)), Math.floor(at / outputs) % inputs];
+    return values[(position * inputs + inputs - 1 - input) * outputs + (at % outputs)] as number;
   });
   return { shape, values: reversed };
 }
@@ -48,15 +47,17 @@ export function flattenedChannels(network: Network, parameter: string): number {
   return network.parameters.find(({ name }) => name === 'bn2.weight')?.shape[0] ?? 0;
 }
 
-/** For each of our axes, slowest first: its length, and how far apart its values are in PyTorch's tensor. Null: the same order. */
+/**
+ * Returns the length of each of Circlet's axes and its stride in PyTorch's tensor, or null if the layouts are equal.
+ */
 function torchOrder(shape: readonly number[], channels: number): readonly (readonly [number, number])[] | null {
   const [a = 0, b = 0, c = 0, d = 0] = shape;
   if (shape.length === 4) return [[a, b], [b, 1], [c, a * b], [d, c * a * b]]; // prettier-ignore
   if (shape.length !== 2) return null;
-  // F is cells × channels here, channels × cells there.
+  // The input features are positions × channels in Circlet, and channels × positions in PyTorch.
   const numChannels = channels === 0 ? a : channels;
-  const numCells = a / numChannels;
-  return [[numCells, 1], [numChannels, numCells], [b, a]]; // prettier-ignore
+  const numPositions = a / numChannels;
+  return [[numPositions, 1], [numChannels, numPositions], [b, a]]; // prettier-ignore
 }
 
 function permuted(
@@ -66,14 +67,14 @@ function permuted(
 ): Float32Array {
   if (order === null) return values;
   const result = new Float32Array(values.length);
-  let ours = 0;
-  const walk = (axis: number, theirs: number): void => {
+  let circletIndex = 0;
+  const walk = (axis: number, torchOffset: number): void => {
     const [length, stride] = order[axis] as readonly [number, number];
     for (let i = 0; i < length; i += 1) {
-      const at = theirs + i * stride;
+      const at = torchOffset + i * stride;
       if (axis + 1 < order.length) walk(axis + 1, at);
-      else if (direction === 'gather') result[ours++] = values[at] as number;
-      else result[at] = values[ours++] as number;
+      else if (direction === 'gather') result[circletIndex++] = values[at] as number;
+      else result[at] = values[circletIndex++] as number;
     }
   };
   walk(0, 0);

@@ -9,17 +9,20 @@ import type { WeightsFile } from './read-weights.ts';
 import { guessVitNames, isVit, splitVitTensors } from './vit-names.ts';
 
 export interface MatchedWeights {
-  /** `graph`: they were told by what an ONNX file does with them. */
+  /** The naming scheme of the file. `graph` means that the tensors were matched by their role in an ONNX graph. */
   readonly names: WeightNames | 'graph';
   /** The prefix under which the file holds the network, such as `model.`, if it has one. */
   readonly prefix?: string;
   /** Every parameter and running statistic of the network, in its names and layouts. */
   readonly tensors: TensorMap;
-  /** Names of the file that have no part in embeddings. */
+  /** The file's tensors that the embeddings do not need, such as a classifier. */
   readonly leftOut: readonly string[];
-  /** What the file does not have; it has its first values. */
+  /** The network's tensors that the file lacks. They have their initial values. */
   readonly initial: readonly string[];
-  /** Norms that an exporter has merged into the layers before them: here they only shift. Training would undo the merging at once. */
+  /**
+   * The number of batch norms that an exporter folded into other layers. They load as a mere shift, which training
+   * would undo.
+   */
   readonly numMerged: number;
 }
 
@@ -87,68 +90,76 @@ function matchNames(
   names: WeightNames | 'auto',
   seed: number,
 ): MatchedWeights {
-  const known = names === 'auto' ? namesOf(file, inside.keys(), network) : names;
-  const map = nameMapOf(network, known);
-  const isOurs = known === 'circlet';
+  const scheme = names === 'auto' ? namesOf(file, inside.keys(), network) : names;
+  const map = nameMapOf(network, scheme);
+  const isCircletLayout = scheme === 'circlet';
   const needed = new Map([...network.parameters, ...network.buffers].map(({ name, shape }) => [name, shape]));
-  const given = new Set([...inside.keys()].map(map.toOurs));
-  const taken = new Map<string, NamedTensor>();
+  const given = new Set([...inside.keys()].map(map.toCirclet));
+  const loaded = new Map<string, NamedTensor>();
   const leftOut: string[] = [];
   const unexpected: string[] = [];
-  /** By our names. */
+  /** The shape mismatches, by the network's names. */
   const shapes = new Map<string, string>();
   const used = new Map(inside);
   // A neck or a linear layer may stand beside the backbone.
-  for (const [name, theirs] of outside) {
-    const ours = map.toOurs(name);
-    if (ours !== null && needed.has(ours) && !given.has(ours) && !used.has(name)) used.set(name, theirs);
-    else leftOut.push(theirs);
+  for (const [name, fileName] of outside) {
+    const networkName = map.toCirclet(name);
+    if (networkName !== null && needed.has(networkName) && !given.has(networkName) && !used.has(name))
+      used.set(name, fileName);
+    else leftOut.push(fileName);
   }
-  for (const [name, theirs] of used) {
-    const { shape, values } = file.tensors.get(theirs) as NamedTensor;
-    const ours = map.toOurs(name);
-    const places = ours === null ? [] : placesOf(ours, needed, given);
-    if (ours === null || (places.length === 0 && (map.mayNotFit(ours) || isTrainingOnly(name)))) leftOut.push(theirs);
-    else if (places.length === 0 || places.some((place) => taken.has(place))) unexpected.push(theirs);
-    for (const place of places) {
-      const ownShape = needed.get(place) as readonly number[];
-      const expected = isOurs ? ownShape : torchShape(ownShape);
+  for (const [name, fileName] of used) {
+    const { shape, values } = file.tensors.get(fileName) as NamedTensor;
+    const networkName = map.toCirclet(name);
+    const targets = networkName === null ? [] : targetsOf(networkName, needed, given);
+    if (networkName === null || (targets.length === 0 && (map.skipsMismatch(networkName) || isTrainingOnly(name))))
+      leftOut.push(fileName);
+    else if (targets.length === 0 || targets.some((place) => loaded.has(place))) unexpected.push(fileName);
+    for (const place of targets) {
+      const targetShape = needed.get(place) as readonly number[];
+      const expected = isCircletLayout ? targetShape : torchShape(targetShape);
       if (isShape(shape, expected)) {
-        const own = isOurs
+        const converted = isCircletLayout
           ? values
-          : fromTorch(values, { shape: ownShape, channels: flattenedChannels(network, place) });
-        const tensor = { shape: ownShape, values: own };
-        taken.set(place, map.isOverBgr(place) ? withInputsReversed(tensor) : tensor);
-      } else if (map.mayNotFit(place)) leftOut.push(theirs);
-      else shapes.set(place, `${theirs} should be [${expected.join(', ')}], it is [${shape.join(', ')}]`);
+          : fromTorch(values, { shape: targetShape, channels: flattenedChannels(network, place) });
+        const tensor = { shape: targetShape, values: converted };
+        loaded.set(place, map.expectsBgr(place) ? withInputsReversed(tensor) : tensor);
+      } else if (map.skipsMismatch(place)) leftOut.push(fileName);
+      else shapes.set(place, `${fileName} should be [${expected.join(', ')}], it is [${shape.join(', ')}]`);
     }
   }
-  const absent = [...needed.keys()].filter((name) => !taken.has(name));
+  const absent = [...needed.keys()].filter((name) => !loaded.has(name));
   const missing = absent
     .filter((name) => !map.isOptional(name) && !name.startsWith(PROBE_PREFIX) && !shapes.has(name))
-    .map((name) => prefix + map.toTheirs(name));
+    .map((name) => prefix + map.toLibrary(name));
   if (missing.length > 0 || unexpected.length > 0 || shapes.size > 0) {
-    throw new WeightsMismatchError(file.path, network.name, known, {
+    throw new WeightsMismatchError(file.path, network.name, scheme, {
       missing,
       unexpected,
       shapes: [...shapes.values()],
     });
   }
   return {
-    names: known,
+    names: scheme,
     ...(prefix !== '' && { prefix }),
-    tensors: inOrder(network, taken, seed),
+    tensors: inOrder(network, loaded, seed),
     leftOut,
     initial: absent,
     numMerged: 0,
   };
 }
 
-/** What begins as a copy of another network's layers: each of MGN's branches of the end of a ResNet50, ABE's attention of BN-Inception's middle. */
+/**
+ * These branches start as copies of pretrained layers: MGN's of the end of a ResNet50, and ABE's of the middle of
+ * BN-Inception.
+ */
 const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 
-/** Where in the network a tensor goes: under its name, and into every branch that has one of the name and is not `given` its own. */
-function placesOf(
+/**
+ * Returns the network's tensors that a file's tensor fills: that of its name, and its copies in branches that the file
+ * lacks.
+ */
+function targetsOf(
   name: string,
   needed: ReadonlyMap<string, readonly number[]>,
   given: ReadonlySet<string | null>,
@@ -157,7 +168,7 @@ function placesOf(
   return [name, ...copies].filter((place) => needed.has(place));
 }
 
-/** ONNX has one number for each channel as [C, 1, 1] too. */
+/** Compares shapes. ONNX may store a per-channel vector as [C, 1, 1]. */
 function isShape(found: readonly number[], expected: readonly number[]): boolean {
   const plain =
     expected.length === 1 && found.length === 3 && found[1] === 1 && found[2] === 1 ? found.slice(0, 1) : found;
@@ -165,27 +176,27 @@ function isShape(found: readonly number[], expected: readonly number[]): boolean
 }
 
 function namesOf({ tensors, metadata }: WeightsFile, names: Iterable<string>, network: Network): WeightNames {
-  const stem = network.parameters[0]; // a convolution in all of them, whose layout tells
-  const isOurs = stem !== undefined && tensors.get(stem.name)?.shape.join() === stem.shape.join();
-  const isCirclet = metadata['format'] === 'circlet' || isOurs;
+  const stem = network.parameters[0]; // This is a convolution's filter, whose shape reveals the layout.
+  const isCircletLayout = stem !== undefined && tensors.get(stem.name)?.shape.join() === stem.shape.join();
+  const isCirclet = metadata['format'] === 'circlet' || isCircletLayout;
   return isVit(network) && !isCirclet ? guessVitNames([...names]) : guessNames(network.name, names, isCirclet);
 }
 
-function inOrder(network: Network, taken: ReadonlyMap<string, NamedTensor>, seed: number): TensorMap {
+function inOrder(network: Network, loaded: ReadonlyMap<string, NamedTensor>, seed: number): TensorMap {
   const specs = [...network.parameters, ...network.buffers];
-  const first = omittedValues(network, taken, seed);
+  const initial = omittedValues(network, loaded, seed);
   return new Map(
-    specs.map(({ name, shape }) => [name, taken.get(name) ?? { shape, values: first.get(name) as Float32Array }]),
+    specs.map(({ name, shape }) => [name, loaded.get(name) ?? { shape, values: initial.get(name) as Float32Array }]),
   );
 }
 
 /** Random values come from one stream for the whole network, which takes seconds, so it is drawn only if the file omits one of them. */
 function omittedValues(
   network: Network,
-  taken: ReadonlyMap<string, NamedTensor>,
+  loaded: ReadonlyMap<string, NamedTensor>,
   seed: number,
 ): Map<string, Float32Array> {
-  const omitted = network.parameters.filter(({ name }) => !taken.has(name));
+  const omitted = network.parameters.filter(({ name }) => !loaded.has(name));
   const isRandom = omitted.some(({ initializer: { kind } }) => kind !== 'constant' && kind !== 'values');
   const drawn = isRandom ? network : { ...network, parameters: omitted };
   return new Map([...initialParameters(drawn, seed), ...initialBuffers(network)]);

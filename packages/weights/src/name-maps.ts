@@ -1,7 +1,7 @@
 import { BUILT_IN_BACKBONES, type Network } from '@circlet/backbone';
 import { isVit, vitNameMap } from './vit-names.ts';
 
-/** Whose names a file has. */
+/** The libraries whose parameter names a weights file may use. */
 export const WEIGHT_NAMES = [
   'circlet',
   'insightface',
@@ -15,18 +15,21 @@ export const WEIGHT_NAMES = [
 
 export type WeightNames = (typeof WEIGHT_NAMES)[number];
 
-/** How one source calls the tensors of a network. Layouts are PyTorch's but for Circlet's own. */
+/** Translates between a library's parameter names and Circlet's. All libraries but Circlet use PyTorch's layouts. */
 export interface NameMap {
-  /** Our name for one of theirs; null for what has no part in embeddings: a classifier, counters. */
-  toOurs(name: string): string | null;
-  /** Their name for one of ours. */
-  toTheirs(name: string): string;
-  /** What their files need not have; it then begins as in any training. */
+  /** Returns Circlet's name, or null for a tensor that embeddings do not need, such as a classifier or a counter. */
+  toCirclet(name: string): string | null;
+  /** Returns the library's name. */
+  toLibrary(name: string): string;
+  /** Tells whether a file may lack the parameter, which then keeps its initial values. */
   isOptional(name: string): boolean;
-  /** What is left out where it does not fit: a classifier of theirs has the name of an embedding of ours. */
-  mayNotFit(name: string): boolean;
-  /** Whether it is a convolution over images whose channels theirs has as BGR; ours are RGB. */
-  isOverBgr(name: string): boolean;
+  /**
+   * Tells whether a shape mismatch skips the tensor. A library's classifier may have the name of Circlet's embedding
+   * layer.
+   */
+  skipsMismatch(name: string): boolean;
+  /** Tells whether the parameter is a filter that the library applies to BGR images. Circlet's images are RGB. */
+  expectsBgr(name: string): boolean;
 }
 
 /** Batch norms of PyTorch count the batches they have seen. */
@@ -48,22 +51,22 @@ function isNewLayer(names: WeightNames): (name: string) => boolean {
   return (name) => BUILT_IN_BACKBONES.some(({ weights }) => weights.names === names && weights.newLayers?.test(name));
 }
 
-const same: NameMap = {
-  toOurs: (name) => (COUNTER.test(name) ? null : name),
-  toTheirs: (name) => name,
+const identity: NameMap = {
+  toCirclet: (name) => (COUNTER.test(name) ? null : name),
+  toLibrary: (name) => name,
   isOptional: never,
-  mayNotFit: never,
-  isOverBgr: never,
+  skipsMismatch: never,
+  expectsBgr: never,
 };
 
-/** ResNet50 of torchvision and timm, and what begins with it: `fc` is the classifier of ImageNet; what stands behind the pooling here is not in it. */
+/** The ResNets of torchvision and timm, whose `fc` is the ImageNet classifier. */
 const classifierNet: NameMap = {
-  ...same,
+  ...identity,
   isOptional: isNewLayer('torchvision'),
-  mayNotFit: (name) => name.startsWith('fc.'),
+  skipsMismatch: (name) => name.startsWith('fc.'),
 };
 
-/** The layers of ResNet50 in Hugging Face's transformers (models/resnet/modeling_resnet.py), and here. */
+/** The names of ResNet50's layers in transformers (models/resnet/modeling_resnet.py) and in Circlet. */
 const TRANSFORMERS_LAYERS: readonly (readonly [theirs: string, ours: string])[] = [
   ['resnet.embedder.embedder.convolution', 'conv1'],
   ['resnet.embedder.embedder.normalization', 'bn1'],
@@ -83,7 +86,7 @@ const TRANSFORMERS_LAYERS: readonly (readonly [theirs: string, ours: string])[] 
   ['classifier.1', 'fc'],
 ];
 
-/** With the layer of a parameter called otherwise, where it is among `layers`. */
+/** Renames the layer of a parameter, if `layers` has it. */
 function renamed(name: string, layers: ReadonlyMap<string, string>): string {
   const end = name.lastIndexOf('.');
   const layer = layers.get(name.slice(0, end));
@@ -93,23 +96,25 @@ function renamed(name: string, layers: ReadonlyMap<string, string>): string {
 const fromTransformers = new Map(TRANSFORMERS_LAYERS);
 const toTransformers = new Map(TRANSFORMERS_LAYERS.map(([theirs, ours]) => [ours, theirs]));
 
-/** As microsoft/resnet-50 has it. A file of the network without its classifier has no `resnet.` before its names. */
+/** The names of microsoft/resnet-50. A file without the classifier lacks the prefix `resnet.`. */
 const transformers: NameMap = {
   ...classifierNet,
-  toOurs(name) {
+  toCirclet(name) {
     if (COUNTER.test(name)) return null;
     return renamed(/^(embedder|encoder)\./.test(name) ? `resnet.${name}` : name, fromTransformers);
   },
-  toTheirs: (name) => renamed(name, toTransformers),
+  toLibrary: (name) => renamed(name, toTransformers),
 };
 
-/** `heads.bottleneck` is a sequence whose first entry is the norm; a recipe with a linear layer before it has a convolution there. */
+/**
+ * In fast-reid the neck's batch norm comes first in `heads.bottleneck`, unless the model has a projection before it.
+ */
 const FAST_REID_NECK = 'heads.bottleneck.0.';
 
-/** fast-reid, fastreid/modeling: `backbone`, `heads`, and the constants that images are normalised with. */
+/** A fast-reid model has `backbone`, `heads`, and the constants of its image normalization. */
 const fastReid: NameMap = {
-  ...same,
-  toOurs(name) {
+  ...identity,
+  toCirclet(name) {
     if (COUNTER.test(name) || /^(pixel_mean|pixel_std|heads\.(weight|classifier\.|cls_layer\.))/.test(name))
       return null;
     if (name.startsWith('backbone.')) return name.slice('backbone.'.length);
@@ -118,46 +123,49 @@ const fastReid: NameMap = {
     if (name.startsWith('heads.bnneck.')) return name.replace('heads.bnneck.', 'bottleneck.');
     return name === 'heads.pool_layer.p' ? 'pool.p' : name;
   },
-  toTheirs(name) {
+  toLibrary(name) {
     if (name.startsWith('bottleneck.')) return `${FAST_REID_NECK}${name.slice('bottleneck.'.length)}`;
     return name === 'pool.p' ? 'heads.pool_layer.p' : `backbone.${name}`;
   },
 };
 
-/** BN-Inception of Cadene/pretrained-models.pytorch: `last_linear` is the classifier of ImageNet; linear layers here, ABE's masks and BIER's regressors are not in it. */
+/** The BN-Inception of Cadene/pretrained-models.pytorch, whose `last_linear` is the ImageNet classifier. */
 const pretrainedModels: NameMap = {
-  ...same,
-  toOurs: (name) => (COUNTER.test(name) || name.startsWith('last_linear.') ? null : name),
+  ...identity,
+  toCirclet: (name) => (COUNTER.test(name) || name.startsWith('last_linear.') ? null : name),
   isOptional: isNewLayer('pretrainedmodels'),
-  isOverBgr: (name) => name === 'conv1_7x7_s2.weight',
+  expectsBgr: (name) => name === 'conv1_7x7_s2.weight',
 };
 
-/** Class weights of a Circlet run are of its own classes. */
-const circlet: NameMap = { ...same, toOurs: (name) => (name === 'head.weight' ? null : name) };
+/** A Circlet run's class weights are skipped, because they belong to that run's classes. */
+const circlet: NameMap = { ...identity, toCirclet: (name) => (name === 'head.weight' ? null : name) };
 
 const NAME_MAPS: Readonly<Record<WeightNames, NameMap>> = {
   circlet,
-  // arcface_torch, backbones/iresnet.py: the names that ours follow.
-  insightface: same,
+  // Circlet's names follow arcface_torch's backbones/iresnet.py.
+  insightface: identity,
   torchvision: classifierNet,
   timm: classifierNet,
   transformers,
   'fast-reid': fastReid,
   pretrainedmodels: pretrainedModels,
-  dinov2: same,
+  dinov2: identity,
 };
 
 /** Returns how a source names the tensors of this network. */
 export function nameMapOf(network: Network, names: WeightNames): NameMap {
-  return names !== 'circlet' && isVit(network) ? { ...same, ...vitNameMap(network, names) } : NAME_MAPS[names];
+  return names !== 'circlet' && isVit(network) ? { ...identity, ...vitNameMap(network, names) } : NAME_MAPS[names];
 }
 
-/** Whose names a network's own are like, by the family that its name begins with. */
+/**
+ * Returns the naming scheme that pretrained files of a network usually have. The network's name begins with its
+ * backbone's.
+ */
 export function usualNames(network: string): WeightNames {
   return BUILT_IN_BACKBONES.find(({ name }) => network.startsWith(name))?.weights.names ?? 'torchvision';
 }
 
-/** Whose names these look like, for a network of that name. */
+/** Guesses the naming scheme of a file from its tensor names. */
 export function guessNames(network: string, names: Iterable<string>, isCirclet: boolean): WeightNames {
   if (isCirclet) return 'circlet';
   const all = [...names];

@@ -11,18 +11,18 @@ import { readPytorch } from './pytorch/read-pytorch.ts';
 import type { CheckpointEntry } from './pytorch/state-dict.ts';
 import { openTorchArchive } from './pytorch/torch-archive.ts';
 import { openTorchPickles } from './pytorch/torch-pickles.ts';
-import { mustBeWithinLimits } from './weight-limits.ts';
+import { assertWithinLimits } from './weight-limits.ts';
 
 export type WeightsFormat = 'safetensors' | 'PyTorch' | 'ONNX';
 
-/** The tensors of a file, by the names and in the layouts that it gives them; every kind of number as float32. */
+/** The tensors of a file as float32, with the file's own names and layouts. */
 export interface WeightsFile {
   readonly path: string;
   readonly format: WeightsFormat;
   readonly tensors: TensorMap;
   /** It is empty for a PyTorch file. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** Of an ONNX file: what it computes, where it is no larger than that of any network here. */
+  /** The graph of an ONNX file. It is null for other formats, and for graphs above `MAX_ONNX_GRAPH_BYTES`. */
   readonly graph: OnnxGraph | null;
   /** For a PyTorch file: which of its entries the tensors are. */
   readonly entry?: CheckpointEntry;
@@ -74,13 +74,13 @@ async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors
       tensors.set(name, { shape, values });
     },
     {
-      inspect: (entries) => mustBeWithinLimits(path, 'safetensors file', entries),
+      inspect: (entries) => assertWithinLimits(path, 'safetensors file', entries),
     },
   );
   return { tensors: metadata['format'] === 'circlet' ? tensors : withoutWrappers(tensors), metadata };
 }
 
-/** What files of weights begin with. */
+/** This many leading bytes identify a file's format. */
 const FIRST_BYTES = 32;
 
 async function beginningOf(path: string): Promise<{ readonly first: Buffer; readonly size: number }> {
@@ -105,10 +105,10 @@ async function beginningOf(path: string): Promise<{ readonly first: Buffer; read
   }
 }
 
-/** Of the pickles in a row that `torch.save` wrote before version 1.6: the number 0x1950a86a20f9469cfc6c. */
+/** Before version 1.6, `torch.save` began a file with the pickled magic number 0x1950a86a20f9469cfc6c. */
 const TORCH_PICKLES = Buffer.from('8a0a6cfc9c46f920', 'hex');
 
-/** Of the tar file that it wrote before version 0.1.10. */
+/** Before version 0.1.10, it wrote a tar file that begins with this name. */
 const TORCH_TAR = Buffer.from('sys_info\0');
 
 const isZip = (first: Buffer): boolean => first.subarray(0, 4).toString('latin1') === 'PK\x03\x04';

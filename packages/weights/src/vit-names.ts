@@ -54,19 +54,19 @@ export function guessVitNames(names: readonly string[]): 'transformers' | 'dinov
 export function vitNameMap(
   network: Network,
   names: string,
-): { readonly toOurs: (name: string) => string | null; readonly toTheirs: (name: string) => string } {
+): { readonly toCirclet: (name: string) => string | null; readonly toLibrary: (name: string) => string } {
   const used = (name: string): string | null => (UNUSED.test(name) ? null : name);
   if (names !== 'transformers') {
     return {
-      toOurs: (name) => used(name === 'reg_token' ? 'register_tokens' : name),
-      toTheirs: (name) => (name === 'register_tokens' && names === 'timm' ? 'reg_token' : name),
+      toCirclet: (name) => used(name === 'reg_token' ? 'register_tokens' : name),
+      toLibrary: (name) => (name === 'register_tokens' && names === 'timm' ? 'reg_token' : name),
     };
   }
   const reversed: Renames = [...TRANSFORMERS_VIT, ...TRANSFORMERS_IN_MEMORY].map(([ours, theirs]) => [theirs, ours]);
   const written = isDinov2(network) ? TRANSFORMERS : TRANSFORMERS_VIT;
   return {
-    toOurs: (name) => used(rename(name.replace(/^(encoder\.layer|layers)\./, 'blocks.'), reversed)),
-    toTheirs: (name) => rename(name, written).replace(/^blocks\./, 'encoder.layer.'),
+    toCirclet: (name) => used(rename(name.replace(/^(encoder\.layer|layers)\./, 'blocks.'), reversed)),
+    toLibrary: (name) => rename(name, written).replace(/^blocks\./, 'encoder.layer.'),
   };
 }
 
@@ -113,7 +113,7 @@ export function joinVitTensors(network: Network, tensors: TensorMap, names: stri
   }
   const dimension = network.parameters.find(({ name }) => name === 'cls_token')?.shape[2] ?? 0;
   if (names === 'dinov2' || (names === 'transformers' && isDinov2(network))) {
-    joined.set(vitNameMap(network, names).toTheirs('mask_token'), {
+    joined.set(vitNameMap(network, names).toLibrary('mask_token'), {
       shape: [1, dimension],
       values: new Float32Array(dimension),
     });

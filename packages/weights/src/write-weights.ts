@@ -27,21 +27,21 @@ export async function writeWeights(
 ): Promise<void> {
   const map = nameMapOf(network, names);
   const renamed = [...network.parameters, ...network.buffers].map(({ name }) => {
-    const own = tensors.get(name) as NamedTensor;
-    const tensor = map.isOverBgr(name) ? withInputsReversed(own) : own;
+    const original = tensors.get(name) as NamedTensor;
+    const tensor = map.expectsBgr(name) ? withInputsReversed(original) : original;
     return [
-      map.toTheirs(name),
+      map.toLibrary(name),
       names === 'circlet' ? tensor : toTorch(tensor, flattenedChannels(network, name)),
     ] as const;
   });
   const written =
     names !== 'circlet' && isVit(network) ? joinVitTensors(network, new Map(renamed), names) : new Map(renamed);
   const metadata = { ...(names === 'circlet' ? { format: 'circlet', step: '0' } : { format: 'pt' }), ...extraMetadata };
-  await writing(path, async (partial) => void (await writeSafetensors(partial, written, metadata)));
+  await writeAtomically(path, async (partial) => void (await writeSafetensors(partial, written, metadata)));
 }
 
-/** Makes a file beside its place and moves it there when it is whole. @throws WeightsWriteError */
-export async function writing(path: string, write: (partial: string) => Promise<void>): Promise<void> {
+/** Writes a temporary file and renames it to `path`. @throws WeightsWriteError */
+export async function writeAtomically(path: string, write: (partial: string) => Promise<void>): Promise<void> {
   try {
     await replaceFile(path, write);
   } catch (cause) {

@@ -64,10 +64,10 @@ export async function recipeWithPretrained(
 
   let recipe = withDefaults({ kernel: preprocessing?.resize.kernel });
   // A crop fraction belongs to its fit, and both to an aspect ratio: a 256×128 person is not cropped like a 224×224 photograph.
-  const hasOwnCrop = ['fit', 'cropFraction'].some(
+  const setsCrop = ['fit', 'cropFraction'].some(
     (key) => key in mappingOf(data['resize']) || `data.resize.${key}` in overrides,
   );
-  if (preprocessing !== null && !hasOwnCrop && hasAspectRatioOf(preprocessing, recipe))
+  if (preprocessing !== null && !setsCrop && hasAspectRatioOf(preprocessing, recipe))
     recipe = withDefaults(preprocessing.resize);
   if (kept === null) reportDifferences(pretrained, recipe, log);
   return recipe;
@@ -110,9 +110,14 @@ function reportDifferences(
     return;
   }
   const differences: string[] = [];
-  const compare = <T>(key: string, ours: T, theirs: T, isSame: (a: T, b: T) => boolean = isDeepStrictEqual): void => {
-    if (!isSame(ours, theirs))
-      differences.push(`${key} is ${JSON.stringify(ours)} instead of ${JSON.stringify(theirs)}`);
+  const compare = <T>(
+    key: string,
+    inRecipe: T,
+    inWeights: T,
+    isSame: (a: T, b: T) => boolean = isDeepStrictEqual,
+  ): void => {
+    if (!isSame(inRecipe, inWeights))
+      differences.push(`${key} is ${JSON.stringify(inRecipe)} instead of ${JSON.stringify(inWeights)}`);
   };
   const { resize, normalization, inputShape } = preprocessing;
   if (architecture?.vit !== undefined && model.backbone === 'vit') {
@@ -131,9 +136,9 @@ function reportDifferences(
       `The recipe contradicts ${source}: ${differences.join('; ')}. The recipe's values are used. Remove these keys to take those of the weights.`,
     );
   }
-  const [ours, theirs] = [model.inputShape, inputShape].map(([height, width]) => `${height}×${width}`);
-  if (ours !== theirs)
-    log('note', `The weights were trained on images of ${theirs} pixels, and this recipe uses ${ours}.`);
+  const [inRecipe, inWeights] = [model.inputShape, inputShape].map(([height, width]) => `${height}×${width}`);
+  if (inRecipe !== inWeights)
+    log('note', `The weights were trained on images of ${inWeights} pixels, and this recipe uses ${inRecipe}.`);
 }
 
 function hasAspectRatioOf({ inputShape: [height, width] }: Preprocessing, { model }: WrittenRecipe): boolean {

@@ -5,9 +5,9 @@ import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder, o
 type Op<K extends GraphOp['kind']> = Extract<GraphOp, { kind: K }>;
 
 /**
- * The same function with fewer ops: batch norms go into the convolution or linear layer before them, or into the linear layer behind
- * them. One before a padded convolution stays, because outside of the image that would have to see its shift and not zero; so does one
- * whose input somebody else takes too. In float64, rounded once.
+ * Folds each batch norm into the convolution or linear layer before it, or into the linear layer after it. A norm stays
+ * if another op also uses its input, or if only a convolution follows it, whose zero padding would have to become the
+ * norm's shift. The arithmetic is float64, rounded once.
  */
 export function foldBatchNorms(output: Computed): Computed {
   const uses = new Map<GraphValue, number>();
@@ -16,26 +16,26 @@ export function foldBatchNorms(output: Computed): Computed {
     if (value.kind !== 'computed') continue;
     for (const operand of operands(value.op)) uses.set(operand, (uses.get(operand) ?? 0) + 1);
   }
-  const made = new Map<GraphValue, GraphValue>();
-  /** What stands for a value that nobody else takes. */
-  const alone = (value: GraphValue): GraphOp | null => {
-    const now = made.get(value);
-    return uses.get(value) === 1 && now?.kind === 'computed' ? now.op : null;
+  const replacements = new Map<GraphValue, GraphValue>();
+  /** Returns the op of a value that has exactly one consumer, and otherwise null. */
+  const soleUseOp = (value: GraphValue): GraphOp | null => {
+    const replacement = replacements.get(value);
+    return uses.get(value) === 1 && replacement?.kind === 'computed' ? replacement.op : null;
   };
   for (const value of order) {
     if (value.kind !== 'computed') {
-      made.set(value, value);
+      replacements.set(value, value);
       continue;
     }
     const { op, shape } = value;
-    const folded = foldedOp(op, alone) ?? withOperands(op, (operand) => made.get(operand) as GraphValue);
-    made.set(value, { kind: 'computed', shape, op: folded });
+    const folded = foldedOp(op, soleUseOp) ?? withOperands(op, (operand) => replacements.get(operand) as GraphValue);
+    replacements.set(value, { kind: 'computed', shape, op: folded });
   }
-  return mustHaveDistinctNames(made.get(output) as Computed);
+  return assertDistinctNames(replacements.get(output) as Computed);
 }
 
 /** Writers store one constant for each name, which is wrong if a shared layer was folded with different norms. */
-function mustHaveDistinctNames(output: Computed): Computed {
+function assertDistinctNames(output: Computed): Computed {
   const seen = new Map<string, Float32Array>();
   for (const value of inOrder(output)) {
     if (value.kind !== 'constant') continue;
@@ -47,28 +47,27 @@ function mustHaveDistinctNames(output: Computed): Computed {
   return output;
 }
 
-function foldedOp(op: GraphOp, alone: (value: GraphValue) => GraphOp | null): GraphOp | null {
+function foldedOp(op: GraphOp, soleUseOp: (value: GraphValue) => GraphOp | null): GraphOp | null {
   if (op.kind === 'batchNorm') {
-    const before = alone(op.x);
-    if (before?.kind === 'convolution') return { ...before, ...scaled(before.filter, before.bias, op) };
+    const before = soleUseOp(op.x);
+    if (before?.kind === 'convolution') return { ...before, ...foldFollowingNorm(before.filter, before.bias, op) };
     if (before?.kind === 'linear') {
-      const { filter, bias } = scaled(before.weight, before.bias, op);
+      const { filter, bias } = foldFollowingNorm(before.weight, before.bias, op);
       return { ...before, weight: filter, bias };
     }
   }
   if (op.kind === 'linear') {
-    const flat = alone(op.x);
-    const norm = flat?.kind === 'flatten' ? normIn(flat.x) : flat;
+    const flat = soleUseOp(op.x);
+    const norm = flat?.kind === 'flatten' ? opOf(flat.x) : flat;
     if (norm?.kind !== 'batchNorm') return null;
     const x: GraphValue =
       flat?.kind === 'flatten' ? { kind: 'computed', shape: op.x.shape, op: { kind: 'flatten', x: norm.x } } : norm.x;
-    return { kind: 'linear', x, ...taken(op, norm) };
+    return { kind: 'linear', x, ...foldPrecedingNorm(op, norm) };
   }
   return null;
 }
 
-/** Its flattened map was made for nobody else. */
-function normIn(value: GraphValue): GraphOp | null {
+function opOf(value: GraphValue): GraphOp | null {
   return value.kind === 'computed' ? value.op : null;
 }
 
@@ -85,8 +84,8 @@ function affineOf({ scale, offset, mean, variance, epsilon }: Op<'batchNorm'>): 
   };
 }
 
-/** The norm behind it: outputs are the last axis of the weights. */
-function scaled(
+/** Folds a batch norm into the layer before it, whose output channels are the last axis of its weight. */
+function foldFollowingNorm(
   weight: Constant,
   bias: Constant | null,
   norm: Op<'batchNorm'>,
@@ -104,8 +103,8 @@ function scaled(
   };
 }
 
-/** The norm before it: row f of the weights belongs to channel f mod C. */
-function taken(
+/** Folds a batch norm into the linear layer after it. Row f of the weight belongs to channel f mod C. */
+function foldPrecedingNorm(
   { weight, bias }: Op<'linear'>,
   norm: Op<'batchNorm'>,
 ): { readonly weight: Constant; readonly bias: Constant } {

@@ -1,9 +1,9 @@
-// What a network does in evaluation, as few ops over values, for whoever writes it in another program's format.
-// Layouts are ours: maps BHWC, filters HWIO, linear layers [F, D] over features flattened in HWC order.
+// The intermediate representation of a network's inference graph, from which the ONNX, tfjs and SavedModel writers
+// work. Feature maps are BHWC, filters HWIO, and linear layers [in, out] over features flattened in HWC order.
 
-/** What an op computes, with the values it takes. */
+/** An op with its operands and attributes. */
 export type GraphOp =
-  /** Padding is of zeros, in cells: top, bottom, left, right. */
+  /** The padding consists of zeros. */
   | {
       readonly kind: 'convolution';
       readonly x: GraphValue;
@@ -27,7 +27,7 @@ export type GraphOp =
   | { readonly kind: 'prelu'; readonly x: GraphValue; readonly slope: Constant }
   | { readonly kind: 'relu' | 'sigmoid'; readonly x: GraphValue }
   | { readonly kind: 'unary'; readonly name: (typeof UNARY_OPS)[number]; readonly x: GraphValue }
-  /** Padding never wins. */
+  /** The padding counts as −∞. */
   | {
       readonly kind: 'maxPool';
       readonly x: GraphValue;
@@ -38,15 +38,15 @@ export type GraphOp =
       readonly sides?: Padding;
     }
   | { readonly kind: 'averagePool'; readonly x: GraphValue; readonly size: Sides; readonly stride: Sides }
-  /** With zeros, for what has no padding of its own. */
+  /** This adds zero padding, for an op that has none of its own. */
   | { readonly kind: 'pad'; readonly x: GraphValue; readonly padding: Padding }
-  /** So many rows of a map, from one on. */
+  /** This slices `count` rows out of a feature map. */
   | { readonly kind: 'rows'; readonly x: GraphValue; readonly first: number; readonly count: number }
-  /** Side by side along the last axis. */
+  /** This concatenates along the last axis. */
   | { readonly kind: 'concat'; readonly xs: readonly GraphValue[] }
-  /** Over height and width. */
+  /** This averages over height and width. */
   | { readonly kind: 'mean'; readonly x: GraphValue }
-  /** Over features: [B, F] → [B, 1]. */
+  /** This sums over the features, from [B, F] to [B, 1]. */
   | { readonly kind: 'sum'; readonly x: GraphValue }
   | { readonly kind: 'flatten'; readonly x: GraphValue }
   /** [B, C] → [B, 1, 1, C]. */
@@ -69,7 +69,6 @@ export const UNARY_OPS = ['Abs', 'Elu', 'Erf', 'Exp', 'Log', 'Neg', 'Softplus', 
 /** The operands have the same rank, or one is a single number or a constant with one number for each channel or for each feature of each token. */
 export type Elementwise = 'add' | 'subtract' | 'multiply' | 'divide' | 'maximum' | 'minimum' | 'power';
 
-/** Height and width, in cells. */
 export type Sides = readonly [height: number, width: number];
 
 export type Padding = readonly [top: number, bottom: number, left: number, right: number];
@@ -78,7 +77,10 @@ export type GraphValue = Constant | Computed | { readonly kind: 'input'; readonl
 
 export interface Constant {
   readonly kind: 'constant';
-  /** That of a parameter or running statistic, or one of its own. Constants of one name are equal: those of a layer that runs twice. */
+  /**
+   * The name of a parameter or buffer, or a generated one. Constants with one name are equal, as when a layer runs
+   * twice.
+   */
   readonly name: string;
   readonly shape: readonly number[];
   readonly values: Float32Array;
@@ -86,7 +88,7 @@ export interface Constant {
 
 export interface Computed {
   readonly kind: 'computed';
-  /** Of a batch of one image. */
+  /** The shape for a batch of one image. */
   readonly shape: readonly number[];
   readonly op: GraphOp;
 }
@@ -134,24 +136,24 @@ export function operands(op: GraphOp): GraphValue[] {
   }
 }
 
-/** Everything that a value is made of, each once and before what needs it; the value itself last. */
+/** Returns the graph's values in topological order, with `output` last. */
 export function inOrder(output: GraphValue): GraphValue[] {
   const order = new Set<GraphValue>();
-  // Networks of 200 layers are deeper than a call stack should be trusted with.
-  const open: GraphValue[] = [output];
-  while (open.length > 0) {
-    const value = open.at(-1) as GraphValue;
+  // The search is iterative, because a network of 200 layers could overflow the call stack.
+  const stack: GraphValue[] = [output];
+  while (stack.length > 0) {
+    const value = stack.at(-1) as GraphValue;
     const needed = value.kind === 'computed' ? operands(value.op).filter((operand) => !order.has(operand)) : [];
-    if (needed.length > 0 && !order.has(value)) open.push(...needed.reverse());
+    if (needed.length > 0 && !order.has(value)) stack.push(...needed.reverse());
     else {
       order.add(value);
-      open.pop();
+      stack.pop();
     }
   }
   return [...order];
 }
 
-/** Of the map that was flattened, which others flatten in CHW order. */
-export function channelsBehind(x: GraphValue): number {
+/** Returns the channels of the feature map that x is the flattening of, or 0. Other formats flatten in CHW order. */
+export function channelsBeforeFlatten(x: GraphValue): number {
   return x.kind === 'computed' && x.op.kind === 'flatten' ? (x.op.x.shape[3] ?? 0) : 0;
 }

@@ -2,7 +2,7 @@ import type * as tf from '@tensorflow/tfjs-core';
 import { UnsupportedOpError } from '../errors.ts';
 import type { Constant, GraphOp, GraphValue, Padding } from './graph.ts';
 
-/** What tfjs holds of a tensor: here what it stands for in the graph. */
+/** Maps tfjs tensors to the graph values that they stand for while a forward pass is traced. */
 export interface Recorder {
   /** A tensor that stands for a value; its shape may differ from the value's by sides of 1. */
   tensorOf(value: GraphValue, shape: readonly number[]): tf.TensorInfo;
@@ -15,7 +15,7 @@ interface Call {
   readonly attrs?: tf.NamedAttrMap | undefined;
 }
 
-/** A call as a kernel's recording sees it. */
+/** A traced kernel call, with helpers that read and check its arguments. */
 export interface Recording extends Call {
   /** Returns what an input stands for. Its shape may differ from the tensor's by sides of 1. */
   value(input: string): GraphValue;
@@ -59,9 +59,9 @@ export function kernelTable(recorder: Recorder): KernelTable {
       const map = (input: string): GraphValue => {
         const [x, { shape }] = [value(input), inputOf(call, input)];
         if (x.kind !== 'constant' && x.shape.join() === shape.join() && shape.length === 4) return x;
-        const isOfFeatures =
+        const isFeatureVector =
           x.kind === 'computed' && x.shape.length === 2 && shape.join() === [1, 1, 1, x.shape[1]].join();
-        only(isOfFeatures, `on [${shape.join(', ')}], which is not a map of the image`);
+        only(isFeatureVector, `on [${shape.join(', ')}], which is not a map of the image`);
         return node({ kind: 'unflatten', x }, shape);
       };
       const constant = (input: string): Constant => {

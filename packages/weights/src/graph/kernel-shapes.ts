@@ -17,11 +17,11 @@ export function axesOf(given: unknown, rank: number): string {
     .join();
 }
 
-export function allSides(cells: number): Padding {
-  return [cells, cells, cells, cells];
+export function allSides(pixels: number): Padding {
+  return [pixels, pixels, pixels, pixels];
 }
 
-/** TensorFlow's SAME: what is odd goes below and to the right. */
+/** Returns TensorFlow's SAME padding, which puts an odd pixel at the bottom and on the right. */
 export function samePadding([, h = 0, w = 0]: readonly number[], size: Sides, stride: Sides): Padding {
   const sides = (side: number, axis: 0 | 1): [number, number] => {
     const total = Math.max(0, (Math.ceil(side / stride[axis]) - 1) * stride[axis] + size[axis] - side);
@@ -30,7 +30,7 @@ export function samePadding([, h = 0, w = 0]: readonly number[], size: Sides, st
   return [...sides(h, 0), ...sides(w, 1)];
 }
 
-/** One number for both sides, or one for each. */
+/** Expands a single number to [height, width], like PyTorch's `_pair`. */
 export function sidesOf(given: unknown): Sides {
   return Array.isArray(given) ? (given as unknown as Sides) : [given as number, given as number];
 }
@@ -41,8 +41,8 @@ export function windowedShape(
   stride: Sides,
   [top, bottom, left, right]: Padding,
 ): number[] {
-  const cells = (side: number, axis: 0 | 1): number => Math.floor((side - size[axis]) / stride[axis]) + 1;
-  return [b, cells(h + top + bottom, 0), cells(w + left + right, 1), c];
+  const pixels = (side: number, axis: 0 | 1): number => Math.floor((side - size[axis]) / stride[axis]) + 1;
+  return [b, pixels(h + top + bottom, 0), pixels(w + left + right, 1), c];
 }
 
 export function missingSide(shape: readonly number[], wanted: readonly number[]): number {

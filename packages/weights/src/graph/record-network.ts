@@ -5,7 +5,9 @@ import { UnsupportedOpError } from '../errors.ts';
 import type { Computed } from './graph.ts';
 import { recording } from './recorder-backend.ts';
 
-/** What a network computes in evaluation, from images to embeddings, recorded from its own forward pass. @throws UnsupportedOpError */
+/**
+ * Traces a network's forward pass in evaluation mode into a graph, like `torch.jit.trace`. @throws UnsupportedOpError
+ */
 export async function recordNetwork(network: Network, tensors: TensorMap): Promise<Computed> {
   using _methods = chainedOps();
   return await recording(({ input, constant, valueOf }) => {

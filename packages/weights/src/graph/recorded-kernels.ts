@@ -22,14 +22,15 @@ import {
 } from './kernel-shapes.ts';
 import { transformerKernels } from './transformer-kernels.ts';
 
-/** Cells before and behind, for each of four axes. */
-type Around = readonly [number, number];
-type Around4D = readonly [Around, Around, Around, Around];
+/** The padding before and after one axis. */
+type AxisPadding = readonly [number, number];
+type Padding4D = readonly [AxisPadding, AxisPadding, AxisPadding, AxisPadding];
 
 /**
- * The tfjs kernels that networks in evaluation call, each as an op of the graph. Padding goes into the convolution behind it, a sum
- * with one number for each channel into the convolution or linear layer before it; what only adds or removes sides of 1 is no op at all.
- * A plugin may call a kernel in a form that the graph has no op for, so each one checks its arguments.
+ * Returns the tfjs kernels of the tracing backend, each of which adds an op to the graph. Padding is fused into the
+ * convolution after it, and a per-channel addition into the layer before it as a bias. Reshapes that only add or remove
+ * axes of size 1 add no op. A plugin may call a kernel in a form that the graph cannot express, so each kernel checks
+ * its arguments.
  */
 export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.KernelFunc> {
   const table = kernelTable(recorder);
@@ -38,7 +39,7 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
 
   kernel('PadV2', ({ map, attrs, only }) => {
     const x = map('x');
-    const [batch, [top, bottom], [left, right], channels] = attrs?.['paddings'] as unknown as Around4D;
+    const [batch, [top, bottom], [left, right], channels] = attrs?.['paddings'] as unknown as Padding4D;
     only(
       [...batch, ...channels, attrs?.['constantValue']].every((value) => value === 0),
       'other than zeros around height and width',
@@ -60,11 +61,11 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
     const before = pads.get(given.dataId);
     const x = before === undefined ? map('x') : recorder.valueFor(given);
     const [height = 0, width = 0, , numOut = 0] = filter.shape;
-    const own =
+    const declared =
       pad === 'same'
         ? samePadding(given.shape, [height, width], [stride, stride])
         : allSides(pad === 'valid' ? 0 : (pad as number));
-    const padding = own.map((cells, side) => cells + (before?.[side] ?? 0)) as unknown as Padding;
+    const padding = declared.map((pixels, side) => pixels + (before?.[side] ?? 0)) as unknown as Padding;
     const shape = windowedShape(x.shape, [height, width], [stride, stride], padding).with(3, numOut);
     return computed(
       { kind: 'convolution', x, filter, bias: null, stride, padding, ...(groups === 1 ? {} : { groups }) },
@@ -171,7 +172,7 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   kernel('MaxPool', (call) => {
     const { x, size, stride, sides } = windowOf(call);
     const [padding] = sides;
-    const uneven = sides.every((cells) => cells === padding) ? {} : { sides };
+    const uneven = sides.every((pixels) => pixels === padding) ? {} : { sides };
     return computed(
       { kind: 'maxPool', x, size, stride, padding, ...uneven },
       windowedShape(x.shape, size, stride, sides),
@@ -180,7 +181,7 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   kernel('AvgPool', (call) => {
     const { x, size, stride, sides } = windowOf(call);
     call.only(
-      sides.every((cells) => cells === 0),
+      sides.every((pixels) => pixels === 0),
       'with padding',
     );
     return computed({ kind: 'averagePool', x, size, stride }, windowedShape(x.shape, size, stride, sides));
@@ -233,8 +234,8 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   });
   kernel('Sum', ({ value, inputs, attrs, only }) => {
     const [x, { shape }] = [value('x'), inputOf({ inputs }, 'x')];
-    const isOfFeatures = x.kind === 'computed' && x.shape.length === 2 && shape.join() === x.shape.join();
-    only(isOfFeatures && axesOf(attrs?.['axis'], 2) === '1', 'over another axis than the features');
+    const isFeatureVector = x.kind === 'computed' && x.shape.length === 2 && shape.join() === x.shape.join();
+    only(isFeatureVector && axesOf(attrs?.['axis'], 2) === '1', 'over another axis than the features');
     return computed({ kind: 'sum', x }, [1, 1], attrs?.['keepDims'] === true ? [1, 1] : [1]);
   });
   const reshaped = ({ value, only }: Recording, input: string, shape: readonly number[]): tf.TensorInfo => {
@@ -260,10 +261,10 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
     const [given, weight] = [value('a'), constant('b')];
     const [numIn = 0, numOut = 0] = weight.shape;
     only(attrs?.['transposeA'] !== true && attrs?.['transposeB'] !== true, 'with a transposed operand');
-    const isOfFeatures =
+    const isFeatureVector =
       given.kind !== 'constant' && weight.shape.length === 2 && tf.util.sizeFromShape([...given.shape]) === numIn;
-    only(isOfFeatures, 'other than features [batch, F] times a weight [F, D]');
-    // A map of one cell is flattened by taking its sides of 1 away, which is no op here.
+    only(isFeatureVector, 'other than features [batch, F] times a weight [F, D]');
+    // Reshaping a 1×1 feature map recorded no op, so the flattening is added here.
     const x = given.shape.length === 2 ? given : node({ kind: 'flatten', x: given }, [1, numIn]);
     return computed(
       { kind: 'linear', x, weight, bias: null },
@@ -278,31 +279,31 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
         inputOf({ inputs }, 'b').shape,
       );
       const operand = (input: string): GraphValue => {
-        const [x, own] = [value(input), inputOf({ inputs }, input).shape];
+        const [x, declared] = [value(input), inputOf({ inputs }, input).shape];
         if (x.shape.length <= 1 && tf.util.sizeFromShape([...x.shape]) === 1) return x;
         if (x.kind === 'constant') {
           only(
-            isPerChannel({ ...x, shape: own }) && shape[0] === 1,
+            isPerChannel({ ...x, shape: declared }) && shape[0] === 1,
             'with a constant that is not one number for each channel',
           );
           return { ...x, shape: [sizeOf(x)] };
         }
         if (shape.length === 4) return map(input);
         only(
-          shape.length === 2 && own.join() === x.shape.join(),
-          `on [${own.join(', ')}], which is neither a map nor features`,
+          shape.length === 2 && declared.join() === x.shape.join(),
+          `on [${declared.join(', ')}], which is neither a map nor features`,
         );
         return x;
       };
       const [a, b] = [operand('a'), operand('b')];
-      const isOfImage = a.shape.length > 1 || b.shape.length > 1;
-      only(isOfImage || tf.util.sizeFromShape(shape) === 1, 'of weights alone');
+      const dependsOnImage = a.shape.length > 1 || b.shape.length > 1;
+      only(dependsOnImage || tf.util.sizeFromShape(shape) === 1, 'of weights alone');
       const takesBias =
         a.kind === 'computed' && (a.op.kind === 'linear' || a.op.kind === 'convolution') && a.op.bias === null;
       if (kind === 'add' && takesBias && b.kind === 'constant' && sizeOf(b) === a.shape.at(-1)) {
         return computed({ ...a.op, bias: b } as GraphOp, a.shape, shape);
       }
-      return computed({ kind, a, b }, isOfImage ? shape : [1], shape);
+      return computed({ kind, a, b }, dependsOnImage ? shape : [1], shape);
     });
   elementwise('Add', 'add');
   elementwise('Sub', 'subtract');

@@ -6,8 +6,8 @@ import type { Constant, GraphValue } from './graph.ts';
 const BACKEND = 'circlet-recorder';
 
 /**
- * Runs a body whose tfjs ops go into a graph and are not computed. Constants are made with `constant`, whatever else the body makes
- * of numbers becomes one too. The backend that was there before is there again afterwards.
+ * Runs `body` on a tracing backend, whose ops build a graph instead of computing. Tensors that the body creates from
+ * numbers become constants. The previous backend is restored afterwards.
  */
 export async function recording<T>(
   body: (make: {
@@ -16,7 +16,7 @@ export async function recording<T>(
     valueOf(tensor: tf.Tensor): GraphValue;
   }) => T,
 ): Promise<T> {
-  const before = tf.getBackend() as string | undefined;
+  const previousBackend = tf.getBackend() as string | undefined;
   const backend = new RecorderBackend();
   tf.registerBackend(BACKEND, () => backend);
   const kernels = recordedKernels(backend);
@@ -25,15 +25,15 @@ export async function recording<T>(
   }
   try {
     await tf.setBackend(BACKEND);
-    const made = (value: GraphValue): tf.Tensor => {
+    const symbolic = (value: GraphValue): tf.Tensor => {
       const { dataId, shape } = backend.tensorOf(value, value.shape);
       return tf.engine().makeTensorFromDataId(dataId, shape, 'float32');
     };
     tf.engine().startScope();
     try {
       return body({
-        input: (shape) => made({ kind: 'input', shape }),
-        constant: (value) => made({ kind: 'constant', ...value }),
+        input: (shape) => symbolic({ kind: 'input', shape }),
+        constant: (value) => symbolic({ kind: 'constant', ...value }),
         valueOf: (tensor) => backend.valueFor(tensor),
       });
     } finally {
@@ -41,7 +41,7 @@ export async function recording<T>(
     }
   } finally {
     for (const [kernelName] of kernels) tf.unregisterKernel(kernelName, BACKEND);
-    if (before) await tf.setBackend(before);
+    if (previousBackend) await tf.setBackend(previousBackend);
     tf.removeBackend(BACKEND);
   }
 }
@@ -61,7 +61,7 @@ class RecorderBackend extends tf.KernelBackend implements Recorder {
     return this.values.get(dataId) ?? (this.values.get(this.write(tf.engine().readSync(dataId), shape)) as GraphValue);
   }
 
-  /** Numbers that an op was given as they are. */
+  /** Turns literal values into a constant of the graph. */
   override write(values: tf.BackendValues, shape: number[]): object {
     const name = `constant_${this.made++}`;
     return this.tensorOf({ kind: 'constant', name, shape, values: Float32Array.from(values as Float32Array) }, shape)

@@ -1,7 +1,7 @@
 import type { Network } from '@circlet/backbone';
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import { WeightsStructureError } from '../errors.ts';
-import { channelsBehind, type Constant, type GraphOp, type GraphValue } from '../graph/graph.ts';
+import { channelsBeforeFlatten, type Constant, type GraphOp, type GraphValue } from '../graph/graph.ts';
 import { recordNetwork } from '../graph/record-network.ts';
 import { fromTorch, torchShape } from '../layout.ts';
 import type { OnnxGraph, OnnxNode } from './onnx-graph.ts';
@@ -9,7 +9,10 @@ import { embeddingsOf, isAlike, isSameOp, producerOf, unflattened } from './same
 
 type Norm = Extract<GraphOp, { kind: 'batchNorm' }>;
 
-/** A value of ours, what makes the same there, and the norm that was merged into it. */
+/**
+ * A value of the network's graph, the ONNX node that should compute it, and the batch norm that the exporter folded
+ * into that node.
+ */
 interface Pair {
   readonly ours: GraphValue;
   readonly theirs: OnnxNode | undefined;
@@ -18,40 +21,40 @@ interface Pair {
 
 export interface MatchedGraph {
   readonly tensors: TensorMap;
-  /** Norms that were merged into the layer before them: here they only shift. */
+  /** The number of batch norms that the exporter folded. They load as a mere shift. */
   readonly numMerged: number;
 }
 
 /**
- * The weights of a network out of the graph of an ONNX file, by what they do and not by their names: exporters merge norms into the
- * convolutions before them, and call what comes of it as they like. Both graphs are walked from the embeddings to the images.
+ * Identifies an ONNX file's weights by their position in its graph. Names do not suffice, because exporters fold batch
+ * norms into convolutions and rename the results. Both graphs are walked together, from the embeddings back to the
+ * images.
  *
- * @param given the initializers of the file
- * @throws WeightsStructureError where the graph is not that of the network
+ * @throws WeightsStructureError if the graphs differ
  */
 export async function matchGraph(
   path: string,
   graph: OnnxGraph,
-  given: TensorMap,
+  initializers: TensorMap,
   network: Network,
 ): Promise<MatchedGraph> {
   const specs = [...network.parameters, ...network.buffers];
   const shapes = new Map(specs.map(({ name, shape }) => [name, { shape, values: new Float32Array(0) }]));
   const tensors = new Map<string, NamedTensor>();
-  const met = new Map<GraphValue, OnnxNode | undefined>();
+  const visited = new Map<GraphValue, OnnxNode | undefined>();
   const output = await recordNetwork(network, shapes);
   const theirs = embeddingsOf(graph, output) ?? producerOf(graph, graph.output);
-  const open: Pair[] = [{ ours: output, theirs, merged: null }];
+  const stack: Pair[] = [{ ours: output, theirs, merged: null }];
   let numMerged = 0;
-  for (let pair = open.pop(); pair !== undefined; pair = open.pop()) {
+  for (let pair = stack.pop(); pair !== undefined; pair = stack.pop()) {
     const { theirs, merged } = pair;
     const ours = unflattened(pair.ours);
-    if (met.has(ours) && met.get(ours) === theirs) continue;
-    if (ours.kind !== 'computed' || theirs === undefined || met.has(ours)) {
+    if (visited.has(ours) && visited.get(ours) === theirs) continue;
+    if (ours.kind !== 'computed' || theirs === undefined || visited.has(ours)) {
       if (ours.kind === 'computed' || theirs !== undefined) refuse(ours, theirs);
       continue;
     }
-    met.set(ours, theirs);
+    visited.set(ours, theirs);
     const { op } = ours;
     if (op.kind === 'batchNorm' && !isSameOp(op, theirs)) {
       numMerged += 1;
@@ -59,7 +62,7 @@ export async function matchGraph(
       tensors.set(op.offset.name, filled(op.offset, 0));
       tensors.set(op.mean.name, filled(op.mean, 0));
       tensors.set(op.variance.name, filled(op.variance, 1 - op.epsilon));
-      open.push({ ours: op.x, theirs, merged: op });
+      stack.push({ ours: op.x, theirs, merged: op });
       continue;
     }
     if (!isSameOp(op, theirs)) refuse(ours, theirs);
@@ -67,9 +70,9 @@ export async function matchGraph(
     const [first, second] = theirs.inputs.map((name) => producerOf(graph, name));
     if (op.kind === 'add') {
       const isInOrder = isAlike(graph, op.a, first) && isAlike(graph, op.b, second);
-      open.push({ ours: op.a, theirs: isInOrder ? first : second, merged: null });
-      open.push({ ours: op.b, theirs: isInOrder ? second : first, merged: null });
-    } else if ('x' in op) open.push({ ours: op.x, theirs: first, merged: null });
+      stack.push({ ours: op.a, theirs: isInOrder ? first : second, merged: null });
+      stack.push({ ours: op.b, theirs: isInOrder ? second : first, merged: null });
+    } else if ('x' in op) stack.push({ ours: op.x, theirs: first, merged: null });
   }
   return { tensors, numMerged };
 
@@ -80,7 +83,7 @@ export async function matchGraph(
         takeBias(op.bias ?? merged?.offset, node);
         break;
       case 'linear':
-        take(op.weight, node, 1, channelsBehind(op.x));
+        take(op.weight, node, 1, channelsBeforeFlatten(op.x));
         takeBias(op.bias ?? merged?.offset, node);
         break;
       case 'prelu':
@@ -88,11 +91,12 @@ export async function matchGraph(
         break;
       case 'batchNorm': {
         [op.scale, op.offset, op.mean, op.variance].forEach((part, index) => take(part, node, index + 1));
-        // MXNet adds 2e-5 to a variance where we add 1e-5; what is less than float32 of that is no difference.
-        const more = (node.numbers.get('epsilon') ?? op.epsilon) - op.epsilon;
+        // MXNet's epsilon is 2e-5 and Circlet's 1e-5, so the difference goes into the variance, unless it is mere
+        // rounding.
+        const epsilonDifference = (node.numbers.get('epsilon') ?? op.epsilon) - op.epsilon;
         const { shape, values } = tensors.get(op.variance.name) as NamedTensor;
-        if (Math.abs(more) > 1e-9)
-          tensors.set(op.variance.name, { shape, values: values.map((value) => value + more) });
+        if (Math.abs(epsilonDifference) > 1e-9)
+          tensors.set(op.variance.name, { shape, values: values.map((value) => value + epsilonDifference) });
         break;
       }
       default: // Without weights.
@@ -105,11 +109,11 @@ export async function matchGraph(
     take(bias, node, 2);
   }
 
-  /** The initializer that is an input of a node. */
+  /** Loads a constant from the initializer that is this input of the node. */
   function take({ name, shape }: Constant, node: OnnxNode, input: number, channels: number = 0): void {
-    const found = given.get(node.inputs[input] ?? '');
+    const found = initializers.get(node.inputs[input] ?? '');
     const expected = torchShape(shape);
-    // One number for each channel is [C, 1, 1] too.
+    // ONNX may store a per-channel vector as [C, 1, 1].
     const isFound = expected.length === 1 ? found?.values.length === shape[0] : found?.shape.join() === expected.join();
     if (found === undefined || !isFound) {
       const got = `${found === undefined ? 'no weights' : `[${found.shape.join(', ')}]`} of ${nameOf(node)}`;
@@ -135,7 +139,7 @@ function nameOf(node: OnnxNode | undefined): string {
   return node === undefined ? 'its input' : `${node.opType} ${node.name}`;
 }
 
-/** The weights of an op tell where in the network it is. */
+/** Describes a value for a message, by its weight's name if it has one. */
 function describe(ours: GraphValue): string {
   if (ours.kind !== 'computed') return 'the images';
   const { op } = ours;

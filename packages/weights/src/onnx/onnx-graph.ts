@@ -5,21 +5,21 @@ export interface OnnxNode {
   readonly opType: string;
   readonly name: string;
   readonly inputs: readonly string[];
-  /** Those that are whole numbers, or lists of them. */
-  readonly whole: ReadonlyMap<string, readonly number[]>;
-  /** Those that are a number. */
+  /** The attributes that are integers or lists of integers. */
+  readonly integers: ReadonlyMap<string, readonly number[]>;
+  /** The attributes that are floats. */
   readonly numbers: ReadonlyMap<string, number>;
 }
 
-/** What an ONNX file computes, as far as weights are told by it. */
+/** The part of an ONNX graph that is needed to identify its weights. */
 export interface OnnxGraph {
-  /** By the first value that each node gives. */
+  /** The nodes, by the name of their first output. */
   readonly producers: ReadonlyMap<string, OnnxNode>;
-  /** The first that the graph gives. */
+  /** The name of the graph's first output. */
   readonly output: string;
 }
 
-/** Null where the file has no output, or more nodes than any network here. @param nodes still encoded */
+/** Decodes a graph's protobuf messages. Returns null if it has no output, or exceeds `MAX_ONNX_GRAPH_BYTES`. */
 export function decodeGraph(nodes: Iterable<Uint8Array>, outputs: Iterable<Uint8Array>): OnnxGraph | null {
   const producers = new Map<string, OnnxNode>();
   let numBytes = 0;
@@ -29,13 +29,13 @@ export function decodeGraph(nodes: Iterable<Uint8Array>, outputs: Iterable<Uint8
     const { opType, name, input, output, attribute } = onnx.NodeProto.decode(encoded);
     const first = output[0];
     if (first === undefined) continue;
-    const whole = new Map<string, readonly number[]>();
+    const integers = new Map<string, readonly number[]>();
     const numbers = new Map<string, number>();
     for (const { name: key, i, ints, f } of attribute) {
-      whole.set(key ?? '', Array.from(ints == null || ints.length === 0 ? [i] : ints, Number));
+      integers.set(key ?? '', Array.from(ints == null || ints.length === 0 ? [i] : ints, Number));
       numbers.set(key ?? '', f ?? 0);
     }
-    producers.set(first, { opType, name, inputs: input, whole, numbers });
+    producers.set(first, { opType, name, inputs: input, integers, numbers });
   }
   for (const encoded of outputs) return { producers, output: onnx.ValueInfoProto.decode(encoded).name };
   return null;

@@ -20,14 +20,14 @@ export function float(name: string, f: number): OnnxAttribute {
   return { name, f, type: onnx.AttributeProto.AttributeType.FLOAT };
 }
 
-/** Little-endian and row-major, as the format has it and this machine too. */
+/** ONNX stores raw data little-endian and row-major, so the bytes need no conversion. */
 export function floatTensor(name: string, dims: readonly number[], values: Float32Array): onnx.TensorProto.$Properties {
   const rawData = new Uint8Array(values.buffer, values.byteOffset, values.byteLength);
   return { name, dims: [...dims], dataType: FLOAT, rawData };
 }
 
-/** A row of whole numbers, which sizes and axes are given as. */
-export function wholeTensor(name: string, values: readonly number[]): onnx.TensorProto.$Properties {
+/** Creates an int64 vector, which is how ONNX ops take sizes and axes. */
+export function int64Tensor(name: string, values: readonly number[]): onnx.TensorProto.$Properties {
   const rawData = new Uint8Array(BigInt64Array.from(values, BigInt).buffer);
   return { name, dims: [values.length], dataType: INT64, rawData };
 }

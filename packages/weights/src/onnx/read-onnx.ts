@@ -60,7 +60,7 @@ export async function readOnnx(path: string, bytes: number): Promise<OnnxContent
     }
   } catch (cause) {
     if (cause instanceof WeightsFormatError) throw cause;
-    // Of protobufjs: a part says that it is longer than what is left.
+    // protobufjs throws a RangeError when a field is longer than the rest of the file.
     const problem = cause instanceof RangeError ? 'it is cut off or damaged' : (cause as Error).message;
     throw new WeightsFormatError(path, FORMAT, problem, { cause });
   }
@@ -68,7 +68,7 @@ export async function readOnnx(path: string, bytes: number): Promise<OnnxContent
   throw new WeightsUnsupportedError(path, 'is an ONNX file without weights', 'export it with its weights');
 }
 
-/** The messages in a field of a message, one after the other, still encoded. */
+/** Yields the still encoded submessages in one field of a message. */
 function* messagesIn(message: Uint8Array, field: number): Generator<Uint8Array> {
   const reader = protobuf.Reader.create(message);
   while (reader.pos < reader.len) {

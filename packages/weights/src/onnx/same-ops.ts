@@ -1,7 +1,7 @@
 import type { GraphOp, GraphValue, Padding } from '../graph/graph.ts';
 import type { OnnxGraph, OnnxNode } from './onnx-graph.ts';
 
-/** What an op of ours is called there. Of the others some have no weights, and some are not told apart by what is around them. */
+/** The ONNX op types that may stand for each op. Graphs with other ops cannot be matched. */
 const OP_TYPES: Readonly<Partial<Record<GraphOp['kind'], readonly string[]>>> = {
   convolution: ['Conv'],
   batchNorm: ['BatchNormalization'],
@@ -13,30 +13,30 @@ const OP_TYPES: Readonly<Partial<Record<GraphOp['kind'], readonly string[]>>> = 
   add: ['Add', 'Sum'],
 };
 
-/** Ops there that change no number. Flattening is told by the linear layer behind it. */
+/** These ONNX ops change no value, so matching skips them. */
 const TRANSPARENT = ['Identity', 'Dropout', 'Flatten', 'Reshape', 'Squeeze', 'Unsqueeze'];
 
-/** Of them one after the other: exporters write two or three. */
-const MOST_TRANSPARENT = 8;
+/** At most this many of them are skipped in a row. Exporters write two or three. */
+const MAX_TRANSPARENT = 8;
 
-/** Behind the embeddings: a linear layer and a softmax. */
+/** A classifier after the embeddings consists of these ops. */
 const CLASSIFIER = ['Gemm', 'Softmax'];
 
-/** Ops on the way to a sum that tell which of its terms is which: no block has more between its layers. */
-const MOST_STEPS = 6;
+/** The two inputs of an addition are told apart by this many preceding ops, which covers every residual block. */
+const MAX_STEPS = 6;
 
-/** Whether a node does what an op does, its weights aside. */
-export function isSameOp(op: GraphOp, { opType, whole }: OnnxNode): boolean {
+/** Tells whether an ONNX node has an op's type and attributes. */
+export function isSameOp(op: GraphOp, { opType, integers }: OnnxNode): boolean {
   if (OP_TYPES[op.kind]?.includes(opType) !== true) return false;
-  const isAll = (key: string, wanted: number): boolean => (whole.get(key) ?? []).every((value) => value === wanted);
-  if (op.kind === 'linear') return whole.get('transB')?.[0] === 1;
+  const isAll = (key: string, wanted: number): boolean => (integers.get(key) ?? []).every((value) => value === wanted);
+  if (op.kind === 'linear') return integers.get('transB')?.[0] === 1;
   if (opType === 'AveragePool')
-    return op.kind === 'mean' && whole.get('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
+    return op.kind === 'mean' && integers.get('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
   if (op.kind === 'maxPool') {
-    return (whole.get('pads') ?? [0]).every((cells) => cells === op.padding) && isAll('ceil_mode', 0);
+    return (integers.get('pads') ?? [0]).every((pixels) => pixels === op.padding) && isAll('ceil_mode', 0);
   }
   if (op.kind !== 'convolution') return true;
-  const [top = 0, left = 0, bottom = 0, right = 0] = whole.get('pads') ?? [];
+  const [top = 0, left = 0, bottom = 0, right = 0] = integers.get('pads') ?? [];
   const padding: Padding = [top, bottom, left, right];
   return (
     isAll('strides', op.stride) &&
@@ -46,22 +46,22 @@ export function isSameOp(op: GraphOp, { opType, whole }: OnnxNode): boolean {
   );
 }
 
-/** What a value there is made by; undefined for what the graph is given. */
+/** Returns the node that computes a value, or undefined for a graph input. */
 export function producerOf({ producers }: OnnxGraph, name: string): OnnxNode | undefined {
   let node = producers.get(name);
-  // Not all of them: a damaged graph may go around in circles.
-  for (let left = MOST_TRANSPARENT; left > 0 && node !== undefined && TRANSPARENT.includes(node.opType); left -= 1) {
+  // The loop is bounded, because a corrupt graph may have a cycle.
+  for (let left = MAX_TRANSPARENT; left > 0 && node !== undefined && TRANSPARENT.includes(node.opType); left -= 1) {
     node = producers.get(node.inputs[0] ?? '');
   }
   return node;
 }
 
-/** What is left of a value of ours where flattening is none. */
+/** Skips the flatten ops that lead to a value. */
 export function unflattened(value: GraphValue): GraphValue {
   return value.kind === 'computed' && value.op.kind === 'flatten' ? unflattened(value.op.x) : value;
 }
 
-/** The node that gives the embeddings: what stands behind it classifies them. Undefined where the graph has none of that kind. */
+/** Returns the node that computes the embeddings, skipping a classifier after it, or undefined if there is none. */
 export function embeddingsOf(graph: OnnxGraph, output: GraphValue): OnnxNode | undefined {
   let node = producerOf(graph, graph.output);
   for (let left = CLASSIFIER.length; left > 0 && !isAlike(graph, output, node); left -= 1) {
@@ -71,12 +71,14 @@ export function embeddingsOf(graph: OnnxGraph, output: GraphValue): OnnxNode | u
   return node;
 }
 
-/** Whether two values could be the same, by the ops that lead to them: norms may be missing there. */
+/**
+ * Tells whether the ops that lead to a value match those that lead to an ONNX node, where batch norms may be folded.
+ */
 export function isAlike(
   graph: OnnxGraph,
   value: GraphValue,
   node: OnnxNode | undefined,
-  steps: number = MOST_STEPS,
+  steps: number = MAX_STEPS,
 ): boolean {
   const ours = unflattened(value);
   if (steps === 0) return true;

@@ -3,7 +3,7 @@ import { numElements, readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
 import { MAX_TENSOR_RANK } from '../limits.ts';
 
-/** TensorProto.DataType: as safetensors calls it, and bytes of a value in raw_data. */
+/** Maps TensorProto.DataType to the safetensors dtype and the bytes per element. */
 const KINDS: Readonly<Record<number, readonly [dtype: string, bytes: number]>> = {
   1: ['F32', 4],
   2: ['U8', 1],
@@ -17,10 +17,10 @@ const KINDS: Readonly<Record<number, readonly [dtype: string, bytes: number]>> =
   16: ['BF16', 2],
 };
 
-/** Of which the bit patterns stand in int32_data. */
+/** ONNX stores the bit patterns of these types in int32_data. */
 const HALVES = ['F16', 'BF16'];
 
-/** A tensor of an ONNX file as float32, from whichever of its fields has the values. @throws Error with a sentence */
+/** Decodes an ONNX tensor to float32, from whichever of its fields holds the values. */
 export function decodeTensor(tensor: onnx.TensorProto.$Properties): NamedTensor {
   const shape = shapeOf(tensor);
   const name = readable(tensor.name ?? '', 100);
@@ -54,7 +54,10 @@ export function decodeTensor(tensor: onnx.TensorProto.$Properties): NamedTensor 
   }
 }
 
-/** protobufjs gives whole numbers of 64 bits as objects where it finds `long`, and as numbers where it does not. */
+/**
+ * Returns a tensor's shape. protobufjs decodes int64 as objects if the package `long` is installed, so they are
+ * converted.
+ */
 export function shapeOf({ dims }: onnx.TensorProto.$Properties): number[] {
   return Array.from(dims ?? [], Number);
 }

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { onnx } from '../../generated/onnx.js';
 import {
-  channelsBehind,
+  channelsBeforeFlatten,
   type Computed,
   type Constant,
   type GraphOp,
@@ -10,26 +10,27 @@ import {
   operands,
 } from '../graph/graph.ts';
 import { toTorch } from '../layout.ts';
-import { writing } from '../write-weights.ts';
-import { FLOAT, float, floatTensor, integer, integers, wholeTensor } from './onnx-parts.ts';
+import { writeAtomically } from '../write-weights.ts';
+import { FLOAT, float, floatTensor, integer, integers, int64Tensor } from './onnx-parts.ts';
 
-/** Read by ONNX Runtime since 1.6 and by every converter there is; nothing newer is needed. */
+/** ONNX Runtime reads this opset since version 1.6, and no op needs a newer one. */
 const OPSET = 13;
 const IR_VERSION = 7;
 
 export interface OnnxOptions {
   readonly version: string;
-  /** What users of the file want to know: how images are normalised, which recipe made it. */
+  /** The metadata to store in the file, such as the image normalization and the recipe. */
   readonly metadata: Readonly<Record<string, string>>;
 }
 
 /**
- * Writes a network as ONNX: `images` [N, C, H, W], normalised as in training, to `embeddings` [N, D]; N is whatever comes. Maps are
- * NCHW there, filters OIHW, linear layers as PyTorch exports them. Weights are in the file, of 2 GiB at most.
+ * Writes a network as ONNX, from normalized `images` [N, C, H, W] to `embeddings` [N, D] with a dynamic batch size. The
+ * weights have PyTorch's layouts and are stored in the file, which is limited to 2 GiB.
+ *
  * @throws WeightsWriteError
  */
 export async function writeOnnx(path: string, output: Computed, options: OnnxOptions): Promise<void> {
-  await writing(path, async (partial) => await writeFile(partial, encodeOnnx(output, options)));
+  await writeAtomically(path, async (partial) => await writeFile(partial, encodeOnnx(output, options)));
 }
 
 export function encodeOnnx(output: Computed, { version, metadata }: OnnxOptions): Uint8Array {
@@ -62,11 +63,11 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
     ...order.flatMap((value) => (value.kind === 'computed' && value.op.kind !== 'linear' ? operands(value.op) : [])),
   ]);
   const isTransposed = (value: GraphValue): boolean => {
-    const channels = channelsBehind(value);
+    const channels = channelsBeforeFlatten(value);
     return channels > 0 && channels !== value.shape[1] && needOurOrder.has(value);
   };
   for (const value of order) {
-    if (value.kind === 'constant') continue; // with what takes it, which knows its layout
+    if (value.kind === 'constant') continue; // Its consumer writes it, and knows the layout that it needs.
     if (value.kind === 'input') {
       const [, h = 0, w = 0, c = 0] = value.shape;
       names.set(value, 'images');
@@ -75,10 +76,10 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
     }
     const name = value === output ? 'embeddings' : `${value.op.kind}_${node.length}`;
     names.set(value, name);
-    const of = (operand: GraphValue): string =>
+    const nameOf = (operand: GraphValue): string =>
       operand.kind === 'constant' ? constant(operand) : (names.get(operand) as string);
-    const whole: WholeNumbers = (what, values) => {
-      initializer.push(wholeTensor(`${name}_${what}`, values));
+    const int64Input: AddInt64Input = (what, values) => {
+      initializer.push(int64Tensor(`${name}_${what}`, values));
       return `${name}_${what}`;
     };
     const { op } = value;
@@ -86,16 +87,16 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
       const transposed = `${name}_transposed`;
       node.push({
         opType: 'Transpose',
-        input: [of(op.x)],
+        input: [nameOf(op.x)],
         attribute: [integers('perm', [0, 2, 3, 1])],
         output: [transposed],
         name: transposed,
       });
-      node.push({ ...onnxNode(op, () => transposed, constant, whole, 0), output: [name], name });
+      node.push({ ...onnxNode(op, () => transposed, constant, int64Input, 0), output: [name], name });
       continue;
     }
-    const channels = op.kind === 'linear' && !isTransposed(op.x) ? channelsBehind(op.x) : 0;
-    node.push({ ...onnxNode(op, of, constant, whole, channels), output: [name], name });
+    const channels = op.kind === 'linear' && !isTransposed(op.x) ? channelsBeforeFlatten(op.x) : 0;
+    node.push({ ...onnxNode(op, nameOf, constant, int64Input, channels), output: [name], name });
   }
   return {
     node,
@@ -106,8 +107,8 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
   };
 }
 
-/** Numbers that an op takes as an input of its own. */
-type WholeNumbers = (what: string, values: readonly number[]) => string;
+/** Adds an int64 initializer for an op's input, and returns its name. */
+type AddInt64Input = (what: string, values: readonly number[]) => string;
 
 type Named = (value: Constant, as?: Pick<Constant, 'shape' | 'values'>) => string;
 
@@ -123,9 +124,9 @@ const ELEMENTWISE = {
 
 function onnxNode(
   op: GraphOp,
-  of: (value: GraphValue) => string,
+  nameOf: (value: GraphValue) => string,
   constant: Named,
-  whole: WholeNumbers,
+  int64Input: AddInt64Input,
   flattenedChannels: number,
 ): onnx.NodeProto.$Properties {
   switch (op.kind) {
@@ -135,7 +136,7 @@ function onnxNode(
       const bias = op.bias === null ? [] : [constant(op.bias)];
       return {
         opType: 'Conv',
-        input: [of(op.x), constant(op.filter, toTorch(op.filter, 0)), ...bias],
+        input: [nameOf(op.x), constant(op.filter, toTorch(op.filter, 0)), ...bias],
         attribute: [
           integers('kernel_shape', [height, width]),
           integers('strides', [op.stride, op.stride]),
@@ -147,25 +148,25 @@ function onnxNode(
     case 'batchNorm':
       return {
         opType: 'BatchNormalization',
-        input: [of(op.x), ...[op.scale, op.offset, op.mean, op.variance].map((part) => constant(part))],
+        input: [nameOf(op.x), ...[op.scale, op.offset, op.mean, op.variance].map((part) => constant(part))],
         attribute: [float('epsilon', op.epsilon)],
       };
     case 'prelu': {
       const slopes = op.slope.shape[0] as number;
       const shape = op.x.shape.length === 4 ? [slopes, 1, 1] : [slopes];
-      return { opType: 'PRelu', input: [of(op.x), constant(op.slope, { shape, values: op.slope.values })] };
+      return { opType: 'PRelu', input: [nameOf(op.x), constant(op.slope, { shape, values: op.slope.values })] };
     }
     case 'relu':
-      return { opType: 'Relu', input: [of(op.x)] };
+      return { opType: 'Relu', input: [nameOf(op.x)] };
     case 'sigmoid':
-      return { opType: 'Sigmoid', input: [of(op.x)] };
+      return { opType: 'Sigmoid', input: [nameOf(op.x)] };
     case 'unary':
-      return { opType: op.name, input: [of(op.x)] };
+      return { opType: op.name, input: [nameOf(op.x)] };
     case 'maxPool': {
       const [top, bottom, left, right] = op.sides ?? [op.padding, op.padding, op.padding, op.padding];
       return {
         opType: 'MaxPool',
-        input: [of(op.x)],
+        input: [nameOf(op.x)],
         attribute: [
           integers('kernel_shape', op.size),
           integers('strides', op.stride),
@@ -176,49 +177,63 @@ function onnxNode(
     case 'averagePool':
       return {
         opType: 'AveragePool',
-        input: [of(op.x)],
+        input: [nameOf(op.x)],
         attribute: [integers('kernel_shape', op.size), integers('strides', op.stride)],
       };
     case 'pad': {
       const [top, bottom, left, right] = op.padding;
-      return { opType: 'Pad', input: [of(op.x), whole('pads', [0, 0, top, left, 0, 0, bottom, right])] };
+      return { opType: 'Pad', input: [nameOf(op.x), int64Input('pads', [0, 0, top, left, 0, 0, bottom, right])] };
     }
     case 'rows':
       return {
         opType: 'Slice',
-        input: [of(op.x), whole('starts', [op.first]), whole('ends', [op.first + op.count]), whole('axes', [2])],
+        input: [
+          nameOf(op.x),
+          int64Input('starts', [op.first]),
+          int64Input('ends', [op.first + op.count]),
+          int64Input('axes', [2]),
+        ],
       };
     case 'concat':
-      return { opType: 'Concat', input: op.xs.map(of), attribute: [integer('axis', 1)] };
+      return { opType: 'Concat', input: op.xs.map(nameOf), attribute: [integer('axis', 1)] };
     case 'mean':
-      return { opType: 'ReduceMean', input: [of(op.x)], attribute: [integers('axes', [2, 3]), integer('keepdims', 0)] };
+      return {
+        opType: 'ReduceMean',
+        input: [nameOf(op.x)],
+        attribute: [integers('axes', [2, 3]), integer('keepdims', 0)],
+      };
     case 'sum':
-      return { opType: 'ReduceSum', input: [of(op.x), whole('axes', [1])] };
+      return { opType: 'ReduceSum', input: [nameOf(op.x), int64Input('axes', [1])] };
     case 'flatten':
-      return { opType: 'Flatten', input: [of(op.x)], attribute: [integer('axis', 1)] };
+      return { opType: 'Flatten', input: [nameOf(op.x)], attribute: [integer('axis', 1)] };
     case 'unflatten':
-      return { opType: 'Unsqueeze', input: [of(op.x), whole('axes', [2, 3])] };
+      return { opType: 'Unsqueeze', input: [nameOf(op.x), int64Input('axes', [2, 3])] };
     case 'reshape':
-      return { opType: 'Reshape', input: [of(op.x), whole('shape', [-1, ...op.sides])] };
+      return { opType: 'Reshape', input: [nameOf(op.x), int64Input('shape', [-1, ...op.sides])] };
     case 'transpose':
-      return { opType: 'Transpose', input: [of(op.x)], attribute: [integers('perm', op.order)] };
+      return { opType: 'Transpose', input: [nameOf(op.x)], attribute: [integers('perm', op.order)] };
     case 'softmax':
-      return { opType: 'Softmax', input: [of(op.x)], attribute: [integer('axis', -1)] };
+      return { opType: 'Softmax', input: [nameOf(op.x)], attribute: [integer('axis', -1)] };
     case 'meanOfAxis1':
-      return { opType: 'ReduceMean', input: [of(op.x)], attribute: [integers('axes', [1 - op.x.shape.length])] };
+      return { opType: 'ReduceMean', input: [nameOf(op.x)], attribute: [integers('axes', [1 - op.x.shape.length])] };
     case 'padTokens':
-      return { opType: 'Pad', input: [of(op.x), whole('pads', [0, op.count, 0, 0, 0, 0])] };
+      return { opType: 'Pad', input: [nameOf(op.x), int64Input('pads', [0, op.count, 0, 0, 0, 0])] };
     case 'sliceTokens':
       return {
         opType: 'Slice',
-        input: [of(op.x), whole('starts', [op.first]), whole('ends', [op.first + op.count]), whole('axes', [1])],
+        input: [
+          nameOf(op.x),
+          int64Input('starts', [op.first]),
+          int64Input('ends', [op.first + op.count]),
+          int64Input('axes', [1]),
+        ],
       };
     case 'batchMatMul':
-      return { opType: 'MatMul', input: [of(op.a), of(op.b)] };
+      return { opType: 'MatMul', input: [nameOf(op.a), nameOf(op.b)] };
     case 'linear': {
       const weight = constant(op.weight, toTorch(op.weight, flattenedChannels));
       const bias = op.bias === null ? [] : [constant(op.bias)];
-      return { opType: 'Gemm', input: [of(op.x), weight, ...bias], attribute: [integer('transB', 1)] };
+      return { opType: 'Gemm', input: [nameOf(op.x), weight, ...bias], attribute: [integer('transB', 1)] };
     }
     case 'add':
     case 'subtract':
@@ -227,15 +242,15 @@ function onnxNode(
     case 'maximum':
     case 'minimum':
     case 'power': {
-      // Channels are the second axis of a map there.
-      const isOfMaps = op.a.shape.length === 4 || op.b.shape.length === 4;
+      // In ONNX the channels are axis 1 of a feature map, so a per-channel constant becomes [C, 1, 1].
+      const hasFeatureMap = op.a.shape.length === 4 || op.b.shape.length === 4;
       const operand = (value: GraphValue): string =>
-        isOfMaps && value.kind === 'constant' && value.values.length > 1
+        hasFeatureMap && value.kind === 'constant' && value.values.length > 1
           ? constant(
               { ...value, name: `${value.name}.map` },
               { shape: [value.values.length, 1, 1], values: value.values },
             )
-          : of(value);
+          : nameOf(value);
       return { opType: ELEMENTWISE[op.kind], input: [operand(op.a), operand(op.b)] };
     }
   }

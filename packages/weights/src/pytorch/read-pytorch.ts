@@ -1,16 +1,16 @@
 import { decodeValues, type NamedTensor, type TensorMap } from '@circlet/checkpoint';
 import { numElements } from '@circlet/common';
 import { WeightsFormatError } from '../errors.ts';
-import { mustBeWithinLimits } from '../weight-limits.ts';
+import { assertWithinLimits } from '../weight-limits.ts';
 import { type CheckpointEntry, stateDictIn } from './state-dict.ts';
-import { FORMAT, ofStateDict, type TorchFile } from './torch-file.ts';
+import { FORMAT, withStateDictRemedy, type TorchFile } from './torch-file.ts';
 import type { TorchTensor } from './torch-names.ts';
 
 /**
- * The tensors of a network in a file that `torch.save` has written: a pickle, and the values beside it. The pickle is interpreted as
- * data: nothing is executed, and objects beside the weights are skipped.
+ * Reads a network's tensors from a file of `torch.save`. The pickle is interpreted as data: nothing is executed, and
+ * other objects are skipped.
  *
- * @param open by the layout of the file
+ * @param open The reader for the file's format, zip or legacy.
  * @throws WeightsFormatError, WeightsUnsupportedError
  */
 export async function readPytorch(
@@ -18,8 +18,8 @@ export async function readPytorch(
   open: (path: string) => Promise<TorchFile>,
 ): Promise<{ readonly tensors: TensorMap; readonly entry: CheckpointEntry }> {
   await using file = await open(path);
-  const { tensors, ...entry } = ofStateDict(path, () => stateDictIn(file.value));
-  mustBeWithinLimits(path, FORMAT, tensors.values());
+  const { tensors, ...entry } = withStateDictRemedy(path, () => stateDictIn(file.value));
+  assertWithinLimits(path, FORMAT, tensors.values());
   const read = new Map<string, NamedTensor>();
   let last: { readonly key: string; readonly values: Float32Array } | undefined;
   for (const [name, tensor] of tensors) {
@@ -40,7 +40,7 @@ export async function readPytorch(
   return { tensors: read, entry };
 }
 
-/** Row-major. */
+/** Copies a strided tensor's values in row-major order, like `contiguous()`. */
 function valuesOf({ offset, shape, strides }: TorchTensor, storage: Float32Array): Float32Array {
   const numValues = numElements(shape);
   let step = 1;

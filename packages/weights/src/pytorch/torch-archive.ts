@@ -3,11 +3,12 @@ import { type Entry, openPromise, type ZipFile } from 'yauzl';
 import { memorySource, type PickleValue, readPickle } from '@circlet/data/pickle';
 import { WeightsFormatError, WeightsUnsupportedError } from '../errors.ts';
 import { MAX_WEIGHTS_PICKLE_BYTES, MAX_WEIGHTS_TENSORS } from '../limits.ts';
-import { FORMAT, mustBeLittleEndian, ofStateDict, type TorchFile } from './torch-file.ts';
+import { FORMAT, assertLittleEndian, withStateDictRemedy, type TorchFile } from './torch-file.ts';
 import { loadStorage, TORCH_NAMES } from './torch-names.ts';
 
 /**
- * The layout of `torch.save` since PyTorch 1.6: a zip file with everything below one folder, stored as it is.
+ * Opens the format of `torch.save` since PyTorch 1.6: an uncompressed zip file with all entries in one folder.
+ *
  * @throws WeightsFormatError, WeightsUnsupportedError
  */
 export async function openTorchArchive(path: string): Promise<TorchFile> {
@@ -19,7 +20,7 @@ export async function openTorchArchive(path: string): Promise<TorchFile> {
     const order = entries.get('byteorder');
     if (order !== undefined) {
       const isShort = order.uncompressedSize <= 16;
-      mustBeLittleEndian(path, isShort ? new TextDecoder().decode(await contentOf(path, zip, order)) : '?');
+      assertLittleEndian(path, isShort ? new TextDecoder().decode(await contentOf(path, zip, order)) : '?');
     }
     return {
       value: await valueOf(path, zip, entries.get('data.pkl') as Entry),
@@ -43,13 +44,13 @@ async function valueOf(path: string, zip: ZipFile, entry: Entry): Promise<Pickle
     throw new WeightsFormatError(path, FORMAT, `${expected}, got ${size}`);
   }
   const pickle = memorySource(Buffer.from((await contentOf(path, zip, entry)).buffer));
-  return ofStateDict(
+  return withStateDictRemedy(
     path,
     () => readPickle(pickle, { names: TORCH_NAMES, unknownNames: 'opaque', load: loadStorage }).value,
   );
 }
 
-/** In memory of its own, held to its checksum. */
+/** Reads an entry into a new buffer, and verifies its checksum. */
 async function contentOf(path: string, zip: ZipFile, entry: Entry): Promise<Uint8Array> {
   const bytes = new Uint8Array(entry.uncompressedSize);
   let at = 0;
@@ -67,7 +68,7 @@ async function contentOf(path: string, zip: ZipFile, entry: Entry): Promise<Uint
   return bytes;
 }
 
-/** By their names below the folder, which is that of data.pkl. */
+/** Returns the entries by their paths relative to the folder of data.pkl. */
 async function entriesOf(path: string, zip: ZipFile): Promise<Map<string, Entry>> {
   const all = new Map<string, Entry>();
   try {
@@ -100,7 +101,7 @@ async function entriesOf(path: string, zip: ZipFile): Promise<Map<string, Entry>
 
 function damaged(path: string, cause: unknown): WeightsFormatError {
   const { message } = cause as Error;
-  // Its list of files stands at the end of a zip file: what yauzl misses first where the rest did not arrive.
+  // A zip file's directory is at its end, so yauzl reports a truncated file as lacking the directory.
   const problem = message.startsWith('End of central directory') ? 'it is cut off or damaged at its end' : message;
   return new WeightsFormatError(path, FORMAT, problem, { cause });
 }

@@ -3,17 +3,17 @@ import { WeightsUnsupportedError } from '../errors.ts';
 
 export const FORMAT = 'PyTorch file';
 
-/** What `torch.save` has written, in either of its layouts: a value, and beside it the storages of its tensors. */
+/** An open file of `torch.save`, in either format: the unpickled value, and the storages of its tensors. */
 export interface TorchFile extends AsyncDisposable {
   readonly value: PickleValue;
-  /** Bytes of a storage; null where it is not there. */
+  /** Returns a storage's size in bytes, or null if the file lacks it. */
   sizeOf(key: string): number | null;
-  /** In memory of their own. @throws WeightsFormatError */
+  /** Reads a storage into a new buffer. @throws WeightsFormatError */
   read(key: string): Promise<Uint8Array>;
 }
 
-/** @throws WeightsUnsupportedError in the place of what `interpret` throws about a pickle that is no state_dict's */
-export function ofStateDict<T>(path: string, interpret: () => T): T {
+/** Runs `interpret`, and turns its errors into a WeightsUnsupportedError that says to save a state_dict. */
+export function withStateDictRemedy<T>(path: string, interpret: () => T): T {
   try {
     return interpret();
   } catch (cause) {
@@ -27,7 +27,7 @@ export function ofStateDict<T>(path: string, interpret: () => T): T {
 }
 
 /** @throws WeightsUnsupportedError */
-export function mustBeLittleEndian(path: string, order: string): void {
+export function assertLittleEndian(path: string, order: string): void {
   if (order === 'little') return;
   throw new WeightsUnsupportedError(
     path,

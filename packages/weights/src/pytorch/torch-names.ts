@@ -9,17 +9,17 @@ import {
 } from '@circlet/data/pickle';
 import { MAX_TENSOR_RANK } from '../limits.ts';
 
-/** Values that lie beside the pickle, as a whole. */
+/** Describes a `torch.Storage`: the raw values that the file keeps outside the pickle. */
 export interface TorchStorage {
   /** Its name in the file. */
   readonly key: string;
-  /** As safetensors calls it; null for a type that is not decoded. */
+  /** The dtype as safetensors names it, or null if it is not decoded. */
   readonly dtype: string | null;
   readonly bytesPerValue: number;
   readonly numValues: number;
 }
 
-/** A tensor: a view of a storage. Offset and strides in values. */
+/** A tensor is a view of a storage. Its offset and strides count elements. */
 export class TorchTensor implements PickleObject {
   readonly kind = 'object';
   readonly storage: TorchStorage;
@@ -34,7 +34,7 @@ export class TorchTensor implements PickleObject {
     this.strides = strides;
   }
 
-  /** Attributes that somebody has hung on it. */
+  /** Ignores the attributes that a program set on the tensor. */
   build(): void {
     return;
   }
@@ -77,7 +77,7 @@ export class StorageReference implements PickleObject {
   }
 }
 
-/** By the class of a storage: the kind of its values as safetensors calls it, and their bytes. */
+/** Maps each storage class to its safetensors dtype and its bytes per element. */
 const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string | null, bytes: number, name: string]> = new Map(
   (
     [
@@ -109,15 +109,15 @@ function storageCalled(): PickleValue {
 const orderedDictionary: PickleFunction = {
   kind: 'function',
   call([entries]) {
-    const made = new OrderedDictionary();
-    if (entries === undefined) return made;
+    const dictionary = new OrderedDictionary();
+    if (entries === undefined) return dictionary;
     if (!isArray(entries)) throw new Error('a dictionary has entries that are not key-value pairs');
     for (const entry of entries) {
       if (!isArray(entry) || entry.length !== 2)
         throw new Error('a dictionary has entries that are not key-value pairs');
-      made.set(entry[0] as PickleValue, entry[1] as PickleValue);
+      dictionary.set(entry[0] as PickleValue, entry[1] as PickleValue);
     }
-    return made;
+    return dictionary;
   },
 };
 
@@ -185,13 +185,16 @@ export const TORCH_NAMES: PickleNames = new Map<string, PickleFunction>([
   ...[...STORAGES].map(([storage, [, , name]]): [string, PickleFunction] => [`torch.${name}`, storage]),
 ]);
 
-/** What stands for a storage in a pickle: `('storage', class, key, device, number of values)`, once with the part of another that it is. */
+/**
+ * Implements `persistent_load`. An id is `('storage', class, key, device, numel)`, and old files add the view of
+ * another storage.
+ */
 export function loadStorage(id: PickleValue): StorageReference | OpaqueObject {
-  const [what, storageClass, key, , numValues, part = null] = isArray(id) ? id : [];
+  const [tag, storageClass, key, , numValues, part = null] = isArray(id) ? id : [];
   // Before version 1.6, the class of a pickled module is written as ('module', class, file name, source code).
-  if (what === 'module' && storageClass instanceof OpaqueObject) return storageClass;
+  if (tag === 'module' && storageClass instanceof OpaqueObject) return storageClass;
   const kind = STORAGES.get(storageClass as PickleFunction);
-  if (what !== 'storage' || kind === undefined || typeof key !== 'string' || !isCount(numValues)) {
+  if (tag !== 'storage' || kind === undefined || typeof key !== 'string' || !isCount(numValues)) {
     throw new Error('it refers to something other than a storage of numbers');
   }
   if (part !== null) throw new Error('a storage is a view of another storage');

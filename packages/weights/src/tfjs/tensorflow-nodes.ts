@@ -21,7 +21,7 @@ export interface TensorflowGraph {
   readonly constants: readonly TensorflowConstant[];
 }
 
-/** Beats no value that a map has: what a maximum is padded with. */
+/** Max pooling pads with this value, which is below every activation. */
 const LOWEST = -3.4e38;
 
 const text = (value: string) => ({ s: Buffer.from(value).toString('base64') });
@@ -29,10 +29,16 @@ const numbers = (...values: number[]) => ({ list: { i: values.map(String) } });
 const FLOAT = { type: 'DT_FLOAT' };
 const NHWC = text('NHWC');
 
-/** Whose ops: `tfjs` has PReLU and padding in cells; TensorFlow has no PReLU, and fast convolutions with SAME and VALID only. */
+/**
+ * The target runtime. tfjs has PReLU and explicit padding. TensorFlow has no PReLU, and is fast only with SAME or VALID
+ * padding.
+ */
 export type Dialect = 'tfjs' | 'tensorflow';
 
-/** Ops of TensorFlow for what a network computes: from `images` [N, H, W, C] to `embeddings` [N, D]. Layouts are the same as ours. */
+/**
+ * Converts a graph to TensorFlow nodes, from `images` [N, H, W, C] to `embeddings` [N, D]. The weights keep their
+ * layouts.
+ */
 export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowGraph {
   const nodes: TensorflowNode[] = [];
   const constants: TensorflowConstant[] = [];
@@ -50,33 +56,33 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     constants.push({ name, shape, values });
     return name;
   }
-  function of(value: GraphValue): string {
+  function nameOf(value: GraphValue): string {
     const known = names.get(value);
     if (known !== undefined) return known;
-    const { name, shape, values } = value as Constant; // all else comes before what needs it
+    const { name, shape, values } = value as Constant; // All other values were written before their consumers.
     if (!written.has(name)) written.add(constant(name, shape, values));
     return name;
   }
   function withBias(name: string, input: string, bias: Constant | null): string {
-    return bias === null ? input : add(name, 'BiasAdd', [input, of(bias)], { data_format: NHWC });
+    return bias === null ? input : add(name, 'BiasAdd', [input, nameOf(bias)], { data_format: NHWC });
   }
 
-  /** What a convolution takes, and how it says its padding. */
+  /** Returns a convolution's input and padding attributes, and adds a Pad node if the runtime needs one. */
   function paddedInput(
     name: string,
     { x, filter, stride, padding }: Extract<GraphOp, { kind: 'convolution' }>,
   ): { readonly x: string; readonly padding: TensorflowNode['attr'] } {
-    if (padding.every((cells) => cells === 0)) return { x: of(x), padding: { padding: text('VALID') } };
+    if (padding.every((pixels) => pixels === 0)) return { x: nameOf(x), padding: { padding: text('VALID') } };
     if (dialect === 'tfjs') {
       const explicit_paddings = numbers(0, 0, ...padding, 0, 0);
-      return { x: of(x), padding: { padding: text('EXPLICIT'), explicit_paddings } };
+      return { x: nameOf(x), padding: { padding: text('EXPLICIT'), explicit_paddings } };
     }
     const [top, bottom, left, right] = padding;
     const [height = 0, width = 0] = filter.shape;
     const isSame = stride === 1 && top === bottom && left === right && 2 * top === height - 1 && 2 * left === width - 1;
-    if (isSame) return { x: of(x), padding: { padding: text('SAME') } };
-    const around = constant(`${name}/sides`, [4, 2], Int32Array.of(0, 0, top, bottom, left, right, 0, 0));
-    return { x: add(`${name}/padded`, 'Pad', [of(x), around]), padding: { padding: text('VALID') } };
+    if (isSame) return { x: nameOf(x), padding: { padding: text('SAME') } };
+    const paddings = constant(`${name}/sides`, [4, 2], Int32Array.of(0, 0, top, bottom, left, right, 0, 0));
+    return { x: add(`${name}/padded`, 'Pad', [nameOf(x), paddings]), padding: { padding: text('VALID') } };
   }
 
   /** tfjs has no grouped convolution, so this writes a depthwise one and sums over the input channels of each group. */
@@ -107,7 +113,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     if (inputsPerGroup === 1) return terms;
     const integers = (part: string, ...list: number[]): string =>
       constant(`${name}/${part}`, [list.length], Int32Array.from(list));
-    const side = (cells: number, size: number): number => Math.floor((cells - size) / stride) + 1;
+    const side = (pixels: number, size: number): number => Math.floor((pixels - size) / stride) + 1;
     const [, inHeight = 0, inWidth = 0] = input.shape;
     const shape = integers(
       'shape',
@@ -130,44 +136,51 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const { x, padding } = paddedInput(name, op);
         const strides = numbers(1, op.stride, op.stride, 1);
         const attr = { strides, dilations: numbers(1, 1, 1, 1), ...padding, data_format: NHWC };
-        const own = op.bias === null ? name : inner('convolution');
+        const convName = op.bias === null ? name : inner('convolution');
         const y =
-          op.groups === undefined ? add(own, 'Conv2D', [x, of(op.filter)], attr) : groupedConvolution(own, op, x, attr);
+          op.groups === undefined
+            ? add(convName, 'Conv2D', [x, nameOf(op.filter)], attr)
+            : groupedConvolution(convName, op, x, attr);
         return withBias(name, y, op.bias);
       }
       case 'batchNorm': {
         const { scale, offset, mean, variance, epsilon } = op;
         if (op.x.shape.length === 4) {
           const attr = { U: FLOAT, epsilon: { f: epsilon }, is_training: { b: false }, data_format: NHWC };
-          return add(name, 'FusedBatchNormV3', [of(op.x), of(scale), of(offset), of(mean), of(variance)], attr);
+          return add(
+            name,
+            'FusedBatchNormV3',
+            [nameOf(op.x), nameOf(scale), nameOf(offset), nameOf(mean), nameOf(variance)],
+            attr,
+          );
         }
-        // The fused op takes maps only.
+        // The fused op takes only 4D inputs.
         const factor = scale.values.map((s, c) => s / Math.sqrt((variance.values[c] as number) + epsilon));
         const shift = offset.values.map((o, c) => o - (mean.values[c] as number) * (factor[c] as number));
-        const scaled = add(inner('scaled'), 'Mul', [of(op.x), constant(inner('factor'), scale.shape, factor)]);
+        const scaled = add(inner('scaled'), 'Mul', [nameOf(op.x), constant(inner('factor'), scale.shape, factor)]);
         return add(name, 'AddV2', [scaled, constant(inner('shift'), offset.shape, shift)]);
       }
       case 'prelu': {
-        if (dialect === 'tfjs') return add(name, 'Prelu', [of(op.x), of(op.slope)]);
+        if (dialect === 'tfjs') return add(name, 'Prelu', [nameOf(op.x), nameOf(op.slope)]);
         // max(x, 0) − slope · max(−x, 0).
-        const above = add(inner('above'), 'Relu', [of(op.x)]);
-        const below = add(inner('below'), 'Relu', [add(inner('negative'), 'Neg', [of(op.x)])]);
-        return add(name, 'Sub', [above, add(inner('scaled'), 'Mul', [below, of(op.slope)])]);
+        const above = add(inner('above'), 'Relu', [nameOf(op.x)]);
+        const below = add(inner('below'), 'Relu', [add(inner('negative'), 'Neg', [nameOf(op.x)])]);
+        return add(name, 'Sub', [above, add(inner('scaled'), 'Mul', [below, nameOf(op.slope)])]);
       }
       case 'relu':
-        return add(name, 'Relu', [of(op.x)]);
+        return add(name, 'Relu', [nameOf(op.x)]);
       case 'sigmoid':
-        return add(name, 'Sigmoid', [of(op.x)]);
+        return add(name, 'Sigmoid', [nameOf(op.x)]);
       case 'unary':
-        return add(name, op.name, [of(op.x)]);
+        return add(name, op.name, [nameOf(op.x)]);
       case 'maxPool': {
         const { size, stride, padding } = op;
         const sides = Int32Array.of(0, 0, ...(op.sides ?? [padding, padding, padding, padding]), 0, 0);
-        const around = constant(inner('sides'), [4, 2], sides);
+        const paddings = constant(inner('sides'), [4, 2], sides);
         const lowest = constant(inner('lowest'), [], Float32Array.of(LOWEST));
-        const padded = sides.every((cells) => cells === 0)
-          ? of(op.x)
-          : add(inner('padded'), 'PadV2', [of(op.x), around, lowest]);
+        const padded = sides.every((pixels) => pixels === 0)
+          ? nameOf(op.x)
+          : add(inner('padded'), 'PadV2', [nameOf(op.x), paddings, lowest]);
         return add(name, 'MaxPool', [padded], {
           ksize: numbers(1, ...size, 1),
           strides: numbers(1, ...stride, 1),
@@ -176,7 +189,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         });
       }
       case 'averagePool':
-        return add(name, 'AvgPool', [of(op.x)], {
+        return add(name, 'AvgPool', [nameOf(op.x)], {
           ksize: numbers(1, ...op.size, 1),
           strides: numbers(1, ...op.stride, 1),
           padding: text('VALID'),
@@ -184,67 +197,72 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         });
       case 'pad': {
         const sides = constant(inner('sides'), [4, 2], Int32Array.of(0, 0, ...op.padding, 0, 0));
-        return add(name, 'Pad', [of(op.x), sides]);
+        return add(name, 'Pad', [nameOf(op.x), sides]);
       }
       case 'rows': {
         const begin = constant(inner('begin'), [4], Int32Array.of(0, op.first, 0, 0));
         const size = constant(inner('size'), [4], Int32Array.of(-1, op.count, -1, -1));
-        return add(name, 'Slice', [of(op.x), begin, size], { Index: { type: 'DT_INT32' } });
+        return add(name, 'Slice', [nameOf(op.x), begin, size], { Index: { type: 'DT_INT32' } });
       }
       case 'concat': {
         const axis = constant(inner('axis'), [], Int32Array.of((op.xs[0]?.shape.length ?? 1) - 1));
-        return add(name, 'ConcatV2', [...op.xs.map(of), axis], { N: { i: String(op.xs.length) } });
+        return add(name, 'ConcatV2', [...op.xs.map(nameOf), axis], { N: { i: String(op.xs.length) } });
       }
       case 'mean': {
         const axes = constant(inner('axes'), [2], Int32Array.of(1, 2));
-        return add(name, 'Mean', [of(op.x), axes], { keep_dims: { b: false } });
+        return add(name, 'Mean', [nameOf(op.x), axes], { keep_dims: { b: false } });
       }
       case 'sum':
-        return add(name, 'Sum', [of(op.x), constant(inner('axes'), [1], Int32Array.of(1))], { keep_dims: { b: true } });
+        return add(name, 'Sum', [nameOf(op.x), constant(inner('axes'), [1], Int32Array.of(1))], {
+          keep_dims: { b: true },
+        });
       case 'flatten': {
         const numFeatures = numElements(op.x.shape.slice(1));
-        return add(name, 'Reshape', [of(op.x), constant(inner('shape'), [2], Int32Array.of(-1, numFeatures))]);
+        return add(name, 'Reshape', [nameOf(op.x), constant(inner('shape'), [2], Int32Array.of(-1, numFeatures))]);
       }
       case 'unflatten':
         return add(name, 'Reshape', [
-          of(op.x),
+          nameOf(op.x),
           constant(inner('shape'), [4], Int32Array.of(-1, 1, 1, op.x.shape[1] ?? 1)),
         ]);
       case 'reshape':
-        return add(name, 'Reshape', [of(op.x), integers('shape', -1, ...op.sides)]);
+        return add(name, 'Reshape', [nameOf(op.x), integers('shape', -1, ...op.sides)]);
       case 'transpose':
-        return add(name, 'Transpose', [of(op.x), integers('order', ...op.order)]);
+        return add(name, 'Transpose', [nameOf(op.x), integers('order', ...op.order)]);
       case 'softmax':
-        return add(name, 'Softmax', [of(op.x)]);
+        return add(name, 'Softmax', [nameOf(op.x)]);
       case 'meanOfAxis1':
-        return add(name, 'Mean', [of(op.x), integers('axes', 1)], { keep_dims: { b: true } });
+        return add(name, 'Mean', [nameOf(op.x), integers('axes', 1)], { keep_dims: { b: true } });
       case 'padTokens':
-        return add(name, 'Pad', [of(op.x), constant(inner('sides'), [3, 2], Int32Array.of(0, 0, op.count, 0, 0, 0))]);
+        return add(name, 'Pad', [
+          nameOf(op.x),
+          constant(inner('sides'), [3, 2], Int32Array.of(0, 0, op.count, 0, 0, 0)),
+        ]);
       case 'sliceTokens': {
-        const input = [of(op.x), integers('begin', 0, op.first, 0), integers('size', -1, op.count, -1)];
+        const input = [nameOf(op.x), integers('begin', 0, op.first, 0), integers('size', -1, op.count, -1)];
         return add(name, 'Slice', input, { Index: { type: 'DT_INT32' } });
       }
       case 'batchMatMul':
-        return add(name, 'BatchMatMulV2', [of(op.a), of(op.b)], { adj_x: { b: false }, adj_y: { b: false } });
+        return add(name, 'BatchMatMulV2', [nameOf(op.a), nameOf(op.b)], { adj_x: { b: false }, adj_y: { b: false } });
       case 'linear': {
         const attr = { transpose_a: { b: false }, transpose_b: { b: false } };
-        const input = [of(op.x), of(op.weight)];
+        const input = [nameOf(op.x), nameOf(op.weight)];
         return withBias(name, add(op.bias === null ? name : inner('product'), 'MatMul', input, attr), op.bias);
       }
       case 'add':
-        return add(name, 'AddV2', [of(op.a), of(op.b)]);
+        return add(name, 'AddV2', [nameOf(op.a), nameOf(op.b)]);
       case 'subtract':
-        return add(name, 'Sub', [of(op.a), of(op.b)]);
+        return add(name, 'Sub', [nameOf(op.a), nameOf(op.b)]);
       case 'minimum':
-        return add(name, 'Minimum', [of(op.a), of(op.b)]);
+        return add(name, 'Minimum', [nameOf(op.a), nameOf(op.b)]);
       case 'multiply':
-        return add(name, 'Mul', [of(op.a), of(op.b)]);
+        return add(name, 'Mul', [nameOf(op.a), nameOf(op.b)]);
       case 'divide':
-        return add(name, 'RealDiv', [of(op.a), of(op.b)]);
+        return add(name, 'RealDiv', [nameOf(op.a), nameOf(op.b)]);
       case 'maximum':
-        return add(name, 'Maximum', [of(op.a), of(op.b)]);
+        return add(name, 'Maximum', [nameOf(op.a), nameOf(op.b)]);
       case 'power':
-        return add(name, 'Pow', [of(op.a), of(op.b)]);
+        return add(name, 'Pow', [nameOf(op.a), nameOf(op.b)]);
     }
   }
 
@@ -264,7 +282,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
   return { nodes, constants };
 }
 
-/** A shape whose first side is whatever comes. */
+/** Returns a value's shape with a dynamic batch size. */
 export function anyBatch({ shape }: Pick<GraphValue, 'shape'>): { readonly dim: readonly { readonly size: string }[] } {
   return { dim: ['-1', ...shape.slice(1).map(String)].map((size) => ({ size })) };
 }

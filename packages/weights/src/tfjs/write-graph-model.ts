@@ -6,7 +6,7 @@ import type { OnnxOptions } from '../onnx/write-onnx.ts';
 import { WeightsWriteError } from '../errors.ts';
 import { anyBatch, tensorflowNodes } from './tensorflow-nodes.ts';
 
-/** Browsers keep files of this size in their caches: what tfjs's own converter writes. */
+/** The tfjs converter writes weight files of this size, because browsers cache them. */
 const SHARD_BYTES = 4 * 2 ** 20;
 
 /**

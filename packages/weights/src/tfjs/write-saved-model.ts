@@ -5,14 +5,14 @@ import { WeightsWriteError } from '../errors.ts';
 import { type Computed, type GraphValue, inOrder } from '../graph/graph.ts';
 import { MAX_PROTOBUF_BYTES } from '../limits.ts';
 import type { OnnxOptions } from '../onnx/write-onnx.ts';
-import { writing } from '../write-weights.ts';
+import { writeAtomically } from '../write-weights.ts';
 import { anyBatch, type TensorflowGraph, tensorflowNodes } from './tensorflow-nodes.ts';
 
-/** Of TensorFlow 1.15: later ones read it, and all ops here are as old. */
+/** This is the GraphDef version of TensorFlow 1.15, which has all the ops used here. Later versions read it. */
 const PRODUCER = 134;
 
-/** All that is no weight: some hundred bytes for each of a few thousand nodes. */
-const MOST_STRUCTURE_BYTES = 2 ** 22;
+/** This much room is left for the graph itself: a few hundred bytes for each of a few thousand nodes. */
+const MAX_STRUCTURE_BYTES = 2 ** 22;
 
 /**
  * Writes a network as TensorFlow's SavedModel, a folder: signature `serving_default` of the tag `serve`, from `images` [N, H, W, C],
@@ -23,7 +23,7 @@ const MOST_STRUCTURE_BYTES = 2 ** 22;
 export async function writeSavedModel(folder: string, output: Computed, { metadata }: OnnxOptions): Promise<void> {
   const graph = tensorflowNodes(output, 'tensorflow');
   const numBytes = graph.constants.reduce((sum, { values }) => sum + values.byteLength, 0);
-  if (numBytes > MAX_PROTOBUF_BYTES - MOST_STRUCTURE_BYTES) {
+  if (numBytes > MAX_PROTOBUF_BYTES - MAX_STRUCTURE_BYTES) {
     throw new WeightsWriteError(folder, `expected at most ${MAX_PROTOBUF_BYTES} bytes, weights alone have ${numBytes}`);
   }
   const bytes = encodeSavedModel(output, graph);
@@ -33,7 +33,7 @@ export async function writeSavedModel(folder: string, output: Computed, { metada
   } catch (cause) {
     throw new WeightsWriteError(folder, (cause as Error).message, { cause });
   }
-  await writing(join(folder, 'saved_model.pb'), async (partial) => await writeFile(partial, bytes));
+  await writeAtomically(join(folder, 'saved_model.pb'), async (partial) => await writeFile(partial, bytes));
 }
 
 function encodeSavedModel(output: Computed, { nodes, constants }: TensorflowGraph): Uint8Array {
