@@ -45,7 +45,7 @@ it('holds for slopes of every kind: below 0, between 0 and 1, 1, and above 1', (
   folded.forEach((value, index) => expect(Math.abs(value - (plain[index] ?? NaN))).toBeLessThan(2e-5 * scale));
 });
 
-it('leaves in IResNet the norm before each padded convolution, and in ResNet50 the neck', () => {
+it("keeps only the batch norms before IResNet's padded convolutions, and ResNet50's neck", () => {
   const norms = (network: Network) =>
     network.folded.filter(({ name }) => name.endsWith('.running_var')).map(({ name }) => name.slice(0, -12));
   const inBlocks = [1, 2, 3, 4].flatMap((stage) => [0, 1].map((block) => `layer${stage}.${block}.bn1`));
@@ -53,7 +53,7 @@ it('leaves in IResNet the norm before each padded convolution, and in ResNet50 t
   expect(norms(resnet50())).toEqual(['bottleneck']);
 });
 
-it('asks for no tensor twice', () => {
+it('lists each folded tensor once', () => {
   const names = iresnet({ depth: 100 }).folded.map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
 });

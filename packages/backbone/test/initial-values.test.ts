@@ -14,7 +14,7 @@ describe('initial values', () => {
     }
   });
 
-  it('gives the same bits for the same seed and others for another, high bits of the seed included', () => {
+  it('gives the same bits for the same seed, and other bits if any bit of the seed differs', () => {
     const small = iresnet({ depth: 18, widthMultiplier: 0.125, inputShape: [16, 16, 3] });
     const first = initialParameters(small, 7);
     expect(isDeepStrictEqual(initialParameters(small, 7), first)).toBe(true);
@@ -49,7 +49,7 @@ describe('initial values', () => {
     expect(buffers.size).toBe(network.buffers.length);
   });
 
-  it('draws the convolutions of ResNet50 by Kaiming over the outgoing connections', () => {
+  it('initializes the convolutions of ResNet50 with Kaiming normal and fan_out', () => {
     const reId = initialParameters(resnet50({ pooling: 'gem-learned' }), 1);
     expect(moments(reId.get('layer4.0.conv2.weight')).deviation).toBeCloseTo(Math.sqrt(2 / (9 * 512)), 4);
     expect(moments(reId.get('layer4.0.downsample.0.weight')).deviation).toBeCloseTo(Math.sqrt(2 / 2048), 4);

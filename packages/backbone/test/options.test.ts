@@ -113,7 +113,7 @@ describe('options', () => {
     expect(() => make(tooSmall)).toThrowError(refusal(naming('inputShape', `[${tooSmall.inputShape.join(', ')}]`)));
   });
 
-  it('BN-Inception refuses a size at which its halving branches would differ, and says which fit', () => {
+  it('BN-Inception rejects an input size at which its branches would differ, and names sizes that fit', () => {
     for (const side of [224, 227, 256]) expect(() => bnInception({ inputShape: [side, 32, 3] })).not.toThrow();
     expect(() => bnInception({ inputShape: [112, 240, 3] })).toThrowError(refusal(naming('[112, 240, 3]', 224, 256)));
   });
@@ -130,7 +130,7 @@ describe('forward', () => {
     }
   });
 
-  it('refuses images of another size with both shapes in the sentence', () => {
+  it('rejects images of the wrong size, and names both shapes', () => {
     const network = iresnet({ ...tiny, inputShape: [16, 16, 3] });
     tf.tidy(() => {
       const wrongShape = failure('CIRCLET_BACKBONE_INPUT', '[batch, 16, 16, 3]', '[2, 32, 16, 3]');
@@ -176,7 +176,7 @@ describe('forward', () => {
     });
   });
 
-  it('with frozen batch norms computes in training what it does in evaluation, and has no statistics of the batch', () => {
+  it('with frozen batch norms trains on the running statistics, and records none', () => {
     const network = iresnet({ ...tiny, inputShape: [16, 16, 3] });
     tf.tidy(() => {
       const buffers = Object.fromEntries(

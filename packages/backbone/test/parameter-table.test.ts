@@ -67,7 +67,7 @@ it('has the published number of parameters at each depth', () => {
   expect(counts).toEqual([24_025_600, 34_139_328, 43_590_848, 65_156_160, 118_833_920]);
 });
 
-it('has at depth 10 what depth 18 has, but for the second block of each stage', () => {
+it("has at depth 10 the layers of depth 18 without each stage's second block", () => {
   const [small, large] = ([10, 18] as const).map((depth) => iresnet({ depth }));
   const shapes = ({ parameters, buffers }: Network) =>
     [...parameters, ...buffers].map(({ name, shape }) => [name, shape]);
@@ -142,7 +142,7 @@ it('has the published number of parameters of BN-Inception, 11,295,240 with a cl
   expect(frozen.every((name) => name.endsWith('.bias') && !name.endsWith('_bn.bias'))).toBe(true);
 });
 
-it('has in MGN three times what of ResNet50 lies behind the first block of the third stage, and eight reductions', () => {
+it("has in MGN three copies of ResNet50's later blocks, and eight reduction layers", () => {
   const whole = resnet50({ bnNeck: false }).parameters;
   const isShared = ({ name }: { readonly name: string }): boolean => !/^layer(3\.[1-5]|4)\./.test(name);
   const shared = countParameters(whole.filter(isShared));
@@ -157,7 +157,7 @@ it('freezes the last scale of IResNet and the offset of the BNNeck, and nothing 
   expect(frozen(resnet50({ pooling: 'gem-learned', bnNeck: false, embeddingDimension: 512 }))).toEqual([]);
 });
 
-it('cuts all channels by the width multiplier', () => {
+it('scales all channels by the width multiplier', () => {
   const half = iresnet({ depth: 18, widthMultiplier: 0.5, embeddingDimension: 128, inputShape: [32, 32, 3] });
   const shapes = Object.fromEntries(half.parameters.map(({ name, shape }) => [name, shape]));
   expect(shapes['conv1.weight']).toEqual([3, 3, 3, 32]);

@@ -53,7 +53,7 @@ it.each([
     3,
   ],
   ['BN-Inception', bnInception({ ...small, inputShape: [32, 32, 3], recompute: [1, 3] }), 5],
-])('every block of the stages that are named is recomputed, in training alone: %s', (_name, network, numBlocks) => {
+])('checkpoints every block of the named stages, and only in training: %s', (_name, network, numBlocks) => {
   forward(network, true);
   expect(numRecomputed).toBe(numBlocks);
   forward(network, false);

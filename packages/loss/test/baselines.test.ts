@@ -20,7 +20,7 @@ import { evaluate, float2D, gaussianRows, int32 } from './support/tensors.ts';
 const labels = [0, 0, 1, 1, 2, 2];
 const rows = gaussianRows(labels.length, 4, 5);
 
-describe('the gradient is the difference of the loss', () => {
+describe('the gradient matches finite differences', () => {
   const headOf = (loss: Parameters<typeof classHead>[0]) => (x: tf.Tensor2D, y: tf.Tensor1D) =>
     classHead(loss)(x, float2D(gaussianRows(3 * loss.weightsPerClass, 4, 8)), y);
   it.each([
@@ -48,7 +48,7 @@ describe('the gradient is the difference of the loss', () => {
 });
 
 describe('N-pair loss', () => {
-  it('takes the first two samples of each class, wherever they stand, and no other', () => {
+  it('uses only the first two samples of each class, at any position in the batch', () => {
     const loss = nPairLoss({ normWeight: 0 });
     const { losses, valid } = evaluate(
       loss,
@@ -65,7 +65,7 @@ describe('N-pair loss', () => {
 });
 
 describe('Proxy-Anchor', () => {
-  it('gives every valid sample the loss of the batch, and leaves out labels that are no class', () => {
+  it('gives every valid sample the loss of the batch, and ignores labels that are out of range', () => {
     const { loss, losses, valid } = evaluate(
       proxyAnchorLoss(),
       [
@@ -114,7 +114,7 @@ describe('sub-center ArcFace', () => {
     });
   });
 
-  it('refuses weights that are no whole number of classes, and no centers', () => {
+  it('rejects weights whose rows are not a multiple of the centers, and zero centers', () => {
     const head = classHead(subCenterArcFaceLoss());
     expect(() =>
       head(

@@ -35,7 +35,7 @@ describe('the reference that the tests compare with', () => {
     expect(deviation(gradient.sns, [0.005169342639, 0.002215432559, 23.97784560635])).toBeLessThan(1e-9);
   });
 
-  it('has Eq. 9 and 10 as the differences of the loss with frozen weights, and only with those', () => {
+  it('matches finite differences with Eq. 9 and 10 only if the weights α are frozen', () => {
     const by = (similarities: Matrix, frozen: boolean) =>
       centralDifferences(
         ([p1, n1]) => circle(p, p1!, n1!, frozen ? { sps, sns } : { sps: [...p1!], sns: [...n1!] }),
@@ -56,7 +56,7 @@ describe('pair-level Circle loss', () => {
     expect(deviation(gradient, expected)).toBeLessThan(1e-5);
   });
 
-  it('has the gradient of the plain loss when undetached, which is another', () => {
+  it('has a different gradient, that of the plain loss, without detach', () => {
     const p = five(MODERATE.gamma, MODERATE.margin);
     const { gradient, loss } = evaluate(circleLoss({ ...MODERATE, detach: false }), rows, labels);
     expect(loss).toBeCloseTo(batchLoss(p, rows, labels), 4);
@@ -155,7 +155,7 @@ describe('pair-level Circle loss', () => {
     expect(gradient.every(Number.isFinite)).toBe(true);
   });
 
-  it('counts what its statistics say it counts', () => {
+  it('computes the documented statistics', () => {
     // Drawn towards the axis of their class, so that some pairs are past the boundary and some are not.
     const drawn = rows.map((row, k) => row.map((value, axis) => value + (axis === labels[k] ? 2.5 : 0)));
     const { statistics } = evaluate(circleLoss(MODERATE), [...drawn, [0, 0, 0, 0, 0, 0]], [...labels, 3]);
@@ -208,7 +208,7 @@ describe('pair-level Circle loss', () => {
     expect(loss).toBeNaN();
   });
 
-  it('leaves no tensor behind but its results', () => {
+  it('leaks no tensors', () => {
     const [x, y] = [float2D(rows), int32(labels)];
     const before = tf.memory().numTensors;
     const result = circleLoss()(x, y);
@@ -235,7 +235,7 @@ describe('class-level Circle loss', () => {
     tf.dispose([e, w, y]);
   });
 
-  it('leaves no tensor behind but its results, as a head too', () => {
+  it('leaks no tensors, also as a class head', () => {
     const [e, w, y] = [float2D(rows.slice(0, 2)), float2D(rows.slice(2, 5)), int32([0, 2])];
     const before = tf.memory().numTensors;
     const result = classHead(classCircleLoss())(e, w, y);
@@ -270,7 +270,7 @@ describe('class-level Circle loss', () => {
     }
   });
 
-  it('reaches its largest exponents at γ 1024 in full', () => {
+  it('does not clip its largest exponents at γ 1024', () => {
     const { loss, gradient } = evaluate(classCircleLoss({ gamma: 1024, margin: 0.25 }), [[-1, 1]], [0]);
     expect(loss).toBe(1024 * (2.25 * 1.75 + 1.25 * 0.75));
     expect(gradient).toEqual([-1024 * 2.25, 1024 * 1.25]);

@@ -28,7 +28,7 @@ describe('labels as arrays', () => {
     }
   });
 
-  it('leave no more tensors behind than a tensor does', () => {
+  it('leak no more tensors than tensor labels do', () => {
     const growth = (given: losses.Labels) => {
       const before = tf.memory().numTensors;
       circleLoss()(inputs, given);

@@ -47,13 +47,13 @@ describe.each(LOSSES.map((loss, index) => [`${loss.name} (${index})`, loss] as c
     const memory = memoryOf(before, labelsBefore);
     const withMemory = evaluate((x, y) => loss(x, y, memory), now, labelsNow);
 
-    it('gives each anchor the loss it has in a batch of both', () => {
+    it('gives each anchor the loss that it has when batch and memory are one batch', () => {
       const both = evaluate(loss, [...now, ...before], [...labelsNow, ...labelsBefore]);
       expect(deviation(withMemory.losses, both.losses.slice(0, now.length))).toBeLessThan(1e-5);
       expect(withMemory.valid).toEqual(both.valid.slice(0, now.length));
     });
 
-    it('takes the memory for constants: the gradient is that of the anchors alone', () => {
+    it('passes no gradient through the memory', () => {
       const masked = evaluate(
         (x, y) => {
           const fixed = tf.concat2d([tf.slice2d(x, [0, 0], [now.length, D]), float2D(before)], 0);
@@ -67,7 +67,7 @@ describe.each(LOSSES.map((loss, index) => [`${loss.name} (${index})`, loss] as c
       expect(deviation(withMemory.gradient, masked.gradient.slice(0, now.length * D))).toBeLessThan(1e-4);
     });
 
-    it('is as without while nothing is in it', () => {
+    it('ignores an empty memory', () => {
       const empty = evaluate((x, y) => loss(x, y, emptyMemory(4, D)), now, labelsNow);
       const without = evaluate(loss, now, labelsNow);
       expect(empty.loss).toBeCloseTo(without.loss, 5);
@@ -94,7 +94,7 @@ describe('remember', () => {
     });
   });
 
-  it('refuses what does not go together', () => {
+  it('rejects a memory that does not fit the batch', () => {
     expect(() => emptyMemory(0, 1.5)).toThrow(
       failure({ code: 'CIRCLET_LOSS_OPTIONS', problems: [naming('capacity', 0), naming('dimension', 1.5)] }),
     );

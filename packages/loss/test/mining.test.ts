@@ -45,7 +45,7 @@ describe.each<[string, PairMining]>([
   });
 });
 
-it('refuses a choice of pairs that is none', () => {
+it('rejects invalid miner options', () => {
   expect(() => circleLoss({ ...parameters, mining: { kind: 'easy' } as never })).toThrow(
     failure('CIRCLET_LOSS_OPTIONS', 'mining.kind', 'semi-hard', 'easy'),
   );

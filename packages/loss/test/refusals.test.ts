@@ -85,7 +85,7 @@ describe('inputs', () => {
     }
   });
 
-  it('refuses a directed_B that would broadcast over the batch', () => {
+  it('rejects a nonzero mask that would broadcast over the batch', () => {
     const run = (shape: number[]) => () =>
       classCircleLoss()(embeddings, labels, tf.ones<tf.Rank.R1>(shape as [number]));
     expect(run([1])).toThrow(

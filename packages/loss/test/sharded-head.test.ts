@@ -126,7 +126,7 @@ describe('initialClassWeights', () => {
   const options = { dimension: 64, numClasses: 50, seed: 3 };
   const whole = initialClassWeights(options);
 
-  it('gives each shard the rows of the whole', () => {
+  it('gives each shard the same rows as the full matrix', () => {
     const { firstClass, numRows } = classRange(50, 1, 3);
     const shard = initialClassWeights({ ...options, firstClass, numRows });
     expect(shard).toEqual(whole.slice(firstClass * 64, (firstClass + numRows) * 64));

@@ -4,7 +4,7 @@ import { applyOverrides, MAX_RECIPE_BYTES, parseRecipe, presetText, RecipeInvali
 
 const recipe = () => parseRecipe(presetText('emoji-quickstart'));
 
-describe('a recipe from somebody else', () => {
+describe('an untrusted recipe', () => {
   it.each([
     // First, while nothing is compiled yet: a stack that was used up there ended the process.
     ['of lists within lists', '['.repeat(60_000), naming(32)],
@@ -17,31 +17,31 @@ describe('a recipe from somebody else', () => {
       naming(100),
     ],
     ['of an alias of nothing', 'name: *nothing', naming('YAML', 'nothing')],
-  ])('%s is refused in a sentence', (_what, text, message) => {
+  ])('%s is rejected with a short message', (_what, text, message) => {
     expect(() => parseRecipe(text)).toThrow(RecipeInvalidError);
     expect(() => parseRecipe(text)).toThrow(failure({ code: 'CIRCLET_RECIPE_INVALID', message }));
   });
 
-  it('with more problems than help names the first twenty, and counts the rest', () => {
+  it('lists the first twenty problems, and counts the rest', () => {
     const keys = Array.from({ length: 5_000 }, (_, index) => `k${index}: 1`).join('\n');
     const message = String(catchError(() => parseRecipe(keys)));
     expect(message.split('\n')).toHaveLength(22);
     expect(message).toEqual(naming(/\b5,?0\d\d\b/, /\b4,?9\d\d\b/));
   });
 
-  it('cannot write to the terminal that shows what is wrong with it', () => {
+  it('cannot inject terminal escapes through its error message', () => {
     const message = String(catchError(() => parseRecipe('"\\e[2J": "\\a"')));
     expect(message).toContain(String.raw`\u001b[2J`);
   });
 });
 
-describe('a setting', () => {
+describe('an override', () => {
   it.each([
     '__proto__.polluted',
     'model.__proto__.polluted',
     'losses.__proto__.polluted',
     'constructor.prototype.polluted',
-  ])('%s leads nowhere: not into what all objects share', (path) => {
+  ])('%s cannot pollute Object.prototype', (path) => {
     expect(() => applyOverrides(recipe(), { [path]: '1' })).toThrow(
       failure({ code: 'CIRCLET_RECIPE_INVALID', problems: [naming(path)] }),
     );

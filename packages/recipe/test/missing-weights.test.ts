@@ -5,7 +5,7 @@ import { applyOverrides, missingWeights, parseRecipe, presetText } from '../src/
 const warningOf = (preset: string, overrides: Parameters<typeof applyOverrides>[1] = {}) =>
   missingWeights(applyOverrides(parseRecipe(presetText(preset)), overrides));
 
-it('says that weights are missing, and what frozen batch norms are without them', () => {
+it('warns about missing pretrained weights, and about frozen batch norms without them', () => {
   const row = 'paper/table5-cub-circle';
   expect(warningOf('paper/table4-market-r50-circle')).toEqual(
     naming('ImageNet', '--set=model.initialWeights=FILE', 'docs/weights-and-export.md'),
@@ -17,7 +17,7 @@ it('says that weights are missing, and what frozen batch norms are without them'
   expect(warningOf(row, { 'model.initialWeights': 'bn_inception.pth' })).toBeNull();
 });
 
-it('says nothing where random weights are meant', () => {
+it('does not warn if the recipe is meant for random weights', () => {
   expect(warningOf('emoji-quickstart')).toBeNull();
   expect(warningOf('paper/table1-megaface-r100-circle')).toBeNull();
 });

@@ -33,13 +33,13 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
     expect(shardCount(recipe, 8)).toBe(8);
   });
 
-  it('says of every value where it is from', () => {
+  it('cites the source of every value', () => {
     const lines = linesOfValues(text);
     expect(lines.length).toBeGreaterThan(15);
     expect(lines.filter((line) => !SOURCE.test(line))).toEqual([]);
   });
 
-  it('resizes as the program that it borrows from: as PIL does, persons stretched, things not', () => {
+  it("resizes like its reference implementation, with PIL's filters, and stretches only re-ID images", () => {
     expect(parseRecipe(text).data.resize).toEqual({
       kernel: /-mgn-|-lifted-structure$/.test(name) ? 'pil-bicubic' : 'pil-bilinear',
       fit: name.includes('table5') ? 'cover' : 'fill',
@@ -47,7 +47,7 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
     });
   });
 
-  it('has batch norms that do not depend on the number of workers where the program that it borrows from has one', () => {
+  it('has batch norms that are independent of the world size if its reference implementation uses one GPU', () => {
     const { batchNorm } = parseRecipe(text).model;
     expect(batchNorm).toBe(name.includes('table5') ? 'frozen' : name.includes('table4') ? 'synchronised' : 'per-shard');
   });

@@ -45,7 +45,7 @@ describe('presets', () => {
     });
   });
 
-  it('that do not exist are answered with those that do', () => {
+  it('are listed when an unknown one is named', () => {
     // The message lists every preset, and the nearest one a second time as a suggestion.
     expect(() => presetText('emoji-quikstart')).toThrow(
       failure('CIRCLET_RECIPE_NOT_FOUND', /emoji-quickstart.*emoji-quickstart/),
@@ -72,7 +72,7 @@ describe('a deterministic recipe', () => {
     return [];
   };
 
-  it('needs shards and threads that do not follow from the workers, and says both at once', () => {
+  it('needs a fixed micro-batch size and thread count, and reports both at once', () => {
     expect(problemsOf(`${presetText('emoji-quickstart')}\ndeterministic: true\n`)).toEqual([
       naming('batch.shardSize', 'deterministic', 'null'),
       naming('threads', 'deterministic', 'null'),
@@ -90,7 +90,7 @@ describe('a deterministic recipe', () => {
   });
 });
 
-describe('a recipe that does not fit', () => {
+describe('an invalid recipe', () => {
   const valid = presetText('emoji-quickstart');
 
   it('names every problem in one message, with path, expectation and value', () => {
@@ -138,7 +138,7 @@ describe('a recipe that does not fit', () => {
     expect(problemsOf(valid.replace(from, to))).toContainEqual(expected);
   });
 
-  it('may be no YAML, or no mapping', () => {
+  it('is rejected if it is not YAML or not a mapping', () => {
     expect(problemsOf('a: [')[0]).toEqual(naming('YAML'));
     expect(problemsOf('- 1')).toHaveLength(1);
   });
@@ -164,7 +164,7 @@ describe('overrides', () => {
 });
 
 describe('precision: auto', () => {
-  it('is what the caller says the hardware is good for, in the file and in overrides; fp32 without word', () => {
+  it('resolves to the precision that the caller passes, and to fp32 by default', () => {
     const text = presetText('emoji-quickstart');
     expect(parseRecipe(text, 'bf16').precision).toBe('bf16');
     expect(parseRecipe(text).precision).toBe('fp32');
@@ -173,7 +173,7 @@ describe('precision: auto', () => {
   });
 });
 
-describe('shards', () => {
+describe('micro-batches', () => {
   const batch = (global: number, shardSize: number | null) => ({ batch: { global, shardSize } });
 
   it.each([
@@ -195,7 +195,7 @@ describe('shards', () => {
 });
 
 describe('recipe.schema.json', () => {
-  it('is that of the schema as it is', () => {
+  it('is up to date with the schema', () => {
     const committed: unknown = JSON.parse(readFileSync(join(import.meta.dirname, '../recipe.schema.json'), 'utf8'));
     expect(committed).toEqual(JSON.parse(JSON.stringify(recipeJsonSchema())));
   });

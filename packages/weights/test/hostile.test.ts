@@ -31,7 +31,7 @@ const values = Float32Array.of(0, 1, 2, 3, 4, 5);
 const one = (pickle: Buffer) => torchArchive(pickled(dictionaryPickle([['x', pickle]])), [Buffer.from(values.buffer)]);
 
 describe('a PyTorch file', () => {
-  it('may have tensors whose values lie in another order or in the middle of a storage', async () => {
+  it('may have non-contiguous tensors and storage offsets', async () => {
     const path = join(folder, 'views.pth');
     const turned = { shape: [3, 2], strides: [1, 3], values };
     const middle = { shape: [2], offset: 3, values };
@@ -41,7 +41,7 @@ describe('a PyTorch file', () => {
     expect([...(tensors.get('middle')?.values ?? [])]).toEqual([3, 4]);
   });
 
-  it('may have parameters in the place of tensors, as before version 0.4', async () => {
+  it('may have Parameters instead of tensors, as before version 0.4', async () => {
     // A call of the class with the tensor, then its state: requires_grad, volatile, hooks.
     const called = Buffer.from('ctorch.nn.parameter\nParameter\n(', 'latin1');
     const pickle = Buffer.concat([
@@ -52,7 +52,7 @@ describe('a PyTorch file', () => {
     expect((await problemOf(one(pickle))).message).toBe('it was read');
   });
 
-  it('runs nothing: a name that is not of a state_dict is refused by its name', async () => {
+  it('executes no code, and names the unknown global', async () => {
     const attack = Buffer.from('cposix\nsystem\nX\x04\x00\x00\x00true\x85R', 'latin1');
     const { code, message } = await problemOf(one(attack));
     expect(code).toBe('CIRCLET_WEIGHTS_UNSUPPORTED');
@@ -60,7 +60,7 @@ describe('a PyTorch file', () => {
     expect(message).toContain('torch.save(model.state_dict(), FILE)');
   });
 
-  it('asks for no more memory than it has', async () => {
+  it('cannot declare tensors larger than its storages', async () => {
     const expanded = await problemOf(one(tensorPickle('0', { shape: [100_000, 100_000], strides: [0, 0], values })));
     expect(expanded).toEqual(failure('CIRCLET_WEIGHTS_UNSUPPORTED', '[100000, 100000]', 6));
     const promised = await problemOf(one(tensorPickle('0', { shape: [2 ** 30], values, numStored: 2 ** 30 })));
@@ -70,7 +70,7 @@ describe('a PyTorch file', () => {
     expect(beyond.code).toBe('CIRCLET_WEIGHTS_UNSUPPORTED');
   });
 
-  it('that is damaged, cut off or of something else says so', async () => {
+  it('is reported as corrupt, truncated or of another format', async () => {
     const whole = torchFile(new Map([['x', { shape: [6], values }]]));
     const damaged = Buffer.from(whole);
     damaged.writeFloatLE(9, damaged.indexOf(Buffer.from(values.buffer)));
@@ -96,7 +96,7 @@ describe('a PyTorch file', () => {
   it.each([
     ['since version 1.6', torchArchive],
     ['before it', torchPickles],
-  ])('of the layout %s is read or refused in one of our sentences, whichever byte is another', async (_, layout) => {
+  ])('of the layout %s is read or rejected with a WeightsError after any byte is changed', async (_, layout) => {
     const whole = torchFile(new Map([['x', { shape: [6], values }]]), layout);
     for (let at = 0; at < whole.length; at += 1) {
       const changed = Buffer.from(whole);
@@ -107,7 +107,7 @@ describe('a PyTorch file', () => {
   });
 });
 
-it('a path without a file is told', async () => {
+it('reports a missing file', async () => {
   await expect(readWeights(join(folder, 'none'))).rejects.toMatchObject({ code: 'CIRCLET_WEIGHTS_UNREADABLE' });
   await expect(readWeights(folder)).rejects.toMatchObject({ code: 'CIRCLET_WEIGHTS_UNREADABLE' });
 });

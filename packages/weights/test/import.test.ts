@@ -102,7 +102,7 @@ describe.each(sources)('weights named as by %s', (names, network, nameOf, alsoTh
   const state = torchState(network, tensors, nameOf);
   alsoThere.forEach((name) => state.set(name, { shape: [5, 3], values: new Float32Array(15) }));
 
-  it('come out of a PyTorch file as they went in, whosever wrapper is around them', async () => {
+  it('round-trip through a PyTorch file, under any wrapper prefix', async () => {
     const path = join(folder, `${names}.pth`);
     writeFileSync(path, torchFile(new Map([...state].map(([name, tensor]) => [`module.${name}`, tensor]))));
     const file = await readWeights(path);
@@ -115,7 +115,7 @@ describe.each(sources)('weights named as by %s', (names, network, nameOf, alsoTh
     expect(matched.leftOut.toSorted()).toEqual([...counters, ...alsoThere].toSorted());
   });
 
-  it('come out of a safetensors file as they went in', async () => {
+  it('round-trip through a safetensors file', async () => {
     const path = join(folder, `${names}.safetensors`);
     await writeSafetensors(path, state, { format: 'pt' });
     expect(bitsOf((await matchWeights(await readWeights(path), network)).tensors)).toEqual(bitsOf(tensors));
@@ -156,7 +156,7 @@ describe('a file of weights', () => {
     expect(bitsOf(matched.tensors)).toEqual(bitsOf(tensors));
   });
 
-  it('of ImageNet gives all but the classifier, and says what begins anew', async () => {
+  it('of ImageNet loads all but the classifier, and lists the newly initialized tensors', async () => {
     const plain = resnet50({ widthMultiplier: 0.125, inputShape: [32, 16, 3], bnNeck: false });
     const state = torchState(plain, plausibleTensors(plain), ownName);
     state.set('fc.weight', { shape: [1000, 256], values: new Float32Array(256_000) });
@@ -170,7 +170,7 @@ describe('a file of weights', () => {
     expect(matched.tensors.get('conv1.weight')).toEqual(plausibleTensors(person).get('conv1.weight'));
   });
 
-  it('of ResNet50 begins every branch of MGN, whose heads begin anew', async () => {
+  it('of ResNet50 initializes every branch of MGN, but not its heads', async () => {
     const plain = resnet50({ widthMultiplier: 0.125, inputShape: [32, 16, 3], bnNeck: false });
     const parts = mgn({ widthMultiplier: 0.125, inputShape: [96, 16, 3], embeddingDimension: 16 });
     const state = torchState(plain, plausibleTensors(plain), ownName);
@@ -185,7 +185,7 @@ describe('a file of weights', () => {
     for (const [name, bits] of taken) expect(bits, name).toBe(given[name.replace(/^b\d\./, '')]);
   });
 
-  it('begins the attention of ABE as a copy of BN-Inception’s modules, unless it has one of its own', async () => {
+  it("initializes ABE's attention from BN-Inception's modules, unless the file has its own", async () => {
     const ensemble = abe({ widthMultiplier: 0.0625, inputShape: [32, 32, 3], embeddingDimension: 32 });
     const given = bitsOf(plausibleTensors(ensemble));
     const state = torchState(ensemble, plausibleTensors(ensemble), ownName);
@@ -199,7 +199,7 @@ describe('a file of weights', () => {
     expect(await attentionOf((name) => /^(conv|inception)/.test(name))).toBe(given['inception_4b_3x3.weight']);
   });
 
-  it('that does not fit is refused with all that does not', async () => {
+  it('that does not fit is rejected with all its differences', async () => {
     const state = torchState(face, plausibleTensors(face), ownName);
     state.delete('layer1.0.conv1.weight');
     state.delete('bn1.bias');

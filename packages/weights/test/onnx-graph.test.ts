@@ -39,7 +39,7 @@ describe.each([
   ['resnet50-script', person, 53],
   ['resnet50-export', person, 53],
 ] as const)('%s, an ONNX file of PyTorch’s with merged norms', (name, network, merged) => {
-  it('is told by its graph and gives PyTorch’s embeddings', async () => {
+  it("is matched by its graph and gives PyTorch's embeddings", async () => {
     const { tensors, names, numMerged } = await matchWeights(await readWeights(golden(`${name}.onnx`)), network);
     expect([names, numMerged]).toEqual(['graph', merged]);
     const images = pattern(1000, 2 * network.inputShape.reduce((a, b) => a * b, 1));
@@ -56,7 +56,7 @@ describe('an ONNX file', () => {
     return path;
   };
 
-  it('that was exported here with its norms folded is a model again', async () => {
+  it('that Circlet exported with folded batch norms can be imported again', async () => {
     const { tensors } = await matchWeights(await readWeights(await write(face)), face);
     const images = pattern(7, 2 * 32 * 16 * 3);
     const own = embed(face, plausibleTensors(face), images);
@@ -71,7 +71,7 @@ describe('an ONNX file', () => {
     ],
     ['wider', iresnet({ widthMultiplier: 1 / 32, depth: 18, inputShape: [32, 16, 3], embeddingDimension: 4 }), naming('fc.weight', '[4, 32]', '[4, 16]', 'Gemm')], // prettier-ignore
     ['of another family', person, naming('mean', '[32]', 'Gemm')],
-  ])('is refused for a network that is %s, with the place', async (_, other, place) => {
+  ])('is rejected for a network that is %s, with the first difference', async (_, other, place) => {
     const file = await readWeights(await write(face));
     const error = (await matchWeights(file, other).catch((thrown: unknown) => thrown)) as Error;
     // The message also lists the tensors whose names or shapes differ.

@@ -28,7 +28,7 @@ it.each([
   expect(bitsOf(matched.tensors)).toEqual(bitsOf(tensors));
 });
 
-it('numbers of every kind are read, from whichever field has them', () => {
+it('reads every numeric dtype from the field that holds it', () => {
   const raw = (dataType: number, bytes: ArrayBufferLike) => ({ dims: [2], dataType, rawData: new Uint8Array(bytes) });
   const kinds: onnx.TensorProto.$Properties[] = [
     raw(1, Float32Array.of(1.5, -2).buffer),
@@ -53,7 +53,7 @@ function beside(place: Readonly<Record<string, string>>): onnx.TensorProto.$Prop
   return { dataLocation: 1, externalData: Object.entries(place).map(([key, value]) => ({ key, value })) };
 }
 
-it('values are read from the file beside it, where PyTorch puts them', async () => {
+it('reads external data, as PyTorch exports it', async () => {
   const initializer = [
     { name: 'x', dims: [2], dataType: 1, ...beside({ location: 'two.onnx.data', offset: '4', length: '8' }) },
     { name: 'y', dims: [3], dataType: 1, ...beside({ location: 'two.onnx.data' }) },
