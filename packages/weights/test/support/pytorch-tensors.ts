@@ -14,7 +14,7 @@ export function pytorchTensors(network: Network, names: WeightNames): TensorMap 
       const [a = 0, b = 0, c = 0, d = 0] = shape;
       const theirs = shape.length === 4 ? [d, c, a, b] : shape.toReversed();
       return [
-        nameMapOf(network, names).toTheirs(name),
+        nameMapOf(network, names).toLibrary(name),
         { shape: theirs, values: goldenValue(name, index, theirs.toReversed()) },
       ];
     }),
