@@ -32,11 +32,11 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition): PairL
     labels: tf.Tensor1D,
     inputs: () => PairLossInputs | ClassLossInputs,
     statistics: () => LossResult,
-    directed_B?: tf.Tensor1D,
+    nonzero_B?: tf.Tensor1D,
   ): LossResult => {
     const definition = find();
     const built = buildFunction(definition, recipe);
-    if (built.kind !== undefined) return callPlugin(definition, () => built(x, labels, directed_B)) as LossResult;
+    if (built.kind !== undefined) return callPlugin(definition, () => built(x, labels, nonzero_B)) as LossResult;
     const given = inputs();
     const value = callPlugin(definition, () => built(given));
     const [size] = labels.shape;
@@ -68,13 +68,13 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition): PairL
       );
     return Object.assign(Object.defineProperty(loss, 'name', { value: name }), { kind: 'pair' as const });
   }
-  const loss = (cosines: tf.Tensor2D, labels: tf.Tensor1D, directed_B?: tf.Tensor1D): LossResult =>
+  const loss = (cosines: tf.Tensor2D, labels: tf.Tensor1D, nonzero_B?: tf.Tensor1D): LossResult =>
     evaluate(
       cosines,
       labels,
       () => ({ cosines, labels, targets: equalMask(labels, tf.range(0, cosines.shape[1], 1, 'int32')) }),
-      () => normFaceLoss({ gamma: 1 })(stopGradient(cosines), labels, directed_B),
-      directed_B,
+      () => normFaceLoss({ gamma: 1 })(stopGradient(cosines), labels, nonzero_B),
+      nonzero_B,
     );
   return Object.assign(Object.defineProperty(loss, 'name', { value: name }), {
     kind: 'class' as const,
