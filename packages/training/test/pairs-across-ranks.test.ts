@@ -83,7 +83,9 @@ async function lossAndGradient(numShards: number, numRanks: number) {
       using store = programStore();
       const programs = stepPrograms(engine, plan, { parameters: { points: variable }, memory: {} });
       const step = gradientStep(store, plan, programs, group);
-      const shards = Array.from({ length: plan.own.count }, (_, i) => shardOf(plan.own.first + i, 4 / numShards));
+      const shards = Array.from({ length: plan.localShards.count }, (_, i) =>
+        shardOf(plan.localShards.first + i, 4 / numShards),
+      );
       const { tensors, loss, statistics } = await step.run(shards, { step: 0, lossScale: 1, compressionInputs: {} });
       const gradient = await tensors[gradientName('points')]?.read();
       Object.values(tensors).forEach((tensor) => tensor[Symbol.dispose]());

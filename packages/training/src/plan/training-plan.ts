@@ -73,7 +73,7 @@ export interface TrainingPlan {
   /** The micro-batches of each rank. */
   readonly ranks: readonly RankShards[];
   /** The micro-batches of this rank. */
-  readonly own: RankShards;
+  readonly localShards: RankShards;
   /** The number of gradient accumulation steps: how often this rank executes a gradient graph (a "run") in one step. */
   readonly numRuns: number;
   /** The samples in one run: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
@@ -102,13 +102,13 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const { rank, size } = place ?? { rank: 0, size: 1 };
   const { global } = recipe.batch;
   const ranks = planShards(numShards, size);
-  const own = ranks[rank];
+  const localShards = ranks[rank];
   if (global % numShards !== 0) {
     throw new TrainingPlanError(
       `batch.global ${global} cannot be split into ${numShards} equal micro-batches; change batch.global or batch.shardSize`,
     );
   }
-  if (own === undefined || (ranks.at(-1)?.count ?? 0) < 1) {
+  if (localShards === undefined || (ranks.at(-1)?.count ?? 0) < 1) {
     throw new TrainingPlanError(
       `${size} workers need a micro-batch each, but the batch has only ${numShards}; use fewer workers or a smaller batch.shardSize`,
     );
@@ -132,10 +132,10 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   }
   const shardSize = global / numShards;
   const synchronised = recipe.model.batchNorm === 'synchronised';
-  const joined = synchronised || (recipe.batch.keepActivations && !recipe.deterministic);
+  const runsAtOnce = synchronised || (recipe.batch.keepActivations && !recipe.deterministic);
   // Deterministic mode always uses the graphs for single micro-batches, so that the bits do not depend on the world
   // size.
-  const cached = !joined && (recipe.deterministic || ranks.some(({ count }) => count > 1));
+  const cached = !runsAtOnce && (recipe.deterministic || ranks.some(({ count }) => count > 1));
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
   const inputs = batchLossInputs({ losses, head });
@@ -147,7 +147,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const rowCounts = ranks.map(({ count }) => count * shardSize);
   // Collective ops are ordered by their depth in the graph, which is only certain to agree if all ranks' graphs have
   // the same ops.
-  const haveSameOps = !joined || synchronised || numShards % size === 0;
+  const haveSameOps = !runsAtOnce || synchronised || numShards % size === 0;
   const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head);
   return {
@@ -162,10 +162,10 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     shardSize,
     rank,
     ranks,
-    own,
-    numRuns: joined ? 1 : own.count,
-    runSize: joined ? own.count * shardSize : shardSize,
-    batchesInRun: joined && !synchronised ? own.count : 1,
+    localShards,
+    numRuns: runsAtOnce ? 1 : localShards.count,
+    runSize: runsAtOnce ? localShards.count * shardSize : shardSize,
+    batchesInRun: runsAtOnce && !synchronised ? localShards.count : 1,
     rowCounts,
     ports: size > 1 || recipe.deterministic,
     compression: size > 1 ? planCompression(recipe, model, head) : null,

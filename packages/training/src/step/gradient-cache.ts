@@ -24,7 +24,7 @@ export interface CachedGradients {
   /** A sample of similarities for logging. The caller must dispose it. */
   readonly similarities: DeviceTensor;
   /** The loss's gradient for this rank's embeddings, in micro-batch order. */
-  readonly own: Float32Array;
+  readonly localGradients: Float32Array;
   /**
    * With a sharded head, this holds the gradient of this rank's rows, which the caller must dispose, and the squared
    * norm of the full head's gradient.
@@ -101,7 +101,7 @@ export function gradientCache(
         loss: (await readAndDispose(outputs['loss']))[0] as number,
         statistics: await readAndDispose(outputs['statistics']),
         similarities: outputs[SIMILARITIES] as DeviceTensor,
-        own: gradients.slice(localOffset, localOffset + (counts[plan.rank] as number)),
+        localGradients: gradients.slice(localOffset, localOffset + (counts[plan.rank] as number)),
         head: await readHeadGradient(outputs),
         embeddings,
         ports,

@@ -74,7 +74,7 @@ export function gradientStep(
   needed: StepPrograms,
   group: Group | null,
 ): GradientStep {
-  const { recipe, numRuns, numShards, batchesInRun, own } = plan;
+  const { recipe, numRuns, numShards, batchesInRun, localShards } = plan;
   const take = ({ key, compile }: NeededProgram): Program => store.take(key, compile);
   const programs = needed.runs.map(take);
   const cachePrograms =
@@ -126,7 +126,7 @@ export function gradientStep(
       // A micro-batch has the same dropout mask on any rank. Micro-batches that are joined into one batch use the first one's seed.
       const dropoutSeeds = (run: number): Int32Array =>
         Int32Array.from({ length: 2 * batchesInRun }, (_, index) =>
-          index % 2 === 0 ? recipe.seed : step * numShards + own.first + run * batchesInRun + (index >> 1),
+          index % 2 === 0 ? recipe.seed : step * numShards + localShards.first + run * batchesInRun + (index >> 1),
         );
       const { allLabels, headRows } = sampleHeadRows(await gatherLabels(runs, options), step);
       const cached = (await cache?.compute(runs, { labels: allLabels, headRows, dropoutSeeds }, signal)) ?? null;
@@ -249,17 +249,17 @@ function flopsOf(programs: readonly Program[]): number | null {
   return programs.reduce<number | null>((sum, { flops }) => (sum === null || flops === null ? null : sum + flops), 0);
 }
 
-function embeddingGradientsOfRun({ own }: CachedGradients, run: number, numRuns: number): Float32Array {
-  const length = own.length / numRuns;
-  return own.slice(run * length, (run + 1) * length);
+function embeddingGradientsOfRun({ localGradients }: CachedGradients, run: number, numRuns: number): Float32Array {
+  const length = localGradients.length / numRuns;
+  return localGradients.slice(run * length, (run + 1) * length);
 }
 
-function assertFitsPlan(microBatches: readonly TrainingBatch[], { own, shardSize, rank }: TrainingPlan): void {
+function assertFitsPlan(microBatches: readonly TrainingBatch[], { localShards, shardSize, rank }: TrainingPlan): void {
   const wrong = microBatches.find(({ labels }) => labels.length !== shardSize);
-  if (microBatches.length !== own.count || wrong !== undefined) {
+  if (microBatches.length !== localShards.count || wrong !== undefined) {
     const sizes = microBatches.map(({ labels }) => labels.length).join(', ');
     throw new BatchShapeError(
-      `rank ${rank} expected ${own.count} micro-batches of ${shardSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
+      `rank ${rank} expected ${localShards.count} micro-batches of ${shardSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
     );
   }
 }

@@ -23,7 +23,7 @@ type Values = readonly Float32Array[];
  * decide which ones.
  */
 export function microBatchTree(
-  { own: localShards, ranks, numShards, numRuns }: TrainingPlan,
+  { localShards, ranks, numShards, numRuns }: TrainingPlan,
   group: Group | null,
   reducer: Reducer,
 ): MicroBatchTree {
