@@ -3,7 +3,6 @@ import { duration, styleFor } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { liveRegion } from '../src/output/live-region.ts';
 import { replicaText } from '../src/output/replica-text.ts';
 import { buildReport, formatReport, type ReportInputs } from '../src/output/report.ts';
 import { rateMeter, type Progress, type RunShape } from '../src/output/reporter.ts';
@@ -271,24 +270,6 @@ describe('the lines of workers', () => {
     expect(phaseSummary([doing('apply'), doing('gradients'), doing('gradients')])).toBe(
       '2 workers computing gradients, 1 worker updating the weights',
     );
-  });
-});
-
-describe('liveRegion', () => {
-  it('goes up over as many rows as its lines take now, and only when something has changed', () => {
-    const stream = streamOf(true, 40);
-    const region = liveRegion(stream);
-    region.show(['a'.repeat(30), 'b']);
-    const first = stream.text;
-    region.show(['a'.repeat(30), 'b']);
-    expect(stream.text).toBe(first);
-    stream.columns = 20;
-    region.show(['c']);
-    expect(stream.text.slice(first.length)).toBe('\x1b[?2026h\r\x1b[2Ac\x1b[K\x1b[J\x1b[?2026l');
-    const second = stream.text;
-    region.clear();
-    region.clear();
-    expect(stream.text.slice(second.length)).toBe('\r\x1b[J');
   });
 });
 

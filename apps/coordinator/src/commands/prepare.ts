@@ -1,10 +1,10 @@
-import { EXIT, UsageError } from '@circlet/common';
+import { EXIT, formatCount, UsageError } from '@circlet/common';
 import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { type Plugins, usePlugins } from '@circlet/plugins';
 import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS, PLUGIN } from '../cli/shared-flags.ts';
-import { count, prepareReporter } from '../output/prepare-progress.ts';
+import { prepareReporter } from '../output/prepare-progress.ts';
 
 /** Flags of `prepare`, as text. */
 export interface PrepareFlags extends LabelFlags {
@@ -145,11 +145,11 @@ function preparedLines(manifest: PreparedManifest, fingerprint: string, folder: 
   const { images, classes, broken, duplicates, duplicatesAcrossClasses: across, shards, from } = manifest;
   const bytes = shards.reduce((sum, shard) => sum + shard.bytes, 0);
   return [
-    `prepared ${count(images)} images of ${count(classes)} classes (${from.stored}) in ${folder}: ` +
-      `${count(bytes)} bytes in ${shards.length} files`,
-    `Corrupt images: ${count(broken)}${broken > 0 ? ' (skipped, and listed in broken.jsonl)' : ''}`,
+    `prepared ${formatCount(images)} images of ${formatCount(classes)} classes (${from.stored}) in ${folder}: ` +
+      `${formatCount(bytes)} bytes in ${shards.length} files`,
+    `Corrupt images: ${formatCount(broken)}${broken > 0 ? ' (skipped, and listed in broken.jsonl)' : ''}`,
     'Duplicates: ' +
-      `${count(duplicates)}${duplicates > 0 ? ` (${count(across)} of them in another class; duplicates.jsonl lists all)` : ''}`,
+      `${formatCount(duplicates)}${duplicates > 0 ? ` (${formatCount(across)} of them in another class; duplicates.jsonl lists all)` : ''}`,
     `Fingerprint: ${fingerprint}`,
   ];
 }

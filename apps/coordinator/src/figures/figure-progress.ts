@@ -1,41 +1,34 @@
-import { duration } from '@circlet/common';
+import { duration, progressDisplay, type ProgressStream } from '@circlet/common';
 import type { RunFacts } from '@circlet/report';
 import type { PlannedRun } from './plan.ts';
-import { liveRegion } from '../output/live-region.ts';
 
-/** Says of each run what became of it, in a line; in a terminal that line moves while it trains. */
+/** Prints one line with the result of each run. In a terminal, that line shows the run's steps while it trains. */
 export interface FigureProgress extends Disposable {
   step(run: PlannedRun, done: number, total: number): void;
   trained(run: PlannedRun, facts: RunFacts): void;
   kept(run: PlannedRun, facts: RunFacts): void;
   failed(run: PlannedRun, reason: string): void;
-  /** A line of its own. */
+  /** Prints any other line. */
   say(text: string): void;
 }
 
-type Stream = Pick<NodeJS.WriteStream, 'write' | 'isTTY'> & { readonly columns?: number };
-
-export function figureProgress(stream: Stream, runs: readonly PlannedRun[]): FigureProgress {
-  const region = stream.isTTY ? liveRegion(stream) : null;
+export function figureProgress(stream: ProgressStream, runs: readonly PlannedRun[]): FigureProgress {
+  const display = progressDisplay(stream);
   const width = Math.max(...runs.map(({ title }) => title.length));
-  const lineOf = (run: PlannedRun, ...said: readonly string[]): string => {
+  const lineOf = (run: PlannedRun, ...parts: readonly string[]): string => {
     const number = String(runs.indexOf(run) + 1).padStart(String(runs.length).length);
-    return [`${number} of ${runs.length}`, run.title.padEnd(width), ...said].join('  ');
-  };
-  const say = (text: string): void => {
-    region?.clear();
-    stream.write(`${text}\n`);
+    return [`${number} of ${runs.length}`, run.title.padEnd(width), ...parts].join('  ');
   };
   return {
     step(run, done, total) {
-      // One column stays free, or the line would be two.
-      region?.show([lineOf(run, `step ${done}/${total}`).slice(0, (stream.columns ?? 80) - 1)]);
+      if (display.isTerminal) display.show(lineOf(run, `step ${done}/${total}`).slice(0, display.width));
     },
-    trained: (run, facts) => say(lineOf(run, scoreOf(facts), `trained in ${duration(facts.work.trainSeconds)}`)),
-    kept: (run, facts) => say(lineOf(run, scoreOf(facts), 'already trained')),
-    failed: (run, reason) => say(lineOf(run, `failed: ${reason}`)),
-    say,
-    [Symbol.dispose]: () => region?.clear(),
+    trained: (run, facts) =>
+      display.print(lineOf(run, scoreOf(facts), `trained in ${duration(facts.work.trainSeconds)}`)),
+    kept: (run, facts) => display.print(lineOf(run, scoreOf(facts), 'already trained')),
+    failed: (run, reason) => display.print(lineOf(run, `failed: ${reason}`)),
+    say: display.print,
+    [Symbol.dispose]: display[Symbol.dispose],
   };
 }
 

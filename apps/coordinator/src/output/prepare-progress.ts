@@ -1,65 +1,45 @@
-import { duration } from '@circlet/common';
+import { duration, formatCount, progressBar, progressDisplay, type ProgressStream } from '@circlet/common';
 import type { PrepareProgress } from '@circlet/data';
-import { bar } from './bar.ts';
-import { liveRegion } from './live-region.ts';
 
-type ProgressStream = Pick<NodeJS.WriteStream, 'write'> & {
-  readonly isTTY?: boolean;
-  readonly columns?: number;
-};
+/** The bar gets the first of these lengths that fits. */
+const BAR_CELLS = [20, 6];
+/** The time between two updates in a terminal, and between two lines elsewhere. */
+const INTERVAL_MS = { terminal: 200, plain: 10_000 } as const;
 
-const BAR_CELLS = 20;
-const SHORT_BAR_CELLS = 6;
-/** Between two states of the line that moves, and between two lines where the output is no terminal. */
-const INTERVAL_MS = { live: 200, plain: 10_000 } as const;
-/** Of a terminal that does not tell its own. */
-const USUAL_COLUMNS = 80;
-
-/**
- * Tells how far a data set is prepared: in a terminal by a line that moves, which disposing takes away; elsewhere by a line now and
- * then, and one at the end.
- */
+/** Shows how many images of a dataset are prepared. Disposing of it erases the progress line in a terminal. */
 export function prepareReporter(
   stream: ProgressStream,
   nowMs: () => number,
 ): Disposable & { tell(progress: PrepareProgress): void } {
-  const region = stream.isTTY === true ? liveRegion(stream) : null;
-  const intervalMs = INTERVAL_MS[region === null ? 'plain' : 'live'];
-  const beganMs = nowMs();
-  let toldMs = region === null ? beganMs : -Infinity;
+  const display = progressDisplay(stream, nowMs);
+  const startMs = nowMs();
+  // Without a terminal, the first line comes only after one interval.
+  if (!display.isTerminal) display.isDue(0);
   return {
     tell(progress) {
       const { numDone, numItems, numBefore } = progress;
-      if (numBefore > 0 && numDone === numBefore) stream.write(`Resuming after ${count(numBefore)} images.\n`);
-      const now = nowMs();
-      if (now - toldMs < intervalMs && numDone < numItems) return;
-      toldMs = now;
-      const parts = partsOf(progress, (now - beganMs) / 1000);
-      if (region === null) stream.write(`${parts.join('  ')}\n`);
-      // The last column stays free: some terminals go to the next line once it is written.
-      else region.show([liveLine(parts, numDone / numItems, (stream.columns || USUAL_COLUMNS) - 1)]);
+      if (numBefore > 0 && numDone === numBefore) display.print(`Resuming after ${formatCount(numBefore)} images.`);
+      if (!display.isDue(numDone < numItems ? INTERVAL_MS[display.isTerminal ? 'terminal' : 'plain'] : 0)) return;
+      const parts = partsOf(progress, (nowMs() - startMs) / 1000);
+      display.show(display.isTerminal ? fitLine(parts, numDone / numItems, display.width) : parts.join('  '));
     },
-    [Symbol.dispose]: () => region?.clear(),
+    [Symbol.dispose]: display[Symbol.dispose],
   };
 }
 
-/** As much as fits: `█████░░░░░░░░░░░░░░░  1,280 of 5,000 images  412 images/s  9 s left  3 corrupt  12 duplicates`. */
-function liveLine(parts: readonly string[], share: number, width: number): string {
-  const withBars = [BAR_CELLS, SHORT_BAR_CELLS].map((cells) => [bar(share, cells), ...parts]);
-  const lines = [...withBars, parts, parts.slice(0, 1)].map((shown) => shown.join('  '));
-  return lines.find(({ length }) => length <= width) ?? (parts[0] ?? '').slice(0, Math.max(0, width));
+/** Returns as much as fits of `█████░░░░░░░░░░░░░░░  1,280 of 5,000 images  412 images/s  9 s left  3 corrupt`. */
+function fitLine(parts: readonly string[], fraction: number, width: number): string {
+  const withBars = BAR_CELLS.map((cells) => [progressBar(fraction, cells), ...parts]);
+  const lines = [...withBars, parts].map((shown) => shown.join('  '));
+  return lines.find(({ length }) => length <= width) ?? (parts[0] ?? '').slice(0, width);
 }
 
 function partsOf({ numDone, numItems, numBroken, numDuplicates, numBefore }: PrepareProgress, seconds: number) {
   const rate = seconds > 0 ? (numDone - numBefore) / seconds : 0;
   return [
-    `${count(numDone)} of ${count(numItems)} images`,
-    ...(rate > 0 ? [`${count(Math.round(rate))} images/s`, `${duration((numItems - numDone) / rate)} left`] : []),
-    ...(numBroken > 0 ? [`${count(numBroken)} corrupt`] : []),
-    ...(numDuplicates > 0 ? [`${count(numDuplicates)} duplicates`] : []),
+    `${formatCount(numDone)} of ${formatCount(numItems)} images`,
+    ...(rate > 0 ? [`${formatCount(Math.round(rate))} images/s`, `${duration((numItems - numDone) / rate)} left`] : []),
+    ...(numBroken > 0 ? [`${formatCount(numBroken)} corrupt`] : []),
+    ...(numDuplicates > 0 ? [`${formatCount(numDuplicates)} duplicates`] : []),
   ];
-}
-
-export function count(value: number): string {
-  return value.toLocaleString('en');
 }

@@ -1,19 +1,13 @@
-import type { Style } from '@circlet/common';
+import { duration, progressBar, progressDisplay, type ProgressStream, type Style } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
 import { describeEvent } from './event-text.ts';
-import { liveRegion } from './live-region.ts';
-import { liveProgress, plainProgress } from './progress-line.ts';
 import { formatReport } from './report.ts';
 import { type Progress, type Rate, rateMeter, type Reporter, type RunShape } from './reporter.ts';
 import { phaseSummary, workerLines } from './worker-lines.ts';
 
 export interface TextReporterOptions {
-  readonly stream: Pick<NodeJS.WriteStream, 'write'> & {
-    readonly isTTY?: boolean;
-    readonly columns?: number;
-    readonly rows?: number;
-  };
+  readonly stream: ProgressStream & { readonly rows?: number };
   readonly style: Style;
   /** Whether only warnings and the final report are printed. */
   readonly quiet: boolean;
@@ -25,9 +19,8 @@ export interface TextReporterOptions {
 const LIVE_INTERVAL_MS = 100;
 /** Without a terminal, the workers' phase is printed at this interval until the first step, which may take minutes. */
 const STARTING_INTERVAL_MS = 15_000;
-/** Of a terminal that does not tell its own. */
-const USUAL_COLUMNS = 80;
-const USUAL_ROWS = 24;
+const BAR_CELLS = 20;
+const DEFAULT_ROWS = 24;
 /** These milestones are not printed, because other lines already report them. */
 const UNPRINTED_EVENTS = new Set([
   'generation formed',
@@ -41,27 +34,16 @@ const UNPRINTED_EVENTS = new Set([
 /** Prints a live progress line and one line for each worker in a terminal, and plain lines at intervals elsewhere. */
 export function textReporter(options: TextReporterOptions): Reporter {
   const { stream, style, quiet, nowMs, plainIntervalMs = 5_000 } = options;
-  const isLive = stream.isTTY === true && !quiet;
+  const display = progressDisplay(stream, nowMs);
+  const isLive = display.isTerminal && !quiet;
   const rateOf = rateMeter();
   let latest: { readonly progress: Progress; readonly run: RunShape; readonly rate: Rate } | null = null;
   let workers: readonly WorkerFacts[] = [];
-  const region = liveRegion(stream);
-  let lastMs = -Infinity;
   let startingMs: number | null = null;
   let isOver = false;
 
-  const line = (text: string): void => {
-    region.clear();
-    stream.write(`${text}\n`);
-  };
   const info = (text: string): void => {
-    if (!quiet) line(text);
-  };
-  const isDue = (intervalMs: number): boolean => {
-    const now = nowMs();
-    if (now - lastMs < intervalMs) return false;
-    lastMs = now;
-    return true;
+    if (!quiet) display.print(text);
   };
   const logSlowStart = (): void => {
     startingMs ??= nowMs();
@@ -72,15 +54,14 @@ export function textReporter(options: TextReporterOptions): Reporter {
   const draw = (): void => {
     // Nothing is drawn below the final report.
     if (isOver) return;
-    // The last column stays free: some terminals go to the next line once it is written.
-    const width = (stream.columns || USUAL_COLUMNS) - 1;
-    const below = workerLines(workers, { rows: stream.rows || USUAL_ROWS, width }).map((text) => style.dim(text));
-    const doing = below.length > 0 ? '' : phaseSummary(workers);
+    const { width } = display;
+    const below = workerLines(workers, { rows: stream.rows || DEFAULT_ROWS, width }).map((text) => style.dim(text));
+    const phases = below.length > 0 ? '' : phaseSummary(workers);
     const first =
       latest === null
         ? phaseSummary(workers).slice(0, width)
-        : liveProgress(latest.progress, latest.run, latest.rate, doing, width);
-    region.show([first, ...below]);
+        : liveProgress(latest.progress, latest.run, latest.rate, phases, width);
+    display.show(first, ...below);
   };
 
   return {
@@ -88,33 +69,33 @@ export function textReporter(options: TextReporterOptions): Reporter {
       if (!UNPRINTED_EVENTS.has(event)) info(eventLine(event, fields, style));
     },
     note: info,
-    warn: (text) => line(`${style.warning('warning:')} ${text}`),
+    warn: (text) => display.print(`${style.warning('warning:')} ${text}`),
     progress(progress, run) {
       const rate = rateOf(progress, run, nowMs());
       latest = { progress, run, rate };
       const isLast = progress.step + 1 >= run.totalSteps;
       if (isLive) {
-        if (isDue(LIVE_INTERVAL_MS) || isLast) draw();
-      } else if (isDue(plainIntervalMs) || isLast) {
+        if (display.isDue(LIVE_INTERVAL_MS) || isLast) draw();
+      } else if (display.isDue(plainIntervalMs) || isLast) {
         info(plainProgress(progress, run, rate));
       }
     },
     workers(current) {
       workers = current;
       if (isLive) {
-        if (isDue(LIVE_INTERVAL_MS)) draw();
+        if (display.isDue(LIVE_INTERVAL_MS)) draw();
       } else if (latest === null && workers.length > 0) {
         logSlowStart();
       }
     },
     evaluation: (evaluation) => info(evaluationLine(evaluation)),
     report(report, directory, page) {
-      line(formatReport(report, directory, style, page));
+      display.print(formatReport(report, directory, style, page));
       isOver = true;
     },
     failed: () => undefined,
     [Symbol.dispose]() {
-      region.clear();
+      display[Symbol.dispose]();
       isOver = true;
     },
   };
@@ -148,4 +129,35 @@ function evaluationLine({
   const model = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
   const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : model;
   return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).`;
+}
+
+/** Formats a log line such as `epoch 1.3/24  step 39/744  loss 41.020  419 images/s  2 min 6 s left  2 workers`. */
+function plainProgress(progress: Progress, run: RunShape, rate: Rate): string {
+  const workers = `${run.worldSize} worker${run.worldSize === 1 ? '' : 's'}`;
+  return [...progressParts(progress, run, rate), workers].join('  ');
+}
+
+/** Formats the terminal's progress line, dropping parts until it fits `width`. `phases` sums up the workers, or is empty. */
+function liveProgress(progress: Progress, run: RunShape, rate: Rate, phases: string, width: number): string {
+  const [epoch, step, loss, speed, left] = progressParts(progress, run, rate);
+  const done = progressBar((progress.step + 1) / run.totalSteps, BAR_CELLS);
+  const lines = [
+    [done, epoch, step, loss, speed, left, ...(phases === '' ? [] : [phases])],
+    [done, epoch, step, loss, speed, left],
+    [epoch, step, loss, speed, left],
+    [step, loss, left],
+    [step, left],
+  ].map((parts) => parts.join('  '));
+  return lines.find(({ length }) => length <= width) ?? (step ?? '').slice(0, Math.max(0, width));
+}
+
+function progressParts(progress: Progress, run: RunShape, rate: Rate): string[] {
+  const epochs = run.totalSteps / run.stepsPerEpoch;
+  return [
+    `epoch ${progress.epoch.toFixed(1)}/${Number(epochs.toFixed(1))}`,
+    `step ${progress.step + 1}/${run.totalSteps}`,
+    `loss ${progress.loss.toFixed(3)}`,
+    `${rate.imagesPerSecond.toFixed(rate.imagesPerSecond < 10 ? 1 : 0)} images/s`,
+    `${duration(rate.remainingSeconds)} left`,
+  ];
 }

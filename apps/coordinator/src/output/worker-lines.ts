@@ -1,7 +1,6 @@
-import { formatBytes } from '@circlet/common';
+import { formatBytes, progressBar } from '@circlet/common';
 import { phaseWords, type WorkerFacts } from '@circlet/dashboard';
 import { workers as countOf } from '../membership/describe.ts';
-import { bar } from './bar.ts';
 
 /** In a smaller terminal, the workers' lines would fill most of the screen. */
 const MIN_TERMINAL_ROWS = 12;
@@ -63,7 +62,7 @@ function phaseOf(worker: WorkerFacts): string {
 
 /** Formats the progress within the phase, such as `████░░░░░░ 40 %`. It is empty if that is unknown. */
 function phaseProgress({ shareDone }: WorkerFacts): string {
-  return shareDone > 0 ? `  ${bar(shareDone, BAR_CELLS)} ${Math.round(100 * shareDone)} %` : '';
+  return shareDone > 0 ? `  ${progressBar(shareDone, BAR_CELLS)} ${Math.round(100 * shareDone)} %` : '';
 }
 
 function isLost({ state }: WorkerFacts): boolean {

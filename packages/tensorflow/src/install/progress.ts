@@ -1,47 +1,26 @@
+import { progressBar, progressDisplay, type ProgressStream } from '@circlet/common';
 import type { InstallReporter } from './install.ts';
 
-export interface ProgressStream {
-  readonly isTTY?: boolean;
-  readonly columns?: number;
-  write(text: string): unknown;
-}
-
 const BAR_CELLS = 24;
-const TTY_PERIOD_MS = 100;
-const LINE_PERIOD_MS = 5_000;
+/** The time between two updates in a terminal, and between two lines elsewhere. */
+const INTERVAL_MS = { terminal: 100, plain: 5_000 } as const;
 
-/**
- * Progress for people: a bar that redraws itself on a terminal, elsewhere a plain line every five seconds.
- *
- * @param now milliseconds of any clock that only goes forward
- */
-export function progressReporter(stream: ProgressStream, now: () => number = () => performance.now()): InstallReporter {
-  const terminal = stream.isTTY === true;
-  let last = { what: '', atMs: -Infinity };
+/** Shows the progress of downloading and unpacking: as a bar in a terminal, and as plain lines elsewhere. */
+export function progressReporter(stream: ProgressStream, nowMs?: () => number): InstallReporter {
+  const display = progressDisplay(stream, nowMs);
+  const { isTerminal } = display;
+  let lastTask = '';
   return {
-    line: (text) => void stream.write(`${terminal ? '\r\x1b[K' : ''}${text}\n`),
-
-    progress(what, bytes, total) {
-      const done = bytes === total;
-      const period = terminal ? TTY_PERIOD_MS : LINE_PERIOD_MS;
-      if (!(terminal && done) && last.what === what && now() - last.atMs < period) {
-        return;
-      }
-      last = { what, atMs: now() };
-      const amount = total === null ? megabytes(bytes) : `${megabytes(bytes)} of ${megabytes(total)}`;
-      if (terminal) {
-        const line = `${total === null ? '' : `${bar(bytes / total)} `}${what}: ${amount}`;
-        stream.write(`\r\x1b[K${line.slice(0, (stream.columns ?? 80) - 1)}`);
-      } else {
-        stream.write(`${what}: ${amount}\n`);
-      }
+    line: display.print,
+    progress(task, bytes, total) {
+      const isUrgent = task !== lastTask || (isTerminal && bytes === total);
+      if (!display.isDue(isUrgent ? 0 : INTERVAL_MS[isTerminal ? 'terminal' : 'plain'])) return;
+      lastTask = task;
+      const text = `${task}: ${megabytes(bytes)}${total === null ? '' : ` of ${megabytes(total)}`}`;
+      const bar = total === null ? '' : `${progressBar(bytes / total, BAR_CELLS)} `;
+      display.show(isTerminal ? `${bar}${text}`.slice(0, display.width) : text);
     },
   };
-}
-
-function bar(share: number): string {
-  const full = Math.round(Math.min(1, share) * BAR_CELLS);
-  return `[${'='.repeat(full)}${' '.repeat(BAR_CELLS - full)}]`;
 }
 
 function megabytes(bytes: number): string {

@@ -1,10 +1,14 @@
+import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from 'vitest';
 import { progressReporter } from '../../src/install/progress.ts';
 
 function record(terminal: boolean, columns = 80) {
   const written: string[] = [];
   const clock = { nowMs: 0 };
-  const report = progressReporter({ isTTY: terminal, columns, write: (text) => written.push(text) }, () => clock.nowMs);
+  const report = progressReporter(
+    { isTTY: terminal, columns, write: (text) => written.push(stripVTControlCharacters(text)) },
+    () => clock.nowMs,
+  );
   return { written, clock, report };
 }
 
@@ -17,17 +21,18 @@ it('redraws a bar on a terminal, not more often than ten times a second', () => 
   report.progress('downloading x', 200e6, 200e6);
   report.line('done');
   expect(written).toEqual([
-    '\r\x1b[K[                        ] downloading x: 0 MB of 200 MB',
-    '\r\x1b[K[============            ] downloading x: 100 MB of 200 MB',
-    '\r\x1b[K[========================] downloading x: 200 MB of 200 MB',
-    '\r\x1b[Kdone\n',
+    '\r░░░░░░░░░░░░░░░░░░░░░░░░ downloading x: 0 MB of 200 MB',
+    '\r████████████░░░░░░░░░░░░ downloading x: 100 MB of 200 MB',
+    '\r████████████████████████ downloading x: 200 MB of 200 MB',
+    '\r',
+    'done\n',
   ]);
 });
 
 it('never wraps on a narrow terminal', () => {
   const { written, report } = record(true, 20);
   report.progress('downloading a long name', 1e6, null);
-  expect(written).toEqual([`\r\x1b[K${'downloading a long name'.slice(0, 19)}`]);
+  expect(written).toEqual([`\r${'downloading a long name'.slice(0, 19)}`]);
 });
 
 it('writes a plain line every five seconds elsewhere', () => {

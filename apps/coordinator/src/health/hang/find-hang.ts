@@ -87,10 +87,10 @@ function traceFrom(start: RankStatus, views: readonly RankStatus[]): Hang {
   const chain: WaitEdge[] = [];
   const visited: RankStatus[] = [];
   for (let at = start; ;) {
-    const { rank, ageSeconds: heardSecondsAgo, whereabouts } = at;
+    const { rank, ageSeconds, whereabouts } = at;
     const { phase, step, idleSeconds } = whereabouts;
-    if (heardSecondsAgo >= SILENT_SECONDS) {
-      return { cause: { kind: 'silent', rank, phase, step }, seconds: heardSecondsAgo, chain };
+    if (ageSeconds >= SILENT_SECONDS) {
+      return { cause: { kind: 'silent', rank, phase, step }, seconds: ageSeconds, chain };
     }
     const incoming = chain.at(-1);
     if (incoming !== undefined && hasPassed(whereabouts, incoming.wait)) {

@@ -1,0 +1,76 @@
+import { stripVTControlCharacters } from 'node:util';
+
+/** A stream such as `process.stdout`, which may be a terminal. */
+export interface ProgressStream {
+  readonly isTTY?: boolean | undefined;
+  readonly columns?: number | undefined;
+  write(text: string): unknown;
+}
+
+/** Shows progress below a program's other output. Disposing of it erases the progress lines. */
+export interface ProgressDisplay extends Disposable {
+  readonly isTerminal: boolean;
+  /** The longest line that does not wrap. The last column stays free, because some terminals wrap once it is written. */
+  readonly width: number;
+  /** Throttles updates: returns true, and restarts the interval, if it last did so at least `intervalMs` ago. */
+  isDue(intervalMs: number): boolean;
+  /** Replaces the progress lines in a terminal, and prints them elsewhere. In a terminal they must fit `width`. */
+  show(...lines: readonly string[]): void;
+  /** Prints a line that stays, in place of the progress lines. */
+  print(text: string): void;
+}
+
+/** A terminal that supports synchronized output (mode 2026) draws all between these at once. Others ignore them. */
+const BEGIN_FRAME = '\x1b[?2026h';
+const END_FRAME = '\x1b[?2026l';
+const ERASE_LINE = '\x1b[K';
+const ERASE_BELOW = '\x1b[J';
+const DEFAULT_COLUMNS = 80;
+
+export function progressDisplay(stream: ProgressStream, nowMs = (): number => performance.now()): ProgressDisplay {
+  const isTerminal = stream.isTTY === true;
+  let shown: readonly string[] = [];
+  let lastDueMs = -Infinity;
+  /** Moves the cursor to the first progress line. If the terminal has become narrower, a line may span several rows. */
+  const toTop = (): string => {
+    const columns = stream.columns || Infinity;
+    const rows = shown.map((line) => Math.max(1, Math.ceil(stripVTControlCharacters(line).length / columns)));
+    const above = rows.reduce((sum, count) => sum + count, -1);
+    return above > 0 ? `\r\x1b[${above}A` : '\r';
+  };
+  const erase = (): void => {
+    if (shown.length > 0) stream.write(`${toTop()}${ERASE_BELOW}`);
+    shown = [];
+  };
+  const print = (text: string): void => {
+    erase();
+    stream.write(`${text}\n`);
+  };
+  return {
+    isTerminal,
+    get width() {
+      return (stream.columns || DEFAULT_COLUMNS) - 1;
+    },
+    isDue(intervalMs) {
+      const now = nowMs();
+      if (now - lastDueMs < intervalMs) return false;
+      lastDueMs = now;
+      return true;
+    },
+    show(...lines) {
+      if (!isTerminal) return lines.forEach(print);
+      if (lines.length === shown.length && lines.every((line, index) => line === shown[index])) return;
+      const frame = lines.map((line) => `${line}${ERASE_LINE}`).join('\n');
+      stream.write(`${BEGIN_FRAME}${toTop()}${frame}${ERASE_BELOW}${END_FRAME}`);
+      shown = lines;
+    },
+    print,
+    [Symbol.dispose]: erase,
+  };
+}
+
+/** Draws a fraction from 0 to 1 as a bar of `cells` characters, such as `████░░░░░░`. */
+export function progressBar(fraction: number, cells: number): string {
+  const filled = Math.round(Math.min(1, fraction) * cells);
+  return `${'█'.repeat(filled)}${'░'.repeat(cells - filled)}`;
+}

@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { progressDisplay } from '../src/progress.ts';
+
+it('redraws only changed lines, and moves up over the rows that they take in a narrower terminal', () => {
+  const written: string[] = [];
+  const stream = { isTTY: true, columns: 40, write: (text: string) => written.push(text) };
+  const display = progressDisplay(stream);
+  display.show('a'.repeat(30), 'b');
+  display.show('a'.repeat(30), 'b');
+  stream.columns = 20;
+  display.show('c');
+  display[Symbol.dispose]();
+  display[Symbol.dispose]();
+  expect(written.slice(1)).toEqual(['\x1b[?2026h\r\x1b[2Ac\x1b[K\x1b[J\x1b[?2026l', '\r\x1b[J']);
+});
