@@ -6,7 +6,7 @@ const flags = { metricsHost: '127.0.0.1', tokenMinutes: 60 };
 const modeOf = (bind: string | null, security?: string): string =>
   accessOptions({ ...flags, ...(security === undefined ? {} : { security }) }, bind).mode;
 
-describe('who may take part', () => {
+describe('the security mode', () => {
   it.each([
     [null, 'authenticated'],
     ['tcp://127.0.0.1:*', 'plain'],
@@ -16,11 +16,11 @@ describe('who may take part', () => {
     ['tcp://*:7000', 'encrypted'],
     ['tcp://0.0.0.0:7000', 'encrypted'],
     ['tcp://[2001:db8::1]:7000', 'encrypted'],
-  ])('is by default, for workers that come to %s: %s', (bind, mode) => {
+  ])('for workers that connect to %s defaults to %s', (bind, mode) => {
     expect(modeOf(bind)).toBe(mode);
   });
 
-  it('is what the flag says, with a warning where that is nothing', () => {
+  it('follows --security, and warns about plain on a public address', () => {
     expect(modeOf('tcp://10.0.0.1:7000', 'plain')).toBe('plain');
     const plain = accessOptions({ ...flags, security: 'plain' }, null);
     expect(accessWarning(plain, 'tcp://10.0.0.1:7000')).toEqual(naming('--security=plain', '10.0.0.1'));
@@ -28,7 +28,7 @@ describe('who may take part', () => {
     expect(accessWarning({ ...plain, mode: 'encrypted' }, 'tcp://10.0.0.1:7000')).toBe(null);
   });
 
-  it.each([[{ security: 'tls' }, usageError('--security', 'tls', 'encrypted')]])('is refused as %o', (wrong, says) => {
+  it.each([[{ security: 'tls' }, usageError('--security', 'tls', 'encrypted')]])('refuses %o', (wrong, says) => {
     expect(() => accessOptions({ ...flags, ...wrong }, null)).toThrow(says);
   });
 });

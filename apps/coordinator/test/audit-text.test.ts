@@ -6,7 +6,7 @@ import { formatAudit } from '../src/output/audit-text.ts';
 
 const recipe = recipeOf(100);
 
-/** A run of so many steps, every second of which had its batch refused first, with a broken image at every fourth position. */
+/** Builds a ledger in which every second step first skips a batch, and every fourth position has a corrupt image. */
 function textOf(steps: number, { refuses = false, how = 'complete' as 'complete' | 'failed' } = {}): string {
   const job = new Job(recipe);
   const keeper = job.begin(0, 0);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { describeEvent } from '../src/output/event-text.ts';
 
-/** Milestones that others tell better: curves, the report, the run's files. */
+/** These events are shown by the curves, the report or the run's files instead. */
 const TOLD_ELSEWHERE = ['evaluation', 'flight record', 'generation formed', 'note', 'training'];
 
 function milestones(): string[] {
@@ -33,7 +33,7 @@ describe('describeEvent', () => {
     expect(words).not.toBeNull();
     expect(words?.text).toMatch(/^.+[^ ]$/);
     expect(JSON.stringify(words)).not.toMatch(/undefined|null|NaN|\[object/);
-    // Whoever reads of a failure wants to know what to do.
+    // Every failure must come with advice.
     if (words?.kind === 'failure') expect(words.advice).not.toBe('');
   });
 

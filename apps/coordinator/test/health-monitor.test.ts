@@ -10,7 +10,7 @@ import { jsonReporter } from '../src/output/json-reporter.ts';
 import { coordinatorMetrics } from '../src/telemetry/metrics.ts';
 import { settingsOf, untilTraining } from './support/scenario.ts';
 
-/** Of a run that two workers train. */
+/** Creates the health monitor of a run with two workers. */
 function watched(nowMs: () => number) {
   let state: MembershipState = initialState(settingsOf(2));
   const files = new Map<string, string>();
@@ -63,7 +63,7 @@ it('writes a flight record of the last generation when the run ends for lack of 
 it("writes the survivors' flight record when a worker is lost", async () => {
   const { files, wanted, trouble, happens } = watched(() => 0);
   happens({ kind: 'exited', slot: 1, how: 'was killed', nowMs: 0 });
-  // Whoever is lost is not waited for.
+  // The lost worker's record is not awaited.
   expect(wanted).toEqual(['w0']);
   trouble.message('w0', { kind: 'flightRecord', body: { entries } } as ControlMessage);
   await expect.poll(() => files.size).toBeGreaterThan(0);

@@ -70,7 +70,7 @@ describe('step', () => {
           const { state: next, effects } = step(state, event);
           state = next;
           ends += effects.filter(({ kind }) => kind === 'end').length;
-          // Who comes then is told so.
+          // A worker that connects after the end is informed of it.
           if (phase === 'ended') expect(effects.filter(({ kind }) => kind !== 'send')).toEqual([]);
           expect(state.generation - generation).toBeGreaterThanOrEqual(0);
           expect(state.generation - generation).toBeLessThanOrEqual(1);

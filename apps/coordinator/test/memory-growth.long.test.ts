@@ -30,12 +30,12 @@ const collectGarbage = runInNewContext('gc') as () => void;
 
 /** A million take five times as long and show the same. */
 const NUM_STEPS = 200_000;
-/** By then every curve has been thinned, and what keeps the last so many has them. */
+/** After this many steps, every curve has been thinned and every bounded buffer is full. */
 const WARM_UP_STEPS = 20_000;
-/** One number kept of every step would be more. */
+/** Keeping one number for every step would exceed this. */
 const MAX_GROWTH_BYTES = 8 * (NUM_STEPS - WARM_UP_STEPS);
 
-/** All that hears workers in a coordinator, put together as `runJob` does it, without sockets. */
+/** Assembles all consumers of worker messages as `runJob` does, without sockets. */
 function coordinator(root: string) {
   const clock = { nowMs: Date.UTC(2026, 0, 1) };
   const nowMs = (): number => clock.nowMs;
@@ -102,7 +102,7 @@ it(`uses no more memory after ${NUM_STEPS.toLocaleString('en')} steps than after
         if (step % 1_000 > 0) continue;
         ['w0', 'w1'].forEach((id, rank) => says(id, 'trace', trace(step, rank)));
         says('w0', 'density', density(step));
-        // As its timer does; none comes while this loop goes on.
+        // This replaces the feed's timer, which cannot fire during this loop.
         live.feed.flush();
         await nextTurn();
         if (step % 10_000 === 0) says('w0', 'checkpointSaved', { step, path: `checkpoints/${step}` });

@@ -40,7 +40,7 @@ function worker(facts: Partial<WorkerFacts>): WorkerFacts {
 
 const doing = (phase: string): WorkerFacts => worker({ phase });
 
-/** What was drawn, each time, a line each. */
+/** Returns the lines of each drawn frame. */
 function drawnOn(text: string): string[][] {
   return text
     .split('\r')
@@ -48,7 +48,7 @@ function drawnOn(text: string): string[][] {
     .map((frame) => stripVTControlCharacters(frame).split('\n'));
 }
 
-/** A terminal or a pipe of which everything written is kept. */
+/** Returns a terminal or a pipe that records what is written. */
 function streamOf(isTTY: boolean, columns = 120) {
   let text = '';
   return {

@@ -2,7 +2,7 @@ import type { PrepareProgress } from '@circlet/data';
 import { describe, expect, it } from 'vitest';
 import { prepareReporter } from '../src/output/prepare-progress.ts';
 
-/** What is written where 500 of 1,000 images are done in ten seconds, 100 of them by an earlier call. */
+/** Returns the output when 500 of 1,000 images are done in ten seconds, 100 of them by an earlier call. */
 function written(isTTY: boolean, columns?: number): string[] {
   const texts: string[] = [];
   const stream = {
@@ -13,11 +13,11 @@ function written(isTTY: boolean, columns?: number): string[] {
   let now = 0;
   using reporter = prepareReporter(stream, () => now);
   const progress: PrepareProgress = { numDone: 100, numItems: 1_000, numBroken: 3, numDuplicates: 0, numBefore: 100 };
-  reporter.tell(progress);
+  reporter.update(progress);
   now = 100;
-  reporter.tell({ ...progress, numDone: 164 });
+  reporter.update({ ...progress, numDone: 164 });
   now = 10_000;
-  reporter.tell({ ...progress, numDone: 500 });
+  reporter.update({ ...progress, numDone: 500 });
   return texts;
 }
 

@@ -25,7 +25,7 @@ interface RunOptions {
   readonly to: number;
 }
 
-/** A run of one worker, as its messages tell of it. @returns what the user was warned of */
+/** Feeds the ledger the messages of a run with one worker, and returns the warnings. */
 function live(name: string, { resumed, from = 0, to }: RunOptions): string[] {
   const folder = join(root, name);
   mkdirSync(folder);
@@ -42,7 +42,7 @@ function live(name: string, { resumed, from = 0, to }: RunOptions): string[] {
   return warnings;
 }
 
-/** All that a worker says until it trains. */
+/** Returns the messages that a worker sends before it trains. */
 function begin(ledger: RunLedger, plan: typeof emptyReady): MembershipState {
   let state: MembershipState = initialState(settingsOf(1));
   const ready = { kind: 'message', id: 'a', nowMs: 0, message: { kind: 'ready', body: plan } } as const;
@@ -114,7 +114,7 @@ describe('runLedger', () => {
     if (change !== null) writeFileSync(own, change(readFileSync(own, 'utf8')));
     const run = change === null ? folder : before;
     using ledger = runLedger({ ...options, resumed: { run, ledger: ledgerOf(run) }, takenOver: killed });
-    // It did a step while nobody listened, and does the last two now.
+    // The worker trained one step while disconnected, and now trains the last two.
     const standing = { generation: 1, hasState: true, step: 4, batches: 4, refused: [] };
     ledger.account({ ...standing, endpoints: [], arithmetic: [], metricsAddress: '' });
     for (const at of [4, 5]) ledger.message({ kind: 'progress', body: { ...emptyProgress, step: at, batch: at } });

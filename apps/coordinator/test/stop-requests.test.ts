@@ -5,7 +5,7 @@ import type { ProcessInfo, ProcessTree } from '../src/processes/process-tree.ts'
 import { ancestorsOf } from '../src/processes/process-tree.ts';
 import { onStopRequests } from '../src/processes/stop-requests.ts';
 
-/** A made-up host: pid → facts. */
+/** A fake process table, by pid. */
 function treeOf(processes: Record<number, ProcessInfo>): ProcessTree {
   const facts = (pid: number): ProcessInfo | null => processes[pid] ?? null;
   return { info: facts, isAlive: ({ pid, began }) => facts(pid)?.began === began, numOomKills: () => 0 };

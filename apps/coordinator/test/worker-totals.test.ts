@@ -120,7 +120,7 @@ describe('scrape targets', () => {
       group('far:9', 'https', 'far'),
     ]);
     expect(targets.list([member('b', 'far')])).toEqual([group('far:9', 'https', 'far')]);
-    // Whoever is gone is forgotten.
+    // A worker that is gone is no longer listed.
     expect(targets.list([member('a')])).toEqual([]);
   });
 

@@ -19,7 +19,7 @@ import { clear, type Standing, standingOf } from '../figures/run-status.ts';
 import { trainRun } from '../figures/train-run.ts';
 import { figureProgress, type FigureProgress } from '../figures/figure-progress.ts';
 import { readRun } from '../report/read-run.ts';
-import { mustBeReplaceable, pageStyle, writePage } from '../report/write-report.ts';
+import { assertReplaceable, pageStyle, writePage } from '../report/write-report.ts';
 
 /** Flags of `figures`, as text. */
 export interface FigureFlags extends Pick<RecipeFlags, 'data' | 'epochs' | 'threads' | 'set'> {
@@ -102,7 +102,7 @@ export async function figures(flags: FigureFlags): Promise<number> {
   using progress = figureProgress(process.stdout, plan.runs);
   const end = flags.skipTraining === true ? { isStopped: false, hasFailed: false } : await trainAll(asked, progress);
   if (end.isStopped) {
-    progress.say('The command was stopped. Run it again to train the remaining runs.');
+    progress.print('The command was stopped. Run it again to train the remaining runs.');
     return EXIT.INTERRUPTED;
   }
   const facts = figureFacts(plan, readGradients(gradients), completeRuns(asked));
@@ -111,7 +111,7 @@ export async function figures(flags: FigureFlags): Promise<number> {
     withPng: true,
     files: { 'figures.json': numbersOf(facts) },
   });
-  progress.say(`Figures  ${page}`);
+  progress.print(`Figures  ${page}`);
   return end.hasFailed ? EXIT.FAILURE : EXIT.OK;
 }
 
@@ -131,7 +131,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const recipe = applyOverrides(asked, { 'batch.shardSize': asked.batch.global / shardsFor(asked, numWorkers) });
   const plan = planFigures({ recipe, level, gammas, margins });
   const out = resolve(flags.out);
-  mustBeReplaceable(join(out, 'report'));
+  assertReplaceable(join(out, 'report'));
   const standings = new Map(plan.runs.map((run) => [run.name, standingOf(join(out, run.name), run.recipe)]));
   const training = plan.runs.find(({ name }) => standings.get(name) === 'training');
   if (training !== undefined && flags.skipTraining !== true) {

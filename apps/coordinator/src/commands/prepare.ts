@@ -89,7 +89,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
 async function prepareTold(dataset: ImageDataset, options: PrepareOptions): Promise<PreparedManifest | null> {
   const { prepareDataset } = await import('@circlet/data');
   using reporter = prepareReporter(process.stderr, () => performance.now());
-  return await prepareDataset(dataset, { ...options, onProgress: reporter.tell });
+  return await prepareDataset(dataset, { ...options, onProgress: reporter.update });
 }
 
 function summaryOf(manifest: PreparedManifest, fingerprint: string): Readonly<Record<string, unknown>> {

@@ -21,8 +21,8 @@ const MAX_LOST = 16;
 export function workerList(nowMs: () => number): WorkerList {
   const heartbeats = new Map<string, ControlBodies['heartbeat']>();
   const devices = new Map<string, string>();
-  let lost: readonly { readonly facts: WorkerFacts; readonly atMs: number }[] = [];
-  const rowOf = (member: MemberState, state: MembershipState, isSpare: boolean): WorkerFacts => {
+  let lost: readonly { readonly row: WorkerFacts; readonly atMs: number }[] = [];
+  const rowOf = (member: MemberState, state: MembershipState, canSpare: boolean): WorkerFacts => {
     const { id, rank, join, ready, activity } = member;
     const heartbeat = heartbeats.get(id);
     return {
@@ -37,7 +37,7 @@ export function workerList(nowMs: () => number): WorkerList {
       shareDone: heartbeat?.phase === activity ? Math.min(1, heartbeat.shareDone) : 0,
       memoryBytes: heartbeat?.residentBytes ?? 0,
       device: ready?.engine ?? devices.get(id) ?? '',
-      canDrain: isSpare && isInGeneration(member) && !member.isLeaving,
+      canDrain: canSpare && isInGeneration(member) && !member.isLeaving,
     };
   };
   return {
@@ -46,22 +46,22 @@ export function workerList(nowMs: () => number): WorkerList {
       if (before.members === after.members) return;
       after.members.forEach(({ id, ready }) => ready !== null && devices.set(id, ready.engine));
       for (const member of removedMembers(before, after)) {
-        const facts = rowOf(member, before, false);
+        const row = rowOf(member, before, false);
         heartbeats.delete(member.id);
         devices.delete(member.id);
         // When the recipe or the memory plan changes, the workers are sent away only to join again with the new one.
         if (member.isLeaving || after.phase === 'ended' || after.settings.recipe !== before.settings.recipe) continue;
         if (after.settings.memoryPlans?.[0] !== before.settings.memoryPlans?.[0]) continue;
-        lost = [...lost, { facts: { ...facts, state: 'lost' as const }, atMs: nowMs() }].slice(-MAX_LOST);
+        lost = [...lost, { row: { ...row, state: 'lost' as const }, atMs: nowMs() }].slice(-MAX_LOST);
       }
     },
     list(state) {
       const now = nowMs();
       lost = lost.filter(({ atMs }) => now - atMs < LOST_SHOWN_MS);
-      const isSpare = canSpareOne(state);
-      const present = state.members.map((member) => rowOf(member, state, isSpare));
+      const canSpare = canSpareOne(state);
+      const present = state.members.map((member) => rowOf(member, state, canSpare));
       const order = ({ rank }: WorkerFacts): number => (rank < 0 ? Infinity : rank);
-      return [...present, ...lost.map(({ facts }) => facts)].sort((a, b) =>
+      return [...present, ...lost.map(({ row }) => row)].sort((a, b) =>
         order(a) === order(b) ? 0 : order(a) - order(b),
       );
     },

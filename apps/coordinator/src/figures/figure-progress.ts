@@ -5,11 +5,11 @@ import type { PlannedRun } from './plan.ts';
 /** Prints one line with the result of each run. In a terminal, that line shows the run's steps while it trains. */
 export interface FigureProgress extends Disposable {
   step(run: PlannedRun, done: number, total: number): void;
-  trained(run: PlannedRun, facts: RunFacts): void;
-  kept(run: PlannedRun, facts: RunFacts): void;
+  trained(run: PlannedRun, result: RunFacts): void;
+  kept(run: PlannedRun, result: RunFacts): void;
   failed(run: PlannedRun, reason: string): void;
   /** Prints any other line. */
-  say(text: string): void;
+  print(text: string): void;
 }
 
 export function figureProgress(stream: ProgressStream, runs: readonly PlannedRun[]): FigureProgress {
@@ -23,11 +23,11 @@ export function figureProgress(stream: ProgressStream, runs: readonly PlannedRun
     step(run, done, total) {
       if (display.isTerminal) display.show(lineOf(run, `step ${done}/${total}`).slice(0, display.width));
     },
-    trained: (run, facts) =>
-      display.print(lineOf(run, scoreOf(facts), `trained in ${duration(facts.work.trainSeconds)}`)),
-    kept: (run, facts) => display.print(lineOf(run, scoreOf(facts), 'already trained')),
+    trained: (run, result) =>
+      display.print(lineOf(run, scoreOf(result), `trained in ${duration(result.work.trainSeconds)}`)),
+    kept: (run, result) => display.print(lineOf(run, scoreOf(result), 'already trained')),
     failed: (run, reason) => display.print(lineOf(run, `failed: ${reason}`)),
-    say: display.print,
+    print: display.print,
     [Symbol.dispose]: display[Symbol.dispose],
   };
 }

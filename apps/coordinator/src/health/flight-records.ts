@@ -45,7 +45,7 @@ export function flightRecordName(number: number): string {
 }
 
 export function flightRecords(dependencies: FlightRecordsDependencies): FlightRecords {
-  const { request: want, nowMs, date, latest, store, onWritten: told, failed, timeoutMs = 10_000 } = dependencies;
+  const { request, nowMs, date, latest, store, onWritten, failed, timeoutMs = 10_000 } = dependencies;
   const records = new Map<string, { readonly record: ControlBodies['flightRecord']; readonly atMs: number }>();
   const listeners = new Set<() => void>();
   let number = (dependencies.firstNumber ?? 1) - 1;
@@ -55,7 +55,7 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
     const name = flightRecordName(++number);
     try {
       store(name, formatFlightRecordFile(cause, flightsOf(members), date()));
-      told(name);
+      onWritten(name);
     } catch (error) {
       failed(`cannot write ${name}: ${(error as Error).message}`);
     }
@@ -83,7 +83,7 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
     },
     async collect(cause, members, present = members) {
       const askedMs = nowMs();
-      present.forEach(({ id }) => want(id));
+      present.forEach(({ id }) => request(id));
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, timeoutMs);
         const checkAnswers = (): void => {

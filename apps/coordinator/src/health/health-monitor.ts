@@ -38,7 +38,7 @@ export interface HealthMonitorDependencies {
 const MAX_LOSS_RECORDS = 16;
 
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
-  const { reporter, metrics, directory, requestFlightRecord, onPermanentHang: inVain, state, nowMs } = dependencies;
+  const { reporter, metrics, directory, requestFlightRecord, onPermanentHang, state, nowMs } = dependencies;
   const toFlightMembers = (members: readonly MemberState[]): FlightMember[] =>
     members.map(({ id, rank, join: { host, pid } }) => ({ id, rank, host, pid }));
   /** The members of the last generation that trained, including lost ones. */
@@ -55,7 +55,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
         reporter.warn(text);
         void flights.collect(text, toFlightMembers(state().members));
       },
-      becamePermanent: (hang) => inVain(hangText(hang), hang.cause.kind === 'busy' ? hang.cause.rank : null),
+      becamePermanent: (hang) => onPermanentHang(hangText(hang), hang.cause.kind === 'busy' ? hang.cause.rank : null),
       lasts: (seconds) => metrics.hangLasts(seconds),
       ended(hang) {
         directory.log('hang is over', { seconds: hang.seconds });

@@ -16,7 +16,7 @@ import { DEFAULT_TIMEOUTS } from '../membership/timeouts.ts';
 
 /** The coordinator's end of the control connections. */
 export interface ControlServer extends AsyncDisposable {
-  /** What workers connect to. */
+  /** The address that workers connect to. */
   readonly address: string;
   send<K extends ControlKind>(to: string, kind: K, body: ControlBodies[K]): void;
 }

@@ -10,13 +10,13 @@ const INTERVAL_MS = { terminal: 200, plain: 10_000 } as const;
 export function prepareReporter(
   stream: ProgressStream,
   nowMs: () => number,
-): Disposable & { tell(progress: PrepareProgress): void } {
+): Disposable & { update(progress: PrepareProgress): void } {
   const display = progressDisplay(stream, nowMs);
   const startMs = nowMs();
   // Without a terminal, the first line comes only after one interval.
   if (!display.isTerminal) display.isDue(0);
   return {
-    tell(progress) {
+    update(progress) {
       const { numDone, numItems, numBefore } = progress;
       if (numBefore > 0 && numDone === numBefore) display.print(`Resuming after ${formatCount(numBefore)} images.`);
       if (!display.isDue(numDone < numItems ? INTERVAL_MS[display.isTerminal ? 'terminal' : 'plain'] : 0)) return;

@@ -12,7 +12,7 @@ import { parseHistory, type RunHistory } from '../telemetry/history/history-form
 import { MAX_HISTORY_BYTES } from '../telemetry/history/limits.ts';
 import { clusterHistory } from './cluster-history.ts';
 import { type LoggedEvent, readEvents } from '../run-folder/run-events.ts';
-import { listSettings } from './run-facts.ts';
+import { listSettings } from './run-settings.ts';
 import { readStoredReport, readStoredStart, type StoredReport } from './run-files-format.ts';
 import { readSummary } from './summary-file.ts';
 

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';
-import { minuteOf } from './run-facts.ts';
+import { minuteOf } from './run-settings.ts';
 
 /** The name of the page in a report's folder. */
 const PAGE_FILE = 'index.html';
@@ -20,7 +20,7 @@ export interface WriteReportOptions {
 /** Writes the HTML report of one or more runs with its plots, and returns the page's path. @throws UsageError */
 export async function writeReport(runs: readonly RunFacts[], options: WriteReportOptions): Promise<string> {
   const { folder, hourlyPrice, withPng, now } = options;
-  mustBeReplaceable(folder);
+  assertReplaceable(folder);
   return await writePage(composeReport(runs, { ...pageStyle(now), hourlyPrice }), { folder, withPng });
 }
 
@@ -47,7 +47,7 @@ export async function writePage(
   { page, pictures }: ComposedReport,
   { folder, withPng, files = {} }: WritePageOptions,
 ): Promise<string> {
-  mustBeReplaceable(folder);
+  assertReplaceable(folder);
   const partial = `${folder}.${process.pid}.partial`;
   const former = `${folder}.${process.pid}.former`;
   try {
@@ -86,7 +86,7 @@ function clean(partial: string): void {
 /**
  * Checks that a folder is absent, empty or an earlier report, so that no other files are deleted. @throws UsageError
  */
-export function mustBeReplaceable(folder: string): void {
+export function assertReplaceable(folder: string): void {
   if (!existsSync(folder)) return;
   const names = statSync(folder).isDirectory() ? readdirSync(folder) : null;
   const isReport =

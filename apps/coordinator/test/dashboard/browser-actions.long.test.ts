@@ -37,7 +37,7 @@ describe.skipIf(chromium === null)('the dashboard in a browser', () => {
     await until(page, '#gallery', /nearest neighbour is right for 1 of these 2/);
     await until(page, '#events', /checkpoint.*step 186\b/i);
     expect(complaints).toEqual([]);
-    // Nothing but itself.
+    // The page has requested nothing from other origins.
     expect(requests.filter((url) => !url.startsWith(run.origin) && !url.startsWith(`blob:${run.origin}`))).toEqual([]);
   });
 

@@ -11,7 +11,7 @@ const chromium = findChromium();
 
 const PHONE = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true } as const;
 
-/** Of all ranks one has something on its way all the time, for as long as it takes to be sure of it. */
+/** Makes one rank's link busy all the time, for long enough that the straggler detector announces it. */
 function slowAt(run: ServedRun, slowRank: number): void {
   const { members } = run.membership.state;
   for (let second = 0; second < 9; second++) {
@@ -187,7 +187,7 @@ describe.skipIf(chromium === null)('the dashboard in a browser', () => {
       console.info(
         `an update with 10,000 steps of history and ${numSteps} more: ${numLines} lines, ${(ms / numUpdates).toFixed(2)} ms of the main thread`,
       );
-      // Time is the machine's; this is what it grows with.
+      // Time depends on the machine, so the test checks the amount of drawing instead.
       expect(numLines).toBeLessThanOrEqual(mostLines);
       if (mostLines > 0) expect(numLines).toBeGreaterThan(0);
     }
@@ -239,7 +239,8 @@ describe.skipIf(chromium === null)('the dashboard in a browser', () => {
     const numLaidOut = await page.evaluate<number>(`${inView}.length`);
     expect(numLaidOut).toBeGreaterThan(0);
     expect(numLaidOut).toBeLessThan(members.length / 2);
-    // What is out of sight has its words all the same, for those who search or listen, and the newest once it is looked at.
+    // Rows outside the viewport keep their text for search and screen readers, and are updated when they become
+    // visible.
     const last = page.locator('#workers tbody tr').last();
     expect(await last.textContent()).toContain('training');
     await last.scrollIntoViewIfNeeded();
@@ -252,7 +253,7 @@ interface Violation {
   readonly nodes: readonly { readonly html: string }[];
 }
 
-/** What axe, which the page has, finds wrong with it. */
+/** Returns the accessibility violations that axe finds in the page. */
 async function violations(page: Page, within: string): Promise<string[]> {
   const found = await page.evaluate<{ violations: Violation[] }>(`axe.run(${JSON.stringify(within)})`);
   return found.violations.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html.slice(0, 120)).join(' | ')}`);
@@ -268,7 +269,9 @@ interface TraceEvent {
   readonly args?: { readonly chrome_mojo_event_info?: { readonly mojo_interface_tag?: string } };
 }
 
-/** Has `globalThis.update` come true with the next one. Seen in the page itself: a test that asks again and again would be measured with it. */
+/**
+ * Makes `globalThis.update` resolve on the next update. Polling from the test would be measured along with the page.
+ */
 async function awaitUpdates(page: Page): Promise<void> {
   await page.evaluate(`{
     let updated;
@@ -287,10 +290,7 @@ async function nextUpdate(page: Page): Promise<() => Promise<void>> {
   return () => next.evaluate(({ update }) => update);
 }
 
-/**
- * Processor time of the tasks of the page's main thread meanwhile: what the thread waited for the processor is not the page's, nor is what
- * it does for the test.
- */
+/** Measures the CPU time of the page's main thread, without its waits for the CPU and its work for the test. */
 async function mainThreadMs(page: Page, during: () => Promise<void>): Promise<number> {
   const session = await page.context().newCDPSession(page);
   const events: TraceEvent[] = [];

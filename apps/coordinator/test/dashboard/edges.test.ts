@@ -5,7 +5,7 @@ import { pace, waitsFor } from '../support/worker-messages.ts';
 const hosts = [0, 1, 2].map((rank) => ({ id: `w${rank}`, rank, host: `host${rank}` }));
 
 describe("the ring's links in the dashboard", () => {
-  /** Seconds in which all wait alike, as they do for one slow link. */
+  /** Simulates seconds in which all ranks wait equally, as they do for one slow link. */
   const seconds = (ring: ReturnType<typeof ringWatch>, count: number, busy: readonly number[]): void => {
     for (let second = 0; second < count; second++) {
       for (const { rank } of hosts) {
@@ -26,7 +26,7 @@ describe("the ring's links in the dashboard", () => {
     seconds(ring, 9, [0.1, 0.95, 0.12]);
     expect(slow(ring)).toEqual(['1→2']);
     expect(new Set(ring.edges(3).map(({ waiting }) => waiting)).size).toBe(1);
-    // One look at which another one is slower.
+    // In a single sample, another link is slower.
     seconds(ring, 3, [0.98, 0.1, 0.1]);
     expect(slow(ring)).toEqual(['1→2']);
     ring.reset();

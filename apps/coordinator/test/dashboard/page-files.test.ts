@@ -51,7 +51,7 @@ describe("the dashboard's static files", () => {
 });
 
 describe('the feed', () => {
-  /** The first so many messages. */
+  /** Reads the first messages of the feed. */
   async function messages(origin: string, count: number): Promise<{ type: string }[]> {
     const response = await fetch(`${origin}/live`);
     expect(response.headers.get('content-type')).toBe('text/event-stream');
@@ -73,7 +73,7 @@ describe('the feed', () => {
 
   it('sends late subscribers the history, thinned once it is long', async () => {
     await using run = await serveLiveRun({ totalSteps: 200_000 });
-    // The history alone: what else a step brings is not under trial.
+    // Only the history is tested here.
     for (let step = 1; step <= 200_000; step++) {
       const row = { loss: step, lossLeast: step, lossMost: step, learningRate: 0, imagesPerSecond: 1 };
       run.live.feed.step({ step, ...row, meanPositive: 0, meanNegative: 0 });

@@ -12,7 +12,7 @@ import { density, retrievals } from '../support/worker-messages.ts';
 
 const complain = (text: string): never => expect.fail(text);
 
-/** What a visitor is told first. */
+/** Returns the snapshot that a new subscriber gets. */
 function hello({ live }: ServedRun): FeedMessage & { type: 'hello' } {
   const told: string[] = [];
   live.feed.subscribe((json) => told.push(json))[Symbol.dispose]();

@@ -15,7 +15,7 @@ const drained: Incident = (run) => {
   run.dispatch({ kind: 'disconnected', id, nowMs: run.nowMs });
 };
 
-/** What happens in the run, and how many generations that makes. */
+/** The events of each run, and the number of generations that they cause. */
 const COURSES: Readonly<Record<string, readonly [readonly (readonly [number, Incident])[], number]>> = {
   'a run of one generation': [[], 1],
   'a run that loses a worker': [[[5, (run) => run.lose(1)]], 2],
@@ -40,7 +40,7 @@ describe.each(Object.keys(COURSES))('the coordinator of %s', (course) => {
       const when = `killed before deed ${deed} of ${numDeeds}`;
       expect(run.outcome, when).toMatchObject({ kind: 'complete' });
       expect(run.numCoordinators, when).toBe(2);
-      // A newcomer that only the killed one has seen makes none.
+      // A new worker that only the killed coordinator has seen causes no generation.
       expect(run.membership.generation, when).toBeLessThanOrEqual(numGenerations);
       proven(run);
     }
@@ -53,7 +53,7 @@ describe.each(Object.keys(COURSES))('the coordinator of %s', (course) => {
         expect(run.outcome).toMatchObject({ kind: 'complete' });
         proven(run);
       }),
-      // Those that found something once, and others.
+      // These include the cases that have exposed bugs.
       { numRuns: 60, examples: [[[63, 101, 25]], [[37, 79]]] },
     );
   });

@@ -69,7 +69,7 @@ describe('the status of a run', () => {
     const state = stateFile(folder, 1, CIRCLET_VERSION, () => undefined);
     state.write(stateWith([{ slot: 0, pid: process.pid, began }]));
     expect(standingOf(folder, recipe)).toBe('training');
-    // Another has the number now.
+    // Another process has reused the pid.
     state.write(stateWith([{ slot: 0, pid: process.pid, began: 'long ago' }]));
     expect(standingOf(folder, recipe)).toBe('begun');
   });

@@ -4,13 +4,16 @@ import { findHang, type Hang, type RankStatus, type Waiting } from '../../src/he
 import { hangText } from '../../src/health/hang/hang-text.ts';
 import { summaryOf } from '../support/hang.ts';
 
-/** `bucket3 from 7 41`: in bucket3 it has waited for a frame from rank 7 for 41 s. `#2`: its number on the lane, else 0. */
+/**
+ * Parses a wait. `bucket3 from 7 41` has waited in bucket3 for rank 7 for 41 s. `#2` is the op's sequence number, by
+ * default 0.
+ */
 function waiting(text: string): Waiting {
   const match = /^(\S+?)(?:#(\d+))? (from|to|everybody)(?: (\d+))? ([\d.]+)$/.exec(text);
   if (match === null) throw new Error(`no wait: ${text}`);
   const [, name = '', sequence = '0', kind = '', peer = '-1', seconds = ''] = match;
   return {
-    // As ports are named.
+    // Bucket ops carry their index in their name.
     name: name.startsWith('bucket') ? `${name}#1` : name,
     lane: name.startsWith('bucket') ? 'bulk' : 'urgent',
     sequence: Number(sequence),
@@ -22,7 +25,10 @@ function waiting(text: string): Waiting {
   };
 }
 
-/** `gradients 41 | bucket3 from 7 41`: phase and how long nothing has moved; then its waits. `@12`: heard of 12 s ago. */
+/**
+ * Parses a status such as `gradients 41 | bucket3 from 7 41`: the phase, its idle seconds and its waits. `@12` is its
+ * age.
+ */
 function view(text: string, rank: number): RankStatus {
   const [own = '', ...waits] = text.split(' | ');
   const match = /^(.+?) ([\d.]+)(?: @(\d+))?$/.exec(own);
@@ -35,7 +41,7 @@ function view(text: string, rank: number): RankStatus {
   };
 }
 
-/** 5 s for all, 30 s for what takes long. */
+/** The deadline is 5 s, and 30 s for slow phases. */
 const deadline = (phase: string): number => (['validation', 'checkpoint', 'compiling'].includes(phase) ? 30 : 5);
 
 function verdict(...ranks: readonly string[]): string | null {

@@ -129,7 +129,7 @@ describe('hangWatch', () => {
     expect(second({}, stuck(300))).toEqual(['300']);
     expect(told(300, stuck(300))).toEqual(['in vain: busy 1 waiting for data, 300 s, 0>1']);
     expect(told(301, stuck(301))).toEqual([]);
-    // Nobody knows how long scores take.
+    // An evaluation may take any time.
     expect(told(130, { phase: 'evaluation', idleSeconds: 130 })).toEqual([]);
     expect(told(90_000, { phase: 'evaluation', idleSeconds: 90_000 })).toEqual([]);
   });

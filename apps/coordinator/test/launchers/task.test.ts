@@ -43,7 +43,7 @@ describe('the task of a process', () => {
     expect(resolveTask(environment, flags)).toMatchObject({ rank, size, host });
   });
 
-  it('is none without a launcher, and with --standalone', () => {
+  it('is null without a launcher, and with --standalone', () => {
     expect(resolveTask({ MASTER_ADDR: 'head' }, {})).toBe(null);
     expect(resolveTask(step, { standalone: true })).toBe(null);
   });

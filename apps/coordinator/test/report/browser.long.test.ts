@@ -80,7 +80,7 @@ describe.skipIf(chromium === null)('the report in a browser', () => {
       expect(strict.complaints).toEqual([]);
       expect(strict.requests).toEqual([pathToFileURL(page).href]);
       for (const { viewport, colorScheme } of VIEWS) {
-        // Its policy lets no program run, axe neither.
+        // The report's content policy blocks all scripts, including axe.
         await using lenient = await opened(browser, page, { viewport, colorScheme, bypassCSP: true });
         const { open } = lenient;
         await open.evaluate(axe);

@@ -30,7 +30,10 @@ const pace = (round: number, compute: number, change: Partial<TimingReport> = {}
   ...change,
 });
 
-/** Rounds in which rank 1 takes so long to compute, the others 0.6 s; what was said in each. */
+/**
+ * Plays rounds in which rank 1 computes for the given times and the others for 0.6 s. Returns each round's
+ * announcement.
+ */
 function said(
   seconds: readonly number[],
   start: DetectorState = NO_STRAGGLER,
@@ -71,7 +74,7 @@ describe('the straggler detector', () => {
   it('does not flap at the threshold', () => {
     const atThreshold = Array.from({ length: 30 }, (_, round) => (round < 3 || round % 2 === 0 ? 0.78 : 0.7));
     expect(said(atThreshold).changes.filter((change) => change !== '')).toEqual(['began at 0']);
-    // Never reached: never said.
+    // The straggler was never announced, so neither is its end.
     expect(said(new Array<number>(20).fill(0.72)).changes.join('')).toBe('');
   });
 

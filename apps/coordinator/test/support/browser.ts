@@ -5,8 +5,8 @@ import { type Browser, chromium } from 'playwright-core';
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
 /**
- * A Chromium of this machine, or null. Where CIRCLET_CHROMIUM is `expected`, as `.ci/run` sets it where one could be had, that there is
- * none is a failure instead of a reason to skip.
+ * The path of a Chromium, or null. With CIRCLET_CHROMIUM=expected, which `.ci/run` sets where one is available, a
+ * missing browser fails the tests instead of skipping them.
  */
 export function findChromium(): string | null {
   const folders = (process.env['PATH'] ?? '').split(delimiter);

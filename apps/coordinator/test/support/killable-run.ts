@@ -17,11 +17,11 @@ import { ModelWorker } from './model-worker.ts';
 import { settingsOf } from './scenario.ts';
 
 export const STEPS = 7;
-/** Half a second each: more than the patience with a member that does not come back. */
+/** This many ticks of half a second exceed the time that a member has to reconnect. */
 const MOST_IDLE = 70;
 export const recipe = recipeOf(STEPS);
 
-/** What a coordinator does that others can see, or that is on the disk afterwards: it can be killed before each. */
+/** An effect of the coordinator that is visible to workers or on disk. It can be killed before each. */
 class Killed extends Error {}
 
 interface Living {
@@ -30,18 +30,18 @@ interface Living {
   readonly answered: Map<string, number>;
 }
 
-/** What happens in a run beside its steps: called once, before the step of that number. */
+/** The events of a run besides its steps. Each is called once, before the step of its number. */
 export type Incident = (run: KillableRun) => void;
 
 /**
- * A run whose coordinator is killed before its k-th, l-th … deed and replaced at once: the real driver, decisions, ledger and format
- * of the state, over a network and workers that are modelled. Messages of a connection keep their order; a kill loses all that are on
- * their way.
+ * Simulates a run whose coordinator is killed before chosen effects and replaced at once. The driver, decisions, ledger
+ * and state format are real, and the network and workers are models. A connection keeps its order, and a kill loses all
+ * messages in flight.
  */
 export class KillableRun {
   readonly workers: ModelWorker[];
   outcome: Outcome | null = null;
-  /** So many deeds were done. */
+  /** The number of effects so far. */
   numDeeds = 0;
   numCoordinators = 0;
   nowMs = 0;
@@ -81,7 +81,7 @@ export class KillableRun {
     this.#living?.driver.dispatch(event);
   }
 
-  /** Everything that is on its way arrives, then a step is done, where all can. @returns whether anything happened */
+  /** Delivers all messages in flight, then trains a step if all can. Returns whether anything happened. */
   #round(): boolean {
     let hasHappened = false;
     for (const worker of this.workers) {
@@ -136,7 +136,7 @@ export class KillableRun {
     }
   }
 
-  /** Does it; a coordinator that is killed meanwhile has a successor, which has what is on the disk. */
+  /** Runs an action. If the coordinator is killed during it, a successor takes over from the disk. */
   #survive(act: () => void): void {
     for (let next = act; ;) {
       try {

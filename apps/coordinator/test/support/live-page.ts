@@ -13,7 +13,7 @@ import { emptyProgress, emptyReady, settingsOf, untilTraining } from './scenario
 
 export const PAGE_TOKEN = 'a-token-of-this-test-0123456789';
 
-/** The live page as the coordinator serves it, of a run whose workers say what a test wants them to. */
+/** The dashboard as the coordinator serves it, for a run whose workers' messages the test scripts. */
 export interface ServedRun extends AsyncDisposable {
   readonly origin: string;
   readonly live: LiveRun;
@@ -25,7 +25,7 @@ export interface ServedRun extends AsyncDisposable {
   says<K extends keyof ControlBodies>(id: string, kind: K, body: ControlBodies[K]): void;
   /** One applied step of rank 0. */
   trains(step: number, more?: Partial<ControlBodies['progress']>): void;
-  /** From now on it has a reader. */
+  /** Subscribes a reader. */
   isWatched(): void;
   /** Its server goes away, and the run with it. */
   goesAway(): Promise<void>;
@@ -35,11 +35,11 @@ export interface ServedRunOptions {
   readonly numWorkers?: number;
   readonly totalSteps?: number;
   readonly port?: number;
-  /** What readers need. */
+  /** The access token. */
   readonly token?: string | null;
-  /** What it goes on from. */
+  /** The earlier run that the dashboard continues. */
   readonly earlier?: EarlierRun | null;
-  /** With which it resumes. */
+  /** The step from which the run resumes. */
   readonly firstStep?: number;
 }
 
@@ -72,7 +72,7 @@ export async function serveLiveRun(options: ServedRunOptions = {}): Promise<Serv
     nowMs: Date.now,
   });
   const routes = { ...livePageRoutes(() => live, actions), '/metrics': registryPage(metrics.registry) };
-  // More requests than a reader would make: a test is several.
+  // The limit is raised, because a test makes more requests than one viewer would.
   const page = await serveRun(routes, { host: '127.0.0.1', port, token, tls: null }, () => undefined);
   const shown = liveRun({
     recipe,

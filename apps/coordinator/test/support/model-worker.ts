@@ -7,19 +7,16 @@ type Stage = 'joining' | 'waiting' | 'forming' | 'ready' | 'training' | 'finishe
 
 interface Said {
   readonly message: WorkerMessage;
-  /** 0: not kept. */
+  /** It is 0 for a message that is never resent. */
   readonly sequence: number;
 }
 
-/** The batch that no rank applies, the one with a broken image, and after how many there is a checkpoint. */
+/** The batch that is skipped, the batch with a corrupt image, and the checkpoint interval. */
 const REFUSED_BATCH = 4;
 const BROKEN_BATCH = 2;
 const CHECKPOINT_EVERY = 3;
 
-/**
- * A worker, as far as the coordinator sees it: what apps/worker does by `part/step.ts`, `control-link.ts` and `train.ts`, in short.
- * It trains by counting.
- */
+/** A model of a worker's side of the control protocol. A training step only increments its counters. */
 export class ModelWorker {
   readonly id: string;
   readonly slot: number;
@@ -36,7 +33,7 @@ export class ModelWorker {
   #drains = false;
   #numKept = 0;
   #kept: Said[] = [];
-  /** On their way; null: there is no connection. */
+  /** The messages in flight, or null without a connection. */
   #out: Said[] | null = null;
   #in: ControlMessage[] = [];
   /** Between comeBack and its answer. */

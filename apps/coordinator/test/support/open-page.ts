@@ -4,11 +4,11 @@ import { density, retrievals, trace } from './worker-messages.ts';
 
 export const DESKTOP = { viewport: { width: 1360, height: 900 } } as const;
 
-/** The page of a run, open; what its console says is a failure. */
+/** Opens a run's dashboard. Any message on its console fails the test. */
 export async function opened(browser: Browser, run: ServedRun, options: BrowserContextOptions = DESKTOP, path = '/') {
   const context = await browser.newContext(options);
   const page = await context.newPage();
-  // For the slowest machine: it only ends what hangs.
+  // The timeout suits the slowest machine, and only ends a hung test.
   page.setDefaultTimeout(120_000);
   const complaints: string[] = [];
   const requests: string[] = [];

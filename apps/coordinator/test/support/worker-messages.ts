@@ -50,7 +50,7 @@ export function trace(step: number, rank: number): ControlBodies['trace'] {
   };
 }
 
-/** A second in which a rank has summed so many bytes. @param edges to whom something was on its way, for what share of it */
+/** One second of timings in which a rank has reduced `bytes`. `edges` gives the busy fraction of its links. */
 export function pace(exchangedBytes: number, edges: ControlBodies['pace']['edges'] = []): ControlBodies['pace'] {
   return {
     ...{ steps: 5, lastStep: 1, seconds: 1, dataSeconds: 0, computeSeconds: 0.4, exchangedBytes, edges },

@@ -39,7 +39,7 @@ const LATE_RANK_MIN_SECONDS = 300;
  */
 export function hangWatch(
   numShards: number,
-  { began, becamePermanent: inVain, lasts, ended }: HangListeners,
+  { began, becamePermanent, lasts, ended }: HangListeners,
   floorSeconds: number = FLOOR_SECONDS,
 ): HangWatch {
   const deadlines = phaseDeadlines(numShards, floorSeconds);
@@ -74,7 +74,7 @@ export function hangWatch(
       const isWaitedFor = hang !== null && (isMessageLost(hang) || hang.chain.length > 0);
       if (isWaitedFor && hang.seconds >= giveUpSeconds) {
         giveUpSeconds = Infinity;
-        inVain(hang);
+        becamePermanent(hang);
       }
       if (hang !== null || before !== null) lasts(hang?.seconds ?? 0);
     },

@@ -75,14 +75,14 @@ function coversRound({ steps, seconds }: RankTimings): boolean {
 }
 
 function judgeRound(state: DetectorState, round: readonly RankTimings[]): DetectorUpdate {
-  const { announced: standing } = state;
+  const { announced } = state;
   const step = Math.max(...round.map(({ lastStep }) => lastStep));
-  const found = findStraggler(round, standing === null ? ENTER_RATIO : STAY_RATIO);
-  if (standing !== null && found !== null && isSame(found, standing.straggler)) {
+  const found = findStraggler(round, announced === null ? ENTER_RATIO : STAY_RATIO);
+  if (announced !== null && found !== null && isSame(found, announced.straggler)) {
     return { state: { ...state, suspect: null, missed: 0 }, change: null };
   }
-  const missed = standing === null ? 0 : state.missed + 1;
-  const isNew = found !== null && (standing === null || found.cause === 'network' || found.ratio >= ENTER_RATIO);
+  const missed = announced === null ? 0 : state.missed + 1;
+  const isNew = found !== null && (announced === null || found.cause === 'network' || found.ratio >= ENTER_RATIO);
   if (isNew) {
     const { suspect } = state;
     const first = Math.min(...round.map(({ lastStep, steps }) => lastStep + 1 - steps));
@@ -93,15 +93,15 @@ function judgeRound(state: DetectorState, round: readonly RankTimings[]): Detect
       const began: AnnouncedStraggler = { straggler: found, firstStep };
       return {
         state: { ...state, announced: began, suspect: null, missed: 0 },
-        change: { kind: 'began', announced: began, before: standing, step },
+        change: { kind: 'began', announced: began, before: announced, step },
       };
     }
     return { state: { ...state, suspect: { straggler: found, rounds, firstStep }, missed }, change: null };
   }
-  if (standing !== null && missed >= LEAVE_ROUNDS) {
+  if (announced !== null && missed >= LEAVE_ROUNDS) {
     return {
       state: { ...state, announced: null, suspect: null, missed: 0 },
-      change: { kind: 'ended', before: standing, step },
+      change: { kind: 'ended', before: announced, step },
     };
   }
   return { state: { ...state, suspect: null, missed }, change: null };

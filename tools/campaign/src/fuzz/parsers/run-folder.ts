@@ -16,7 +16,7 @@ export const runFolderParser: FuzzedParser = {
   name: 'run-folder',
   reads: 'files of a run, and its report',
   sources: [
-    ...['read-run', 'run-facts', 'run-files-format', 'cluster-history', 'summary-file'].map(
+    ...['read-run', 'run-settings', 'run-files-format', 'cluster-history', 'summary-file'].map(
       (file) => `/apps/coordinator/dist/report/${file}.js`,
     ),
     '/apps/coordinator/dist/run-folder/json-file.js',

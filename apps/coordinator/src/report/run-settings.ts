@@ -17,7 +17,7 @@ export function listSettings(
   const variant = model.backbone === 'vit' ? (model.vit?.size ?? 'small') : model.depth;
   const size = isBuiltIn('backbone', model.backbone) ? ` ${variant}, width ${model.width}` : '';
   const gpus = start?.gpus ?? [];
-  const facts: readonly (readonly [string, string | null])[] = [
+  const settings: readonly (readonly [string, string | null])[] = [
     ['Recipe', recipe.name],
     ['Data', data.source],
     ['Training classes', report === null ? null : report.data.classes.toLocaleString('en')],
@@ -45,7 +45,7 @@ export function listSettings(
     ['Circlet', report?.versions.circlet ?? start?.circlet ?? null],
     ['Node', report?.versions.node ?? start?.node ?? null],
   ];
-  return facts.flatMap(([name, value]) => (value === null || value === '' ? [] : [{ name, value }]));
+  return settings.flatMap(([name, value]) => (value === null || value === '' ? [] : [{ name, value }]));
 }
 
 /** Formats a time as `2026-11-27 15:00 UTC`. Text that is not a time is returned unchanged. */
