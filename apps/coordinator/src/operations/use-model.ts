@@ -114,7 +114,7 @@ async function countDistractors(
   const countPart = async (counts: string, index: number): Promise<void> => {
     const onProgress = (progress: TaskProgress): void => {
       if (parts.set(index, progress).size < files.length) return;
-      display?.tell({
+      display?.update({
         numDone: sum('numDone'),
         numItems: sum('numImages'),
         numBroken: 0,

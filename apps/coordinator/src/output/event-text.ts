@@ -29,8 +29,8 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
   'memory plan chosen': ({ microBatches, activationCheckpointing, reason }) => ({
     text:
       `To fit into GPU memory, the run uses ${activationCheckpointing === true ? 'activation checkpointing and ' : ''}` +
-      `${said(microBatches)} micro-batch${microBatches === 1 ? '' : 'es'} in each step. The global batch stays the same.`,
-    reason: said(reason),
+      `${asText(microBatches)} micro-batch${microBatches === 1 ? '' : 'es'} in each step. The global batch stays the same.`,
+    reason: asText(reason),
   }),
   'head sharded': ({ workers }) => ({
     text: `The head is large, so it is sharded over ${asText(workers)} workers.`,
