@@ -110,7 +110,7 @@ export const data = defineDataset({
   name: 'first-classes',
   options: { count: z.number() },
   open: ({ source, options }) => readdirSync(source).sort().slice(0, options.count).flatMap((label) =>
-    readdirSync(source + '/' + label).map((file) => ({ path: source + '/' + label + '/' + file, label }))),
+    readdirSync(source + '/' + label).map((file) => ({ path: label + '/' + file, label }))),
 });`;
   writeFileSync(join(place.path, 'mine.mjs'), plugin);
   const set = ['losses=[{kind: pull}]', 'data.kind=first-classes', 'data.options.count=16'].map(
