@@ -8,8 +8,8 @@ FROM node:22-bookworm-slim
 # Circlet downloads TensorFlow's libraries with pip. The GPU build brings its own CUDA libraries.
 RUN apt-get update && apt-get install -y --no-install-recommends python3-pip && rm -rf /var/lib/apt/lists/*
 
-COPY circlet-0.1.0.tgz /tmp/
-RUN npm install --global /tmp/circlet-0.1.0.tgz && npm cache clean --force
+COPY circlet-0.3.0.tgz /tmp/
+RUN npm install --global /tmp/circlet-0.3.0.tgz && npm cache clean --force
 
 ARG FLAVOUR=gpu
 ENV XDG_CACHE_HOME=/var/cache
