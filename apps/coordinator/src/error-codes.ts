@@ -453,8 +453,9 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: "Import the backend's package and await `tf.setBackend` first.",
   },
   CIRCLET_TENSORFLOW_DEVICE: {
-    cause: '`nvidia-smi` fails or hangs, `CUDA_VISIBLE_DEVICES` is invalid, or no GPU is visible and free.',
-    remedy: 'Fix the driver or the variable, or pass `--device=cpu`.',
+    cause:
+      '`nvidia-smi` fails or hangs, `CUDA_VISIBLE_DEVICES` is invalid, no GPU is free, or XLA cannot turn TF32 off.',
+    remedy: 'Fix the driver or the variable, or pass `--device=cpu`. For TF32, set `xla=false` or `tf32=true`.',
   },
   CIRCLET_TENSORFLOW_INSTALL: {
     cause: "TensorFlow's libraries could not be installed. No partial installation is left.",
@@ -615,7 +616,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_WORKER_REPLICAS_UNDECIDED: {
     cause: "The workers' weights differ and there is no majority to restore them from, as with two workers.",
-    remedy: "Read `replicas-step-….json` in the run's folder, test the nodes, then resume from the last checkpoint.",
+    remedy: "Read `replicas-step-….json` in the run's folder, use one kind of device, and resume from a checkpoint.",
   },
   CIRCLET_WORKER_REPLICAS_UNSTEADY: {
     cause: 'The hashes of the weights differed step after step, although the weights were equal.',
