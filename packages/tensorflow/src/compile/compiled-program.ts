@@ -16,6 +16,8 @@ import { hostQueue } from './host-queue.ts';
 import { createPortServer, unlessAborted } from './port-server.ts';
 import type { TracedProgram } from './traced-program.ts';
 
+const TF_CANCELLED = 1;
+
 /** The collective ops of a process group with one rank, which return their inputs. */
 const SINGLE_RANK: Collectives = {
   allReduce: () => Promise.resolve(),
@@ -192,7 +194,14 @@ export function compileProgram(
   ): Promise<Pointer[]> {
     const body = callAsync(runtime, functionName, inputs, traced.outputs.length, { configProto, cancellation });
     const lanes = server.serve(collectives, stop, cancellation, onPort);
-    [body, ...lanes].forEach((part) => void part.catch(fail));
+    void body.catch(fail);
+    for (const lane of lanes) {
+      void lane.catch(async (error: unknown) => {
+        // An op that fails, for example for lack of memory, cancels the queues. Its error is the cause, so it goes first.
+        if ((error as { readonly status?: number }).status === TF_CANCELLED) await body.catch(fail);
+        fail(error);
+      });
+    }
     const [results] = await Promise.allSettled([body, ...lanes]);
     if (stop.aborted) {
       if (results.status === 'fulfilled') {
