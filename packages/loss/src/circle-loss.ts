@@ -182,7 +182,7 @@ function overAnchors(sums_B: tf.Tensor1D): tf.Tensor1D {
 const FIVE = ['optimumPositive', 'optimumNegative', 'deltaPositive', 'deltaNegative'] as const;
 
 /** Validates either form of the parameters, and returns all five. @throws LossOptionsError */
-export function fiveParameters(loss: string, parameters: CircleParameters): CircleFive {
+function fiveParameters(loss: string, parameters: CircleParameters): CircleFive {
   const given = parameters as Partial<CircleMargin & CircleFive>;
   const numFive = FIVE.filter((name) => given[name] !== undefined).length;
   const problems = [...numberProblems(given, ['gamma'], { positive: true })];
