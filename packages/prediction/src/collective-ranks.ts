@@ -57,7 +57,7 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     const collective = state.line[state.position];
     if (collective === undefined || state.isRunning) return;
     if (isReady[rank * collectives.length + collective.index] === 0) return;
-    Object.assign(state, { isUnderWay: true, move: 0, chunk: 0, numDone: 0 });
+    Object.assign(state, { isRunning: true, move: 0, chunk: 0, numDone: 0 });
     onBegin(rank, collective);
     if (collective.moves.length === 0) finish(rank, state, collective);
     else {
@@ -70,23 +70,14 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     for (let chunk = 0; chunk < (collective.chunks[move] ?? 0); chunk++) sendChunk(rank, collective, move, chunk);
   }
 
-  function sendChunk(rank: number, { index, lane, isUrgent, moves, chunks }: Collective, move: number, chunk: number) {
-    const { to, bytes } = moves[move] as Collective['moves'][number];
-    const peer = to(rank);
-    const isLocal = Math.floor(peer / perHost) === Math.floor(rank / perHost);
-    const chunkBytes = bytes / (chunks[move] as number);
+  function sendChunk(from: number, collective: Collective, move: number, chunk: number): void {
+    const { index, lane, isUrgent, moves, chunks } = collective;
+    const { to, bytes: moveBytes } = moves[move] as Collective['moves'][number];
+    const peer = to(from);
+    const isLocal = Math.floor(peer / perHost) === Math.floor(from / perHost);
+    const bytes = moveBytes / (chunks[move] as number);
     // If one host represents all, a message to another host arrives at the corresponding rank of this one.
-    send({
-      from: rank,
-      to: peer % numRanks,
-      isLocal,
-      lane,
-      isUrgent,
-      bytes: chunkBytes,
-      collective: index,
-      move,
-      chunk,
-    });
+    send({ from, to: peer % numRanks, isLocal, lane, isUrgent, bytes, collective: index, move, chunk });
   }
 
   function onArrival(message: Message): void {
@@ -120,10 +111,7 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
       state.chunk = 0;
       state.move++;
     }
-    if (collective.moves[move]?.adds !== true) {
-      done(rank, state, collective, move, chunk);
-      return;
-    }
+    if (collective.moves[move]?.adds !== true) return done(rank, state, collective, move, chunk);
     const seconds = bytes / cluster.addBytesPerSecond;
     const end = Math.max(events.nowSeconds, adderFreeAt[rank] as number) + seconds;
     adderFreeAt[rank] = end;
