@@ -1,6 +1,4 @@
-/**
- * The dashboard of a run. The coordinator sends it the messages of `messages.ts`, and `pageFiles` is the folder of its built files.
- */
+/** The dashboard of a run. The coordinator sends it the messages of `messages.ts`, and serves its `pageFiles`. */
 export * from './feed/messages.ts';
 export { keptEvents, MAX_EVENTS } from './feed/events.ts';
 export { changedRows } from './feed/changed-rows.ts';

@@ -24,14 +24,8 @@ export function folder(path: string): io.IOHandler {
         return await readArtifacts(path);
       } catch (cause) {
         if (cause instanceof EmbedderModelError) throw cause;
-        throw new EmbedderModelError(
-          path,
-          (cause as Error).message,
-          'name the folder that it wrote, or export it again',
-          {
-            cause,
-          },
-        );
+        const remedy = 'name the folder that it wrote, or export it again';
+        throw new EmbedderModelError(path, (cause as Error).message, remedy, { cause });
       }
     },
   };

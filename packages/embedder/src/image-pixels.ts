@@ -23,20 +23,15 @@ export type EmbedderImage =
 export async function imagePixels(image: EmbedderImage, index: number): Promise<Pixels> {
   if (typeof image === 'object' && image !== null && 'data' in image) return fromRawPixels(image, index);
   if (typeof createImageBitmap === 'undefined') {
-    throw new EmbedderImageError(
-      index,
-      'expected pixels ({ width, height, data }) outside of a browser; decode it first',
-    );
+    const problem = 'expected pixels ({ width, height, data }) outside of a browser; decode it first';
+    throw new EmbedderImageError(index, problem);
   }
   try {
     return await decodeInBrowser(image);
   } catch (cause) {
     const what = image instanceof Blob ? 'a file' : 'something';
-    throw new EmbedderImageError(
-      index,
-      `expected an image, got ${what} that the browser cannot decode (${(cause as Error).message})`,
-      { cause },
-    );
+    const problem = `expected an image, got ${what} that the browser cannot decode (${(cause as Error).message})`;
+    throw new EmbedderImageError(index, problem, { cause });
   }
 }
 
@@ -44,10 +39,8 @@ function fromRawPixels(image: Extract<EmbedderImage, { data: unknown }>, index: 
   const { width, height, data } = image;
   const channels = data.length / (width * height);
   if (!(width > 0 && height > 0) || (channels !== 1 && channels !== 3 && channels !== 4)) {
-    throw new EmbedderImageError(
-      index,
-      `expected 1, 3 or 4 values for each of ${width}×${height} pixels, got ${data.length} in all`,
-    );
+    const problem = `expected 1, 3 or 4 values for each of ${width}×${height} pixels, got ${data.length} in all`;
+    throw new EmbedderImageError(index, problem);
   }
   if (channels === 4) return flatten(height, width, data);
   return { height, width, channels, values: new Uint8Array(data.buffer, data.byteOffset, data.length) };
@@ -82,9 +75,7 @@ function rgbaByCanvas(bitmap: ImageBitmap): Uint8ClampedArray {
   return context.getImageData(0, 0, width, height).data;
 }
 
-/**
- * Reads exact pixels through a WebGL texture. Returns null without WebGL, or if the image is too large for a texture.
- */
+/** Reads exact pixels through a WebGL texture. Returns null without WebGL, or if the image is too large for one. */
 function rgbaByTexture(bitmap: ImageBitmap): Uint8Array | null {
   const { width, height } = bitmap;
   const gl = new OffscreenCanvas(1, 1).getContext('webgl2');
@@ -95,18 +86,13 @@ function rgbaByTexture(bitmap: ImageBitmap): Uint8Array | null {
     gl.pixelStorei(gl.UNPACK_COLORSPACE_CONVERSION_WEBGL, gl.NONE);
     gl.texImage2D(gl.TEXTURE_2D, 0, gl.RGBA8, gl.RGBA, gl.UNSIGNED_BYTE, bitmap);
     gl.bindFramebuffer(gl.FRAMEBUFFER, gl.createFramebuffer());
-    gl.framebufferTexture2D(
-      gl.FRAMEBUFFER,
-      gl.COLOR_ATTACHMENT0,
-      gl.TEXTURE_2D,
-      gl.getParameter(gl.TEXTURE_BINDING_2D) as WebGLTexture,
-      0,
-    );
+    const texture = gl.getParameter(gl.TEXTURE_BINDING_2D) as WebGLTexture;
+    gl.framebufferTexture2D(gl.FRAMEBUFFER, gl.COLOR_ATTACHMENT0, gl.TEXTURE_2D, texture, 0);
     if (gl.checkFramebufferStatus(gl.FRAMEBUFFER) !== gl.FRAMEBUFFER_COMPLETE) return null;
     const rgba = new Uint8Array(width * height * 4);
     gl.readPixels(0, 0, width, height, gl.RGBA, gl.UNSIGNED_BYTE, rgba);
     return gl.getError() === gl.NO_ERROR ? rgba : null;
   } finally {
-    gl.getExtension('WEBGL_lose_context')?.loseContext(); // browsers have few of them
+    gl.getExtension('WEBGL_lose_context')?.loseContext(); // Browsers allow only a few contexts.
   }
 }

@@ -40,8 +40,7 @@ export interface Embedder {
   readonly threshold: Threshold | null;
   /**
    * Returns an L2-normalized embedding for each image, in order.
-   * @throws EmbedderImageError, EmbedderOutputError, EmbedderDisposedError, or EmbedderModelError if the model cannot
-   * run.
+   * @throws EmbedderImageError, EmbedderOutputError, EmbedderDisposedError; EmbedderModelError if the model cannot run
    */
   embed(images: readonly EmbedderImage[]): Promise<Float32Array[]>;
   /** Returns the resized input of the network as RGBA pixels, for display. @throws EmbedderImageError */
@@ -66,12 +65,13 @@ export async function loadEmbedder(source: ModelSource, { batchSize = 16 }: Embe
   if (!Number.isInteger(batchSize) || batchSize < 1) {
     throw new RangeError(`batchSize: expected an integer of at least 1, got ${batchSize}`);
   }
-  const { location, artifacts } = await findModel(source);
-  const input = inputOf({ location, artifacts });
-  const dimension = dimensionOf({ location, artifacts });
-  const threshold = thresholdOf({ location, artifacts });
-  assertWeightsComplete({ location, artifacts });
-  const model = await graphModel({ location, artifacts });
+  const found = await findModel(source);
+  const { location, artifacts } = found;
+  const input = inputOf(found);
+  const dimension = dimensionOf(found);
+  const threshold = thresholdOf(found);
+  assertWeightsComplete(found);
+  const model = await graphModel(found);
   const { height, width, channels } = input;
   let isDisposed = false;
   const assertNotDisposed = (): void => {
@@ -169,12 +169,9 @@ async function graphModel({ location, artifacts }: FoundModel): Promise<GraphMod
   try {
     await ready();
   } catch (cause) {
-    throw new EmbedderModelError(
-      location,
-      `no backend of tfjs to compute it (${(cause as Error).message})`,
-      "import '@tensorflow/tfjs-backend-webgl', -wasm or -cpu first",
-      { cause },
-    );
+    const problem = `no backend of tfjs to compute it (${(cause as Error).message})`;
+    const remedy = "import '@tensorflow/tfjs-backend-webgl', -wasm or -cpu first";
+    throw new EmbedderModelError(location, problem, remedy, { cause });
   }
   try {
     return await loadGraphModel({ load: () => Promise.resolve(artifacts) });

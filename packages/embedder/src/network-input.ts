@@ -14,17 +14,17 @@ export interface NetworkInput extends FitOptions {
 
 const KERNELS: readonly ResizeKernel[] = ['linear', 'cubic', 'lanczos3', 'pil-bilinear', 'pil-bicubic', 'pil-lanczos'];
 
-/**
- * Reads the preprocessing from an export's signature and metadata. It throws an Error whose message names the malformed
- * part.
- */
+/** Reads the preprocessing from an export's signature and metadata. @throws Error that names the malformed part */
 export function networkInput(signature: unknown, metadata: unknown): NetworkInput {
   const [, height, width, channels] = shapeInSignature(signature, 'inputs', 'images');
   if (!isDimension(height) || !isDimension(width) || (channels !== 1 && channels !== 3)) {
     throw new Error('a signature without images of [N, height, width, channels]');
   }
   if (height * width > MAX_INPUT_PIXELS) throw new Error(`images of ${height} × ${width}`);
-  const field = metadataReader(metadata);
+  const field = (key: string): string => {
+    const text = fieldsOf(metadata)[`circlet.${key}`];
+    return typeof text === 'string' ? text : '';
+  };
   const [kernel, fit] = [KERNELS.find((name) => name === field('kernel')), field('fit')];
   if (kernel === undefined || (fit !== 'fill' && fit !== 'cover')) {
     throw new Error(`a resize by '${field('kernel')}' and '${field('fit')}'`);
@@ -62,14 +62,6 @@ export function shapeInSignature(signature: unknown, side: 'inputs' | 'outputs',
 
 export function isDimension(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) > 0;
-}
-
-/** Returns a lookup that maps `mean` to the metadata's string `circlet.mean`, or to an empty string. */
-function metadataReader(metadata: unknown): (key: string) => string {
-  return (key) => {
-    const text = fieldsOf(metadata)[`circlet.${key}`];
-    return typeof text === 'string' ? text : '';
-  };
 }
 
 /** Parses one number for all channels or one for each. Returns null for anything else. */

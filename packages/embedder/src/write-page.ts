@@ -6,9 +6,7 @@ import { escapeHtml } from '@circlet/common/format';
 import type { io } from '@tensorflow/tfjs-core';
 import { PageNotBuiltError, PageWriteError } from './errors.ts';
 
-/**
- * The weights are inlined in parts, because browsers limit a string's length. A multiple of 3 needs no base64 padding.
- */
+/** Weights are inlined in parts, because browsers limit a string's length. A multiple of 3 needs no base64 padding. */
 const PART_BYTES = 3 * 2 ** 20;
 
 export interface PageOptions {
@@ -22,9 +20,7 @@ export interface PageOptions {
   readonly parts?: URL;
 }
 
-/**
- * Checks that the page has been built, so that an export can fail before it writes anything. @throws PageNotBuiltError
- */
+/** Checks that the page is built, so that an export fails before it writes anything. @throws PageNotBuiltError */
 export function mustHavePage(parts: URL = PARTS): void {
   if (!existsSync(new URL('page.js', parts))) throw new PageNotBuiltError(parts);
 }
@@ -59,12 +55,8 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
   try {
     await file.write(head(name, style, program));
     await file.write(body);
-    await file.write(
-      data(
-        'id="model" type="application/json"',
-        JSON.stringify({ modelTopology, signature, userDefinedMetadata, weightSpecs }),
-      ),
-    );
+    const json = JSON.stringify({ modelTopology, signature, userDefinedMetadata, weightSpecs });
+    await file.write(data('id="model" type="application/json"', json));
     for (const shard of weightsManifest.flatMap(({ paths }) => paths)) {
       const bytes = readFileSync(join(folder, shard));
       for (let at = 0; at < bytes.length; at += PART_BYTES) {

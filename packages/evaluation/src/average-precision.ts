@@ -1,6 +1,4 @@
-/**
- * Computes a query's average precision from the 1-based ranks of its matches, by the plain and by the trapezoidal rule.
- */
+/** Computes a query's average precision from the 1-based ranks of its matches, by the plain and trapezoidal rules. */
 export function averagePrecision(ranks: Int32Array): { plain: number; trapezoid: number } {
   let [plain, trapezoid] = [0, 0];
   ranks.forEach((rank, index) => {

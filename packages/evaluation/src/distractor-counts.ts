@@ -19,9 +19,7 @@ export interface DistractorRange {
   readonly count: number;
 }
 
-/**
- * The result of comparing the probes with some of the distractors. It is plain data, so that each worker can count its own range.
- */
+/** The result of comparing the probes with some distractors. It is plain data, so each worker can count a range. */
 export interface DistractorCounts {
   /** The gallery sizes, in ascending order. A gallery of size n holds the first n distractors. */
   readonly sizes: readonly number[];
@@ -77,8 +75,7 @@ export async function countDistractors(options: CountDistractorsOptions): Promis
     numZero += unit.numZero;
     const begin = position;
     const positionOf = (row: number): number => positions?.[row] ?? begin + row;
-    // The distractors act as the queries, so that a GPU can keep the probes in its memory while the blocks stream
-    // through.
+    // The distractors act as the queries, so that a GPU can keep the probes while the blocks stream through.
     await forEachQuery(unit, probes.unit, blocks, (row, similarities) => {
       const smallest = sizes.findIndex((size) => positionOf(row) < size);
       if (smallest < 0) {
@@ -152,8 +149,7 @@ export interface ProbePairs {
 }
 
 /**
- * Lists the ordered pairs of probes that share a class. The order is the same on every worker. @throws
- * EvaluationInputError if there are none.
+ * Lists the pairs of probes that share a class, in the same order on every worker. @throws EvaluationInputError if none
  */
 export function probesOf(probes: LabelledEmbeddings): ProbePairs {
   const unit = unitEmbeddings(probes.embeddings, probes.dimension, 'probe');
@@ -164,8 +160,7 @@ export function probesOf(probes: LabelledEmbeddings): ProbePairs {
   const all: { readonly mate: number; readonly similarity: number }[] = [];
   for (let probe = 0; probe < unit.count; probe += 1) {
     const mates = (byLabel.get(probes.labels[probe] ?? NaN) ?? []).filter((index) => index !== probe);
-    // The product is computed in double precision and rounded to float32, as `plainSimilarityBlock` does, so that ties
-    // are exact.
+    // The product is rounded from double precision to float32, as in `plainSimilarityBlock`, so ties are exact.
     const found = mates.map((mate) => ({ mate, similarity: Math.fround(rowProduct(unit, probe, mate)) }));
     all.push(...found.sort((a, b) => b.similarity - a.similarity || a.mate - b.mate));
     starts[probe + 1] = all.length;
@@ -211,10 +206,7 @@ function countAhead({ starts, similarities, lowest }: ProbePairs, row_P: Float32
   }
 }
 
-/**
- * Turns the counts into cumulative sums: a distractor also outranks the probe's less similar mates, and is in every
- * larger gallery.
- */
+/** Makes the counts cumulative: a distractor also outranks less similar mates, and is in every larger gallery. */
 function accumulateCounts(ahead_MS: Uint32Array, { starts }: ProbePairs, numSizes: number): void {
   const isFirst = new Set(starts);
   for (let offset = numSizes; offset < ahead_MS.length; offset += 1) {

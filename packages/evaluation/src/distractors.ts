@@ -1,6 +1,6 @@
 import { type LabelledEmbeddings } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
-import { type DistractorCounts, type DistractorRange, type ProbePairs, probesOf } from './distractor-counts.ts';
+import { type DistractorCounts, type DistractorRange, probesOf } from './distractor-counts.ts';
 import { type RocCurve } from './roc.ts';
 import { countScore, emptyHistogram, HISTOGRAM_TIES, rocOfHistograms } from './score-histogram.ts';
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
@@ -49,7 +49,11 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
   const { counts, fars = [1e-6], rule = 'at-most', ks = [1, 10] } = options;
   const probes = probesOf(options.probes);
   const { sizes, ahead_MS, ranges } = counts;
-  assertCountsMatchProbes(probes, counts);
+  if (ahead_MS.length !== probes.numPairs * sizes.length) {
+    throw new EvaluationInputError(
+      `the counts are of other probes: expected ${probes.numPairs} pairs of ${sizes.length} sizes, got ${ahead_MS.length} numbers`,
+    );
+  }
   mustCountAll(ranges, sizes.at(-1) as number);
   const rateOf = (sizeIndex: number, k: number): number => {
     let found = 0;
@@ -89,13 +93,6 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
     },
     curve,
   };
-}
-
-function assertCountsMatchProbes(probes: ProbePairs, { sizes, ahead_MS }: DistractorCounts): void {
-  if (ahead_MS.length === probes.numPairs * sizes.length) return;
-  throw new EvaluationInputError(
-    `the counts are of other probes: expected ${probes.numPairs} pairs of ${sizes.length} sizes, got ${ahead_MS.length} numbers`,
-  );
 }
 
 /**

@@ -52,7 +52,7 @@ export function unitEmbeddings(
     for (let d = 0; d < dimension; d += 1) {
       const value = embeddings[start + d] ?? NaN;
       if (!Number.isFinite(value)) throw new EmbeddingNotFiniteError(what, firstRow + row, d, value);
-      squares += value * value; // at most 1e77 a component: no float32 overflows a double when squared
+      squares += value * value; // The square of a float32 is at most 1e77, so a double cannot overflow.
     }
     if (squares === 0) numZero += 1;
     const factor = squares === 0 ? 0 : 1 / Math.sqrt(squares);
@@ -62,11 +62,8 @@ export function unitEmbeddings(
 }
 
 /** Returns the dot product of two rows, in double precision. */
-export function rowProduct(
-  { values, dimension }: Pick<UnitEmbeddings, 'values' | 'dimension'>,
-  a: number,
-  b: number,
-): number {
+export function rowProduct(rows: Pick<UnitEmbeddings, 'values' | 'dimension'>, a: number, b: number): number {
+  const { values, dimension } = rows;
   let sum = 0;
   for (let d = 0; d < dimension; d += 1) {
     sum += (values[a * dimension + d] as number) * (values[b * dimension + d] as number);
@@ -76,11 +73,8 @@ export function rowProduct(
 
 /** Throws unless there is one label per embedding. */
 export function assertOnePerEmbedding(labels: ArrayLike<number>, count: number, what: string): void {
-  if (labels.length !== count) {
-    throw new EvaluationInputError(
-      `${what} must have one entry per embedding: expected ${count}, got ${labels.length}`,
-    );
-  }
+  if (labels.length === count) return;
+  throw new EvaluationInputError(`${what} must have one entry per embedding: expected ${count}, got ${labels.length}`);
 }
 
 /** Maps each label to the ascending indices at which it occurs. */

@@ -30,10 +30,7 @@ export interface FoldVerificationScores {
   readonly conventions: Readonly<Record<string, string>>;
 }
 
-/**
- * These are the thresholds that facenet and InsightFace scan on LFW: 0 to 3.99 for accuracy, and 0 to 3.999 for the
- * validation rate.
- */
+/** facenet and InsightFace scan these thresholds on LFW: to 3.99 for accuracy, and to 3.999 for the validation rate. */
 const ACCURACY_GRID = { step: 0.01, numThresholds: 400 };
 const VALIDATION_GRID = { step: 0.001, numThresholds: 4000 };
 
@@ -113,10 +110,7 @@ export function pairDistances(embeddings: Float32Array, dimension: number, pairs
 
 const accepted = (rows: readonly Int32Array[], fold: number, k: number): number => rows[fold]?.[k] as number;
 
-/**
- * Returns the index of the most accurate threshold on the other folds, which maximizes true accepts minus false
- * accepts.
- */
+/** Returns the index of the most accurate threshold on the other folds: the most true accepts minus false accepts. */
 function bestThreshold(counts: FoldCounts, fold: number): number {
   let [best, bestScore] = [0, -Infinity];
   for (let k = 0; k < ACCURACY_GRID.numThresholds; k += 1) {

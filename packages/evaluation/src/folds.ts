@@ -1,7 +1,4 @@
-/**
- * Assigns each of `count` pairs to a contiguous fold, like scikit-learn's unshuffled `KFold`. The first `count %
- * numFolds` folds get one more.
- */
+/** Assigns pairs to contiguous folds like scikit-learn's `KFold`: the first `count % numFolds` folds get one more. */
 export function foldOf(count: number, numFolds: number): Int32Array {
   const folds = new Int32Array(count);
   let start = 0;
@@ -13,10 +10,7 @@ export function foldOf(count: number, numFolds: number): Int32Array {
   return folds;
 }
 
-/**
- * The number of accepted pairs for each fold and each threshold k · step. A pair is accepted if its distance is below
- * the threshold.
- */
+/** The number of pairs in each fold that each threshold k · step accepts, because their distance is below it. */
 export interface FoldCounts {
   /** Shape [numFolds][numThresholds]: the accepted same-class pairs. `different` counts the others. */
   readonly same: readonly Int32Array[];

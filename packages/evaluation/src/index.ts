@@ -1,8 +1,7 @@
 /**
  * Retrieval, verification and re-identification metrics of embeddings, in plain JavaScript.
  *
- * Matrices are row-major
- * `Float32Array`s, and all rates are fractions from 0 to 1. The examples in this package use these inputs.
+ * Matrices are row-major `Float32Array`s, and rates are fractions from 0 to 1. This package's examples use these inputs.
  *
  * @module @circlet/evaluation
  * @example

@@ -1,7 +1,7 @@
 import { rowProduct, type UnitEmbeddings } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 import { type Neighbours, nearestNeighbours } from './nearest-neighbours.ts';
-import { type BlockOptions, forEachQuery } from './similarity.ts';
+import { assertSameDimension, type BlockOptions, forEachQuery } from './similarity.ts';
 
 // Shapes: N = queries and gallery together, queries first; Q = queries, G = gallery.
 
@@ -72,11 +72,7 @@ export function checkedReRanking({ k1 = 20, k2 = 6, lambda = 0.3 }: ReRanking): 
 }
 
 function concatenate(queries: UnitEmbeddings, gallery: UnitEmbeddings): UnitEmbeddings {
-  if (queries.dimension !== gallery.dimension) {
-    throw new EvaluationInputError(
-      `queries have ${queries.dimension} dimensions, the gallery ${gallery.dimension}; embed both with one model`,
-    );
-  }
+  assertSameDimension(queries, gallery);
   const values = new Float32Array(queries.values.length + gallery.values.length);
   values.set(queries.values);
   values.set(gallery.values, queries.values.length);
@@ -119,19 +115,14 @@ function nearestOf({ indices_NK, numNeighbours }: Neighbours, index: number, cou
   return indices_NK.subarray(index * numNeighbours, index * numNeighbours + Math.min(count, numNeighbours));
 }
 
-/**
- * Returns an image's k-reciprocal neighbors (Eq. 2): those of its k + 1 nearest, itself included, that have it among
- * theirs.
- */
+/** Returns the k-reciprocal neighbors (Eq. 2): those of an image's k + 1 nearest, itself included, that have it too. */
 function reciprocalOf(neighbours: Neighbours, index: number, k: number): number[] {
   return [...nearestOf(neighbours, index, k + 1)].filter((other) =>
     nearestOf(neighbours, other, k + 1).includes(index),
   );
 }
 
-/**
- * Averages the encodings of an image's nearest neighbors, itself included. This is the local query expansion of Eq. 11.
- */
+/** Averages the encodings of an image's nearest neighbors, itself included (local query expansion, Eq. 11). */
 function meanOf(nearest: Int32Array, encodings: readonly SparseVector[]): SparseVector {
   const sums = new Map<number, number>();
   for (const index of nearest) {
@@ -139,10 +130,8 @@ function meanOf(nearest: Int32Array, encodings: readonly SparseVector[]): Sparse
     positions.forEach((position, k) => sums.set(position, (sums.get(position) ?? 0) + (weights[k] as number)));
   }
   const positions = Int32Array.from(sums.keys()).sort();
-  return {
-    positions,
-    weights: Float64Array.from(positions, (position) => (sums.get(position) as number) / nearest.length),
-  };
+  const weights = Float64Array.from(positions, (position) => (sums.get(position) as number) / nearest.length);
+  return { positions, weights };
 }
 
 /** Builds an inverted index from each position to the images whose encodings are nonzero there. */
@@ -158,10 +147,7 @@ function invertedIndex(encodings: readonly SparseVector[]): Map<number, number[]
   return imagesByPosition;
 }
 
-/**
- * Returns the sum of the elementwise minimum of the query's encoding and each image's, [N]. This is the numerator of
- * Eq. 10.
- */
+/** Returns the numerator of Eq. 10, [N]: the summed elementwise minimum of the query's encoding and each image's. */
 function sharedWeights(
   query: SparseVector,
   encodings: readonly SparseVector[],

@@ -48,10 +48,8 @@ export function evaluateListedPairs(options: ListedPairsOptions): ListedPairsSco
   }
   const distances = pairDistances(embeddings, dimension, pairs);
   const folds = evaluateFoldVerification({ distances, same, numFolds });
-  const curve = rocOfScores(
-    distances.map((distance) => 1 - distance / 2),
-    same,
-  );
+  const cosines = distances.map((distance) => 1 - distance / 2);
+  const curve = rocOfScores(cosines, same);
   return {
     ...folds,
     protocol: 'listed-pairs',

@@ -4,18 +4,14 @@ import { type BlockOptions, forEachQuery } from './similarity.ts';
 // Shapes: N = embeddings, K = neighbours.
 
 export interface Neighbours {
-  /**
-   * Shape [N, K]: each embedding's own index, then its neighbors by descending similarity. Ties are ordered by index.
-   */
+  /** Shape [N, K]: each embedding's own index, then its neighbors by descending similarity, with ties by index. */
   readonly indices_NK: Int32Array;
   readonly numNeighbours: number;
   /** Shape [N]: each embedding's smallest similarity to any other. */
   readonly smallest_N: Float32Array;
 }
 
-/**
- * Finds the K nearest neighbors of every embedding, itself first. It keeps only one block of similarities in memory.
- */
+/** Finds the K nearest neighbors of every embedding, itself first, with one block of similarities in memory. */
 export async function nearestNeighbours(
   all: UnitEmbeddings,
   wanted: number,

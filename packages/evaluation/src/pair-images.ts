@@ -39,10 +39,7 @@ export function locatePairs(list: PairList, paths: readonly string[], where: str
     }
     return position;
   };
-  const positions = list.pairs.flatMap(({ first, second, line }) => [
-    positionOf(first, line),
-    positionOf(second, line),
-  ]);
+  const positions = list.pairs.flatMap((pair) => [pair.first, pair.second].map((one) => positionOf(one, pair.line)));
   const images = Int32Array.from(new Set(positions)).sort();
   const indexOf = new Map([...images].map((position, index) => [position, index]));
   return {
@@ -61,7 +58,7 @@ function findImages(paths: readonly string[]): ReadonlyMap<string, ReadonlyMap<n
     const digits = stem.startsWith(`${name}_`) ? stem.slice(name.length + 1) : stem;
     const byNumber = byName.get(name) ?? new Map<number, number[]>();
     byName.set(name, byNumber);
-    if (!/^\d+$/.test(digits)) return; // an image that no list can name
+    if (!/^\d+$/.test(digits)) return; // No list can name this image.
     const positions = byNumber.get(Number(digits));
     if (positions === undefined) byNumber.set(Number(digits), [position]);
     else positions.push(position);

@@ -106,7 +106,7 @@ function parsePair(line: number, content: string): ListedPair {
 }
 
 /** A line that is not blank, trimmed. */
-export interface ListLine {
+interface ListLine {
   /** The line number, counted from 1. */
   readonly line: number;
   readonly content: string;

@@ -71,7 +71,10 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
   const ks = kList(options.ks);
   const { cameras } = options;
   const galleryCameras = searchesItself ? cameras : options.gallery?.cameras;
-  assertCamerasMatch(cameras, queries.count, galleryCameras, gallery.count);
+  if (cameras !== undefined || galleryCameras !== undefined) {
+    assertOnePerEmbedding(cameras ?? [], queries.count, 'cameras of queries');
+    assertOnePerEmbedding(galleryCameras ?? [], gallery.count, 'cameras of the gallery');
+  }
 
   const hits = new Map(ks.map((k) => [k, 0]));
   const scratch = new Uint8Array(gallery.count);
@@ -134,17 +137,6 @@ function galleryOf({ gallery }: RetrievalOptions, queries: UnitEmbeddings): Unit
   const unit = unitEmbeddings(gallery.embeddings, gallery.dimension, 'gallery embedding');
   assertOnePerEmbedding(gallery.labels, unit.count, 'gallery labels');
   return unit;
-}
-
-function assertCamerasMatch(
-  queryCameras: ArrayLike<number> | undefined,
-  numQueries: number,
-  galleryCameras: ArrayLike<number> | undefined,
-  numGallery: number,
-): void {
-  if (queryCameras === undefined && galleryCameras === undefined) return;
-  assertOnePerEmbedding(queryCameras ?? [], numQueries, 'cameras of queries');
-  assertOnePerEmbedding(galleryCameras ?? [], numGallery, 'cameras of the gallery');
 }
 
 function kList(further: readonly number[] = []): number[] {

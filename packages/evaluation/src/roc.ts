@@ -1,9 +1,6 @@
 import { EvaluationInputError } from './errors.ts';
 
-/**
- * A ROC curve as cumulative counts, from the strictest threshold on. A pair is accepted if its score is at least the
- * threshold.
- */
+/** A ROC curve as cumulative counts, strictest threshold first. A threshold accepts pairs with at least that score. */
 export interface RocCurve {
   /** The distinct scores, in descending order. */
   readonly thresholds: Float64Array;
@@ -37,27 +34,21 @@ export function rocOfScores(scores: ArrayLike<number>, same: ArrayLike<number | 
   // A typed array's sort without a comparator is about ten times as fast, which matters for IJB-C's 15.7 million pairs.
   const genuineScores = sorted.genuine.subarray(0, numGenuine).sort().reverse();
   const impostorScores = sorted.impostor.subarray(0, numImpostor).sort().reverse();
-  const counts = {
-    thresholds: new Float64Array(scores.length),
-    genuine: new Float64Array(scores.length),
-    impostor: new Float64Array(scores.length),
-  };
+  const thresholds = new Float64Array(scores.length);
+  const genuine = new Float64Array(scores.length);
+  const impostor = new Float64Array(scores.length);
   let [g, i, last] = [0, 0, -1];
   while (g < numGenuine || i < numImpostor) {
     const threshold = Math.max(genuineScores[g] ?? -Infinity, impostorScores[i] ?? -Infinity);
     const [firstGenuine, firstImpostor] = [g, i];
     while (genuineScores[g] === threshold) g += 1;
     while (impostorScores[i] === threshold) i += 1;
-    counts.thresholds[++last] = threshold;
-    counts.genuine[last] = g - firstGenuine;
-    counts.impostor[last] = i - firstImpostor;
+    thresholds[++last] = threshold;
+    genuine[last] = g - firstGenuine;
+    impostor[last] = i - firstImpostor;
   }
   const cut = (values: Float64Array): Float64Array => values.subarray(0, last + 1);
-  return rocOfCounts({
-    thresholds: cut(counts.thresholds),
-    genuine: cut(counts.genuine),
-    impostor: cut(counts.impostor),
-  });
+  return rocOfCounts({ thresholds: cut(thresholds), genuine: cut(genuine), impostor: cut(impostor) });
 }
 
 /** A histogram of pair scores: entry k counts the pairs whose score is exactly `thresholds[k]`. */

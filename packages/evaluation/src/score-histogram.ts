@@ -29,8 +29,7 @@ export interface ScoreCounter {
 
 export function scoreCounter(): ScoreCounter {
   const counted = emptyHistogram();
-  // Random access is bound by the cache, so scores go into 32-bit cells first, which are flushed before they could
-  // overflow.
+  // Random access is cache-bound, so scores go into 32-bit cells first, which are flushed before they overflow.
   const recent = new Uint32Array(NUM_CELLS);
   let numRecent = 0;
   const flush = (): void => {
@@ -78,10 +77,6 @@ export function rocOfHistograms(genuine: Float64Array, impostor: Float64Array): 
     impostor[filled] = numDifferent;
     filled += 1;
   }
-  const descending = (values: Float64Array): Float64Array => values.subarray(0, numFilled).reverse();
-  return rocOfCounts({
-    thresholds: thresholds.reverse(),
-    genuine: descending(genuine),
-    impostor: descending(impostor),
-  });
+  const cut = (values: Float64Array): Float64Array => values.subarray(0, numFilled).reverse();
+  return rocOfCounts({ thresholds: cut(thresholds), genuine: cut(genuine), impostor: cut(impostor) });
 }

@@ -56,11 +56,7 @@ export async function forEachQuery(
 ): Promise<void> {
   const { similarityBlock = plainSimilarityBlock, blockValues = DEFAULT_BLOCK_VALUES } = options;
   if (!(blockValues >= 1)) throw new EvaluationInputError(`blockValues must be at least 1, got ${blockValues}`);
-  if (queries.dimension !== gallery.dimension) {
-    throw new EvaluationInputError(
-      `queries have ${queries.dimension} dimensions, the gallery ${gallery.dimension}; embed both with one model`,
-    );
-  }
+  assertSameDimension(queries, gallery);
   const rowsPerBlock = Math.max(1, Math.floor(blockValues / Math.max(1, gallery.count)));
   for (let first = 0; first < queries.count; first += rowsPerBlock) {
     const numRows = Math.min(rowsPerBlock, queries.count - first);
@@ -71,6 +67,13 @@ export async function forEachQuery(
       visit(first + row, similarities.subarray(row * gallery.count, (row + 1) * gallery.count));
     }
   }
+}
+
+export function assertSameDimension(queries: UnitEmbeddings, gallery: UnitEmbeddings): void {
+  if (queries.dimension === gallery.dimension) return;
+  throw new EvaluationInputError(
+    `queries have ${queries.dimension} dimensions, the gallery ${gallery.dimension}; embed both with one model`,
+  );
 }
 
 function assertValidBlock(similarities: Float32Array, numRows: number, numGallery: number): void {

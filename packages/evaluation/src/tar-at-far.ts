@@ -53,19 +53,11 @@ export function tarAtFar(curve: RocCurve, far: number, rule: FarRule = 'at-most'
   const takesNext = rule.startsWith('nearest') && next < thresholds.length && farAt(next) - far <= far - farAt(last);
   // Later points may have the same FAR as the next one, and the last of them accepts the most.
   const point = takesNext ? lastAtMost(impostorAccepted, numImpostor, farAt(next)) : last;
-  return {
-    far,
-    tar: tarAt(point),
-    achievedFar: farAt(point),
-    threshold: point < 0 ? null : (thresholds[point] as number),
-    resolvable,
-  };
+  const threshold = point < 0 ? null : (thresholds[point] as number);
+  return { far, tar: tarAt(point), achievedFar: farAt(point), threshold, resolvable };
 }
 
-/**
- * Returns the first corner from a point on, in the given direction. A corner is an end of the curve or a change of its
- * step.
- */
+/** Returns the first corner from a point on, in one direction. A corner is an end of the curve or a change of slope. */
 function corner({ genuineAccepted, impostorAccepted }: RocCurve, from: number, direction: 1 | -1): number {
   const end = genuineAccepted.length - 1;
   const turns = (counts: Float64Array, k: number): boolean =>

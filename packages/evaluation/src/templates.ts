@@ -75,8 +75,8 @@ function imagesByMedium(templates: ArrayLike<number>, media: ArrayLike<number>):
     if (!Number.isInteger(template)) {
       throw new EvaluationInputError(`the template of image ${image} must be an integer, got ${template}`);
     }
-    let byMedium: Map<number, number[]> | undefined = all.get(template);
-    if (byMedium === undefined) all.set(template, (byMedium = new Map<number, number[]>()));
+    const byMedium = all.get(template) ?? new Map<number, number[]>();
+    all.set(template, byMedium);
     const images = byMedium.get(medium);
     if (images === undefined) byMedium.set(medium, [image]);
     else images.push(image);

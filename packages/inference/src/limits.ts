@@ -1,7 +1,4 @@
-/**
- * The maximum size of the metadata file beside an embeddings file. Exceeding it raises
- * `CIRCLET_WORKER_EMBEDDINGS_DAMAGED`.
- */
+/** The maximum size of an embeddings file's metadata. Exceeding it raises `CIRCLET_WORKER_EMBEDDINGS_DAMAGED`. */
 export const MAX_ABOUT_BYTES = 65_536;
 
 /**

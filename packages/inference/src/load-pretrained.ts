@@ -3,10 +3,7 @@ import { HubModel, isHubUrl } from '@circlet/storage';
 import { buildNetwork, type Trainer } from '@circlet/training';
 import { describeMatch, matchWeights, readWeights } from '@circlet/weights';
 
-/**
- * Loads the recipe's `model.initialWeights` into the trainer, if there are any. @throws WeightsError if they do not fit
- * the network
- */
+/** Loads the recipe's `model.initialWeights`, if any, into the trainer. @throws WeightsError if they do not fit */
 export async function putInitialWeights(
   trainer: Trainer,
   { model, seed }: Pick<Recipe, 'model' | 'seed'>,

@@ -44,34 +44,19 @@ interface EngineOptions {
 }
 
 /** Starts TensorFlow and loads the weights. @throws CheckpointArchitectureError if they belong to another network */
-export async function loadModel(
-  { path, recipe }: FoundModel,
-  tensors: EmbeddingTensors,
-  options: EngineOptions,
-): Promise<Trainer> {
-  const trainer = untrainedModel(recipe, options);
-  await loadWeights(trainer, path, tensors);
+export async function loadModel(model: FoundModel, tensors: EmbeddingTensors, engine: EngineOptions): Promise<Trainer> {
+  const trainer = untrainedModel(model.recipe, engine);
+  await loadWeights(trainer, model.path, tensors);
   return trainer;
 }
 
 /** Starts TensorFlow, and builds the network with the random weights of the recipe's seed. */
 export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOptions): Trainer {
-  const runtime = startTensorflow({ directory, threads, tf32: recipe.tf32 });
-  return createTrainer({
-    engine: tensorflowEngine(runtime),
-    group: null,
-    recipe,
-    numClasses: 1,
-    numShards: 1,
-    totalSteps: 1,
-    stepsPerEpoch: 1,
-  });
+  const engine = tensorflowEngine(startTensorflow({ directory, threads, tf32: recipe.tf32 }));
+  return createTrainer({ engine, group: null, recipe, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 });
 }
 
-/**
- * Loads weights into a trainer. `path` names their file in errors. @throws CheckpointArchitectureError if they belong
- * to another network
- */
+/** Loads the weights of the file `path` into a trainer. @throws CheckpointArchitectureError if they do not fit */
 export async function loadWeights(trainer: Trainer, path: string, tensors: EmbeddingTensors): Promise<void> {
   const state = await trainer.snapshot();
   const expected = shapesOf(modelTensors(state)).filter(({ name }) => affectsEmbeddings(name));

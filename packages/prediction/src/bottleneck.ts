@@ -13,10 +13,7 @@ export type Part =
 
 const SLOWDOWN = 1.1;
 
-/**
- * Finds the resource whose slowdown by 10% delays the step most. Removing a resource instead would miss two that limit
- * together.
- */
+/** Finds the resource whose slowdown by 10% delays the step most. Removing one would miss two that limit together. */
 export function bottleneckOf(scenario: Scenario, stepSeconds: number, isEfficient: boolean): Bottleneck {
   if (isEfficient) return { what: 'computation', secondsPerTenth: 0 };
   const [worst] = slowedScenarios(scenario)

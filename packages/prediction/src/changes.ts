@@ -22,6 +22,7 @@ export function changesOf(scenario: Scenario, stepSeconds: number): readonly Cha
     'halving-doubling': isPowerOfTwo(cluster.workers, perHost),
     'two-level': numHosts > 1 && perHost > 1,
   };
+  const otherAlgorithms = ALGORITHMS.filter((algorithm) => algorithm !== strategy.algorithm && possible[algorithm]);
   return [
     { strategy: { accumulation: accumulationFor(scenario, stepSeconds) } },
     ...(strategy.wire === 'fp32' ? [{ strategy: { wire: 'bf16' } as const }] : []),
@@ -29,9 +30,7 @@ export function changesOf(scenario: Scenario, stepSeconds: number): readonly Cha
       ? [{ strategy: { powerSGDRank: SUGGESTED_POWER_SGD_RANK } }]
       : []),
     ...(strategy.lanes < MANY_LANES ? [{ strategy: { lanes: MANY_LANES } }] : []),
-    ...ALGORITHMS.filter((algorithm) => algorithm !== strategy.algorithm && possible[algorithm]).map((algorithm) => ({
-      strategy: { algorithm },
-    })),
+    ...otherAlgorithms.map((algorithm) => ({ strategy: { algorithm } })),
   ];
 }
 

@@ -15,9 +15,7 @@ export interface Collective {
   readonly chunks: readonly number[];
 }
 
-/**
- * These ops all-reduce the gradient of the global batch's embeddings, so their size grows with the number of workers.
- */
+/** These ops all-reduce the gradient of the global batch's embeddings, so they grow with the number of workers. */
 const GLOBAL_BATCH_OPS = /^(anchors|head)\/embeddings/;
 
 /**
@@ -55,11 +53,8 @@ export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: 
   });
 }
 
-function movesOf(
-  { name, kind, lane, bytes }: Exchange,
-  cluster: Cluster,
-  { algorithm, wire }: Strategy,
-): readonly Move[] {
+function movesOf({ name, kind, lane, bytes }: Exchange, cluster: Cluster, strategy: Strategy): readonly Move[] {
+  const { algorithm, wire } = strategy;
   if (kind === 'allGather') return allGatherMoves(bytes, cluster);
   if (lane === 'urgent') {
     // Like @circlet/collective, small buffers use the algorithm with the fewest hops between hosts.

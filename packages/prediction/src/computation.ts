@@ -46,10 +46,7 @@ export function computation(options: ComputationOptions): Computation {
   const arrive = (rank: number): void => {
     const state = stateOf(rank);
     const mark = marks[state.nextMark++];
-    if (mark === undefined) {
-      onEnd(rank);
-      return;
-    }
+    if (mark === undefined) return onEnd(rank);
     state.computedSeconds = mark.atSeconds;
     onReady(rank, mark.collective);
     if (!mark.isBlocking) compute(rank);

@@ -103,10 +103,7 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
   return {
     send(message) {
       const stream = streams[message.from * numLanes + message.lane] as Stream;
-      if (stream.waiting.length === 0 && stream.freeAt <= events.nowSeconds) {
-        leave(stream, message);
-        return;
-      }
+      if (stream.waiting.length === 0 && stream.freeAt <= events.nowSeconds) return leave(stream, message);
       stream.waiting.push(message);
       wakeWhenFree(stream);
     },

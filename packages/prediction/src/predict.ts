@@ -26,8 +26,7 @@ export interface Help extends Change {
 const MIN_SPEEDUP = 1.01;
 
 /**
- * Predicts a training step's time, efficiency and bottleneck on a cluster, from a profile of a smaller run. @throws
- * ScenarioError
+ * Predicts a step's time, efficiency and bottleneck on a cluster from a smaller run's profile. @throws ScenarioError
  */
 export function predict(scenario: Scenario): Prediction {
   const { profile, cluster, strategy } = scenario;

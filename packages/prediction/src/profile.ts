@@ -30,9 +30,7 @@ export interface StepProfile {
   readonly dataSeconds: number;
   /** The time of the forward and backward pass, without waits for other workers. */
   readonly computeSeconds: number;
-  /**
-   * The work that overlaps no all-reduce, apart from the update: hashing the weights and computing the gradient's norm.
-   */
+  /** The time of hashing the weights and computing the gradient's norm, which overlaps no all-reduce. */
   readonly settleSeconds: number;
   readonly applySeconds: number;
   /** The standard deviation of `computeSeconds` over the steps, as a fraction of it. */
@@ -99,22 +97,16 @@ const schema: z.ZodType<StepProfile> = z.strictObject({
     .optional(),
 });
 
-/**
- * Parses and validates the text of profile.json.
- *
- * @param source - The file's name for error messages.
- * @throws ProfileInvalidError, which lists all problems.
- */
+/** Parses and validates profile.json, which errors call `source`. @throws ProfileInvalidError with all problems */
 export function parseProfile(text: string, source: string): StepProfile {
+  const invalid = (problem: string, options?: ErrorOptions) => new ProfileInvalidError(source, [problem], options);
   const bytes = Buffer.byteLength(text);
-  if (bytes > MAX_PROFILE_BYTES) {
-    throw new ProfileInvalidError(source, [`${bytes} bytes, more than ${MAX_PROFILE_BYTES}`]);
-  }
+  if (bytes > MAX_PROFILE_BYTES) throw invalid(`${bytes} bytes, more than ${MAX_PROFILE_BYTES}`);
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new ProfileInvalidError(source, ['invalid JSON'], { cause });
+    throw invalid('invalid JSON', { cause });
   }
   const { success, data, error } = schema.safeParse(value);
   if (!success) {
@@ -124,18 +116,14 @@ export function parseProfile(text: string, source: string): StepProfile {
     );
   }
   const exchanged = data.exchanges.reduce((sum, exchange) => sum + exchange.bytes, 0);
-  if (exchanged > MAX_EXCHANGED_BYTES) {
-    throw new ProfileInvalidError(source, [`exchanges of ${exchanged} bytes, more than ${MAX_EXCHANGED_BYTES}`]);
-  }
+  if (exchanged > MAX_EXCHANGED_BYTES)
+    throw invalid(`exchanges of ${exchanged} bytes, more than ${MAX_EXCHANGED_BYTES}`);
   const matrixBytes = (data.matrices ?? []).reduce((sum, each) => sum + 4 * each.count * each.rows * each.columns, 0);
-  if (matrixBytes > MAX_EXCHANGED_BYTES) {
-    throw new ProfileInvalidError(source, [`matrices of ${matrixBytes} bytes, more than ${MAX_EXCHANGED_BYTES}`]);
-  }
+  if (matrixBytes > MAX_EXCHANGED_BYTES)
+    throw invalid(`matrices of ${matrixBytes} bytes, more than ${MAX_EXCHANGED_BYTES}`);
   const late = data.exchanges.find(({ readySeconds }) => readySeconds > data.computeSeconds);
   if (late !== undefined) {
-    throw new ProfileInvalidError(source, [
-      `${late.name} ready after ${late.readySeconds} s, computing ends after ${data.computeSeconds} s`,
-    ]);
+    throw invalid(`${late.name} ready after ${late.readySeconds} s, computing ends after ${data.computeSeconds} s`);
   }
   return data;
 }

@@ -69,17 +69,11 @@ export function stepRecorder(): StepRecorder {
         settleSeconds: medianOf((step) => step.settleSeconds),
         applySeconds: medianOf((step) => step.applySeconds),
         computeSpread: rounded((DEVIATIONS_PER_MEDIAN_DISTANCE * distance) / computeSeconds),
-        exchanges: first.exchanges.map(({ name, kind, lane, bytes }, index) => ({
-          name,
-          kind,
-          lane,
-          bytes,
+        exchanges: first.exchanges.map(({ name, kind, lane, bytes }, index) => {
+          const ready = medianOf((step) => step.exchanges[index]?.readySeconds ?? computeSeconds);
           // The median of an op's ready time can exceed the median of the whole pass.
-          readySeconds: Math.min(
-            computeSeconds,
-            medianOf((step) => step.exchanges[index]?.readySeconds ?? computeSeconds),
-          ),
-        })),
+          return { name, kind, lane, bytes, readySeconds: Math.min(computeSeconds, ready) };
+        }),
       };
     },
   };
@@ -120,10 +114,7 @@ function withoutWaiting({ dataSeconds, gradientSeconds, applySeconds, exchanges 
     computeSeconds: computedUntil(backwardEnd),
     settleSeconds: Math.max(0, gradientSeconds - lastEnd),
     applySeconds,
-    exchanges: exchanges.map(({ endSeconds: _, ...each }) => ({
-      ...each,
-      readySeconds: computedUntil(each.readySeconds),
-    })),
+    exchanges: exchanges.map(({ endSeconds: _, ...op }) => ({ ...op, readySeconds: computedUntil(op.readySeconds) })),
   };
 }
 

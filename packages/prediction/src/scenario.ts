@@ -15,10 +15,7 @@ export interface Scenario {
 /** From this efficiency on, computation counts as the only bottleneck. */
 export const GOOD_EFFICIENCY = 0.95;
 
-/**
- * Simulates a step in which every rank is as slow as the slowest is expected to be, because the all-reduce waits for
- * that one.
- */
+/** Simulates a step with every rank as slow as the slowest is expected to be, because the all-reduce waits for it. */
 export function stepOf(scenario: Scenario): SimulatedStep {
   const { profile, cluster, strategy } = scenario;
   const slowness = slownessOf(scenario);

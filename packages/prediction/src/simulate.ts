@@ -13,8 +13,7 @@ export interface SimulatedStep {
   /** The time at which the slowest rank's backward pass ends. */
   readonly backwardEndSeconds: number;
   /**
-   * The time in which rank 0 had a bucket in flight, including waits. `hiddenSeconds` of it overlapped the backward
-   * pass.
+   * The time in which rank 0 had a bucket in flight, with waits. `hiddenSeconds` of it overlapped the backward pass.
    */
   readonly reduceSeconds: number;
   readonly hiddenSeconds: number;
@@ -85,11 +84,7 @@ export function simulate(
   const computing: Computation = computation({
     numRanks,
     marks: collectives
-      .map(({ index, readySeconds, isUrgent }) => ({
-        atSeconds: readySeconds,
-        collective: index,
-        isBlocking: isUrgent,
-      }))
+      .map((op) => ({ atSeconds: op.readySeconds, collective: op.index, isBlocking: op.isUrgent }))
       .sort((a, b) => a.atSeconds - b.atSeconds),
     computeSeconds: strategy.accumulation * profile.computeSeconds,
     beginSeconds: strategy.accumulation * profile.dataSeconds,
@@ -109,7 +104,7 @@ export function simulate(
 }
 
 /** Sums the time in which a rank had at least one gradient bucket in flight. */
-export interface AllReduceTimer {
+interface AllReduceTimer {
   begins(nowSeconds: number): void;
   ends(nowSeconds: number): void;
   /** Marks the end of the backward pass, after which the all-reduce is exposed. */

@@ -1,7 +1,4 @@
-/**
- * A priority queue by time. Items with equal times leave in the order in which they were added, so a simulation is
- * repeatable.
- */
+/** A priority queue by time. Items with equal times leave in insertion order, so a simulation is repeatable. */
 export interface TimedQueue<Item> {
   /** Adds an item at a time in any unit. */
   add(at: number, item: Item): void;

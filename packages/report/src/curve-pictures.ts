@@ -15,13 +15,17 @@ export function curvePictures(runs: readonly RunFacts[]): readonly Picture[] {
       title: 'Loss',
       column: 'loss',
       colour: 'loss',
-      between: ['lossLeast', 'lossMost'],
+      band: ['lossLeast', 'lossMost'],
     }),
     ...recall(runs),
     ...stepCurve(runs, { name: 'speed', title: 'Images per second', column: 'imagesPerSecond', colour: 'speed' }),
     ...stepCurve(runs, { name: 'learning-rate', title: 'Learning rate', column: 'learningRate', colour: 'rate' }),
     ...stepCurve(runs, {
-      ...{ name: 'gradient-norm', title: 'Gradient norm', column: 'gradientNorm', colour: 'speed', scale: 'log' },
+      name: 'gradient-norm',
+      title: 'Gradient norm',
+      column: 'gradientNorm',
+      colour: 'speed',
+      scale: 'log',
     }),
     ...(isOne ? runs.flatMap(similarities) : means(runs)),
   ];
@@ -34,16 +38,14 @@ interface StepCurve {
   /** The line's color if only one run is shown. */
   readonly colour: Colour;
   readonly scale?: 'log';
-  readonly between?: readonly [StepColumn, StepColumn];
+  /** The columns that bound the shaded band. */
+  readonly band?: readonly [StepColumn, StepColumn];
 }
 
-function stepCurve(
-  runs: readonly RunFacts[],
-  { name, title, column, colour, scale = undefined, between }: StepCurve,
-): Picture[] {
+function stepCurve(runs: readonly RunFacts[], { name, title, column, colour, scale, band }: StepCurve): Picture[] {
   const lines = runs.map((run, index) => {
     const { steps } = run.curves;
-    const bands = runs.length > 1 || between === undefined ? [] : [{ low: steps[between[0]], high: steps[between[1]] }];
+    const bands = runs.length > 1 || band === undefined ? [] : [{ low: steps[band[0]], high: steps[band[1]] }];
     return { ...styleOf(run, index, runs, colour), x: steps.step, y: steps[column], bands };
   });
   const y = { label: title.toLowerCase(), ...(scale === undefined ? {} : { scale }) };
@@ -60,12 +62,7 @@ function recall(runs: readonly RunFacts[]): Picture[] {
     return { y, text: `${name} ${score(y)}`, colour: 'muted' as const };
   });
   const y = { label: 'Validation Recall@1', domain: [0, 1] as const };
-  return pictureOf(
-    'recall',
-    'Validation Recall@1',
-    { x: stepAxis(runs), y, lines, levels, markers: markersOf(runs) },
-    score,
-  );
+  return pictureOf('recall', y.label, { x: stepAxis(runs), y, lines, levels, markers: markersOf(runs) }, score);
 }
 
 /** Returns the step axis that all curves share, from just before the earliest step of any run to the latest. */
@@ -95,30 +92,20 @@ function similarities(run: RunFacts): Picture[] {
       ],
     };
   });
-  return pictureOf(
-    'similarities',
-    'Pair similarities during training',
-    { x: stepAxis([run]), y: { label: 'cosine: mean, middle 50 % and 90 %' }, lines, markers: markersOf([run]) },
-    score,
-  );
+  const y = { label: 'cosine: mean, middle 50 % and 90 %' };
+  const chart = { x: stepAxis([run]), y, lines, markers: run.history.markers };
+  return pictureOf('similarities', 'Pair similarities during training', chart, score);
 }
 
 /** Plots the gap between the mean s_p and s_n for each of several runs. */
 function means(runs: readonly RunFacts[]): Picture[] {
   const lines = runs.map((run, index) => {
     const { step, meanPositive, meanNegative } = run.curves.steps;
-    return {
-      ...styleOf(run, index, runs, 'recall'),
-      x: step,
-      y: meanPositive.map((value, row) => value - (meanNegative[row] ?? NaN)),
-    };
+    const y = meanPositive.map((value, row) => value - (meanNegative[row] ?? NaN));
+    return { ...styleOf(run, index, runs, 'recall'), x: step, y };
   });
-  return pictureOf(
-    'similarities',
-    'Mean s_p minus mean s_n',
-    { x: stepAxis(runs), y: { label: 'difference of cosines' }, lines },
-    score,
-  );
+  const chart = { x: stepAxis(runs), y: { label: 'difference of cosines' }, lines };
+  return pictureOf('similarities', 'Mean s_p minus mean s_n', chart, score);
 }
 
 function pictureOf(name: string, title: string, chart: LineChart, format: (value: number) => string): Picture[] {
@@ -137,24 +124,13 @@ function pictureOf(name: string, title: string, chart: LineChart, format: (value
   });
   const numMarkers = chart.markers?.length ?? 0;
   const marked = numMarkers === 0 ? '' : ` Dotted lines mark ${counted(numMarkers, 'change')} of workers.`;
-  const summary = `${descriptions.join('; ')}.${marked}`;
-  return [
-    {
-      name,
-      title,
-      // The caption is capitalized, unless it starts with a symbol such as s_p.
-      summary: summary.startsWith('s_') ? summary : summary.charAt(0).toUpperCase() + summary.slice(1),
-      draw: (palette) => lineChart({ ...chart, lines: known }, palette),
-    },
-  ];
+  const text = `${descriptions.join('; ')}.${marked}`;
+  // The caption is capitalized, unless it starts with a symbol such as s_p.
+  const summary = text.startsWith('s_') ? text : text.charAt(0).toUpperCase() + text.slice(1);
+  return [{ name, title, summary, draw: (palette) => lineChart({ ...chart, lines: known }, palette) }];
 }
 
-function styleOf(
-  run: RunFacts,
-  index: number,
-  runs: readonly RunFacts[],
-  alone: Colour,
-): Pick<Line, 'name' | 'colour' | 'dash'> {
+function styleOf(run: RunFacts, index: number, runs: readonly RunFacts[], alone: Colour): Omit<Line, 'x' | 'y'> {
   const style = SERIES_STYLES[index % SERIES_STYLES.length] ?? { colour: alone, dash: '' };
   return { name: run.name, ...(runs.length === 1 ? { colour: alone, dash: '' } : style) };
 }

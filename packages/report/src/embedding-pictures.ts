@@ -14,10 +14,7 @@ interface Summarised {
   readonly summary: ModelSummary;
 }
 
-/**
- * Plots the results on held-out images: the ROC and CMC curves of all runs together, then each run's distributions,
- * maps and retrievals.
- */
+/** Plots held-out results: the ROC and CMC curves of all runs, then each run's distributions, maps and retrievals. */
 export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[] {
   const known = runs.flatMap(({ name, summary }): Summarised[] => (summary === null ? [] : [{ name, summary }]));
   const [first] = known;
@@ -38,9 +35,7 @@ export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[]
   return [roc(known), cmc(known), ...[...kinds.values()].flat()];
 }
 
-/**
- * Plots one model's maps, retrievals and distributions. `mark` makes the IDs of its sprite sheets unique in the page.
- */
+/** Plots one model's maps, retrievals and distributions. `mark` makes its sprite sheets' IDs unique in the page. */
 function picturesOf({ scores, untrained, map, gallery }: ModelSummary, mark: string): Picture[] {
   // Figures of equal height share a row, and the odd one comes last.
   return [
@@ -52,19 +47,12 @@ function picturesOf({ scores, untrained, map, gallery }: ModelSummary, mark: str
 
 function roc(runs: readonly Summarised[]): Picture {
   const lines = linesOf(runs, ({ roc: { falseAccept, trueAccept } }) => ({ x: falseAccept, y: trueAccept }));
+  const x = { label: 'false accept rate', scale: 'log', format: exponent } as const;
   return {
     name: 'roc',
     title: 'ROC curve',
     summary: caption(runs, 'Area under the curve', ({ rocAuc }) => rocAuc),
-    draw: (palette) =>
-      lineChart(
-        {
-          x: { label: 'false accept rate', scale: 'log', format: exponent },
-          y: { label: 'true accept rate', domain: [0, 1] },
-          lines,
-        },
-        palette,
-      ),
+    draw: (palette) => lineChart({ x, y: { label: 'true accept rate', domain: [0, 1] }, lines }, palette),
   };
 }
 
@@ -80,19 +68,10 @@ function cmc(runs: readonly Summarised[]): Picture {
 }
 
 /** Returns a line for each run and for the raw-pixel baseline. */
-function linesOf(
-  runs: readonly Summarised[],
-  of: (scores: PairScores) => { readonly x: readonly number[]; readonly y: readonly number[] },
-): Line[] {
+function linesOf(runs: readonly Summarised[], of: (scores: PairScores) => Pick<Line, 'x' | 'y'>): Line[] {
   const models = runs.map(({ name, summary }, index): Line => {
-    const style =
-      runs.length === 1 ? { colour: 'recall' as const, dash: '' } : SERIES_STYLES[index % SERIES_STYLES.length];
-    return {
-      name: runs.length === 1 ? 'this model' : name,
-      colour: style?.colour ?? 'recall',
-      dash: style?.dash ?? '',
-      ...of(summary.scores),
-    };
+    const style = runs.length === 1 ? { name: 'this model' } : SERIES_STYLES[index % SERIES_STYLES.length];
+    return { name, colour: 'recall', dash: '', ...style, ...of(summary.scores) };
   });
   const rawPixels = pixelScores(runs).map(({ name, scores }, index): Line => {
     return { name, colour: 'muted', dash: index === 0 ? '4 3' : `${4 * index} 3 1 3`, ...of(scores) };
@@ -101,10 +80,7 @@ function linesOf(
 }
 
 function caption(runs: readonly Summarised[], what: string, of: (scores: PairScores) => number): string {
-  const models = runs.map(({ name, summary: { scores } }) => ({
-    name: runs.length === 1 ? 'this model' : name,
-    scores,
-  }));
+  const models = runs.map(({ name, summary }) => ({ ...summary, name: runs.length === 1 ? 'this model' : name }));
   return `${what}: ${[...models, ...pixelScores(runs)].map(({ name, scores }) => `${name} ${score(of(scores))}`).join(', ')}.`;
 }
 
@@ -176,26 +152,14 @@ function galleries({ sheet, best, worst }: Gallery, sheetId: string): Picture[] 
   const numTiles = (rows: readonly GalleryRow[]): number =>
     rows.reduce((sum, { neighbours }) => sum + 1 + neighbours.length, 0);
   const definition = sheetDefinition(sheetId, sheet, numTiles(best) + numTiles(worst));
-  const picture = (
-    name: string,
-    title: string,
-    rows: readonly GalleryRow[],
-    firstTile: number,
-    what: string,
-  ): Picture[] =>
-    rows.length === 0
-      ? []
-      : [
-          {
-            name,
-            title,
-            summary:
-              `${what}. Each row shows a query and its nearest neighbours with their cosine similarities: ` +
-              `${rows.map((row) => row.name).join(', ')}.`,
-            sheet: definition,
-            draw: (palette) => galleryChart(rows, sheet, firstTile, definition.id, palette),
-          },
-        ];
+  const picture = (name: string, title: string, rows: Gallery['best'], firstTile: number, lead: string): Picture[] => {
+    if (rows.length === 0) return [];
+    const summary =
+      `${lead}. Each row shows a query and its nearest neighbours with their cosine similarities: ` +
+      `${rows.map((row) => row.name).join(', ')}.`;
+    const draw: Picture['draw'] = (palette) => galleryChart(rows, sheet, firstTile, definition.id, palette);
+    return [{ name, title, summary, sheet: definition, draw }];
+  };
   return [
     ...picture('best', 'Best retrievals', best, 0, 'These queries are right by the widest margin'),
     ...picture('worst', 'Worst retrievals', worst, numTiles(best), 'These queries are wrong by the widest margin'),

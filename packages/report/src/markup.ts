@@ -7,10 +7,7 @@ export interface Markup {
 
 type Part = Markup | string | number | null | readonly Part[];
 
-/**
- * A template tag for HTML and SVG, as in markup`<td>${name}</td>`. It escapes every inserted value that is not
- * `Markup`.
- */
+/** A template tag for HTML and SVG, as in markup`<td>${name}</td>`. It escapes every value that is not `Markup`. */
 export function markup(pieces: TemplateStringsArray, ...parts: readonly Part[]): Markup {
   return { markup: pieces.map((piece, index) => piece + (index < parts.length ? render(parts[index]) : '')).join('') };
 }
@@ -23,12 +20,8 @@ export function trusted(markup: string): Markup {
 function render(part: Part | undefined): string {
   if (part === null || part === undefined) return '';
   if (typeof part === 'object') return 'markup' in part ? part.markup : part.map(render).join('');
-  return escaped(String(part));
+  return escapeHtml(String(part).replaceAll(UNPRINTABLE, '\ufffd'));
 }
 
 /** XML forbids lone surrogates, and control characters other than tabs and line breaks. */
 const UNPRINTABLE = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ufffe\uffff]|\p{Surrogate}/gu;
-
-function escaped(text: string): string {
-  return escapeHtml(text.replaceAll(UNPRINTABLE, '\ufffd'));
-}

@@ -1,3 +1,5 @@
+import { duration as wholeDuration } from '@circlet/common/format';
+
 /** Formats a number for the report, such as `1,234` or `0.617`. */
 export function figure(value: number | null | undefined, digits = 3): string {
   if (value === null || value === undefined || !Number.isFinite(value)) return '–';
@@ -20,12 +22,7 @@ export function percent(fraction: number | null): string {
 /** Formats 75 seconds as `1 min 15 s`. */
 export function duration(seconds: number): string {
   if (!Number.isFinite(seconds)) return '–';
-  if (seconds < 10) return `${figure(seconds, 2)} s`;
-  const rounded = Math.round(seconds);
-  const minutes = Math.floor(rounded / 60);
-  const hours = Math.floor(minutes / 60);
-  if (hours > 0) return `${hours} h ${minutes % 60} min`;
-  return minutes > 0 ? `${minutes} min ${rounded % 60} s` : `${rounded} s`;
+  return seconds < 10 ? `${figure(seconds, 2)} s` : wholeDuration(seconds);
 }
 
 /** Formats a rate such as `81.3 GFLOP/s`. */

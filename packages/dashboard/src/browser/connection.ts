@@ -79,11 +79,7 @@ async function* eventData(body: ReadableStream<Uint8Array>, onBytes: () => void)
     const { value, done } = await reader.read();
     if (done) return;
     onBytes();
-    const lines = value.split('\n');
-    lines.forEach((line, index) => {
-      if (index > 0) parts.push('\n');
-      parts.push(line);
-    });
+    parts.push(value);
     // A long event arrives in many chunks, which are joined only when a line ends.
     if (!value.includes('\n')) continue;
     const text = parts.join('');

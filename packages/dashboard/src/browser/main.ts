@@ -78,9 +78,7 @@ const onMessage = (message: FeedMessage): void => {
   changed(page.apply(message));
 };
 
-/**
- * Returns the advice to show when the coordinator is lost. It is built here, because the page can no longer ask for it.
- */
+/** Returns the advice for a lost coordinator. It is built here, because the page can no longer ask for it. */
 const failoverAdvice = (): string => {
   const run = page.live?.run ?? null;
   return run === null
@@ -92,7 +90,7 @@ const failoverAdvice = (): string => {
 const link = byId('link');
 const connection = connect({
   token: () => token.value,
-  onMessage: onMessage,
+  onMessage,
   onLink(linkState) {
     // The coordinator exits when its run ends, so a lost connection is expected then.
     const hasEnded = page.live !== null && isOver(page.live.status.phase);

@@ -25,7 +25,6 @@ export interface PageState {
   apply(message: FeedMessage): readonly Part[];
 }
 
-/** Returns whether the run has ended. */
 export function isOver(phase: RunStatus['phase']): boolean {
   return phase === 'complete' || phase === 'stopped' || phase === 'failed';
 }

@@ -1,7 +1,4 @@
-/**
- * The run's token, stored for this tab only. It is typed in, or comes from the URL's `#token=…`, which is never sent to
- * a server.
- */
+/** The run's token, kept for this tab only. It is typed in, or comes from `#token=…`, which no server receives. */
 export interface PageToken {
   readonly value: string | null;
   set(value: string | null): void;

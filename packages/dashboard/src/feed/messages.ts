@@ -94,9 +94,7 @@ export interface EdgeFacts {
   readonly to: number;
   /** The recent throughput, or null before the first report. */
   readonly bytesPerSecond: number | null;
-  /**
-   * The fraction of time in which the link had data in flight. It is 0 where that cannot be measured, as within a host.
-   */
+  /** The fraction of time in which the link had data in flight, or 0 where that is unknown, as within a host. */
   readonly busy: number;
   /** The fraction of samples in which the receiver was waiting for this link. */
   readonly waiting: number;

@@ -1,10 +1,7 @@
 /** How a column's values are combined when rows are merged. `least` is the minimum, and `most` the maximum. */
 export type Merge = 'mean' | 'least' | 'most' | 'last';
 
-/**
- * Maps each column to its merge rule. The first column is the sort key, such as the step, and is always merged as
- * `last`.
- */
+/** Maps each column to its merge rule. The first column is the sort key, such as the step, and merges as `last`. */
 export type Columns = Readonly<Record<string, Merge>>;
 
 export type Row<C extends Columns> = Readonly<Record<keyof C & string, number>>;
@@ -41,16 +38,15 @@ export function thinnedSeries<C extends Columns>(
   maxRows: number,
   from: SeriesData<C> | null = null,
 ): ThinnedSeries<C> {
-  const names = Object.keys(columns) as (keyof C & string)[];
-  const [key] = names as [keyof C & string];
-  const values = Object.fromEntries(names.map((name) => [name, [...(from?.columns[name] ?? [])]])) as Record<
-    keyof C & string,
-    number[]
-  >;
+  type Name = keyof C & string;
+  const names = Object.keys(columns) as Name[];
+  const [key] = names as [Name];
+  const entries = names.map((name) => [name, [...(from?.columns[name] ?? [])]]);
+  const values = Object.fromEntries(entries) as Record<Name, number[]>;
   let stride = from?.stride ?? 1;
   let lastCount = from?.lastCount ?? stride;
-  const valuesOf = (name: keyof C & string): number[] => values[name];
-  const merged = (name: keyof C & string, a: number, numA: number, b: number, numB: number): number => {
+  const valuesOf = (name: Name): number[] => values[name];
+  const merged = (name: Name, a: number, numA: number, b: number, numB: number): number => {
     // A missing value (NaN) is ignored.
     if (Number.isNaN(a) || Number.isNaN(b)) return Number.isNaN(b) ? a : b;
     const rule = name === key ? 'last' : columns[name];

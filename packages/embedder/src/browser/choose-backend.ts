@@ -4,7 +4,7 @@ import { env, setBackend } from '@tensorflow/tfjs-core';
 
 /** Selects tfjs's WebGL backend, or its CPU backend if that fails. Returns a description for the page. */
 export async function chooseBackend(): Promise<string> {
-  env().set('PROD', true); // no advice in the console
+  env().set('PROD', true); // This silences tfjs's advice in the console.
   const isWebgl = await setBackend('webgl').catch(() => false);
   if (!isWebgl) {
     await setBackend('cpu');

@@ -17,13 +17,8 @@ export function cropPixels(image: Pixels, { zoom, x, y, turns }: Crop): Pixels {
   let turned = image;
   for (let turn = 0; turn < turns % 4; turn++) turned = quarterTurn(turned);
   const [width, height] = [Math.max(1, Math.round(turned.width / zoom)), Math.max(1, Math.round(turned.height / zoom))];
-  return cropRectangle(
-    turned,
-    Math.round((turned.width - width) * x),
-    Math.round((turned.height - height) * y),
-    width,
-    height,
-  );
+  const [left, top] = [Math.round((turned.width - width) * x), Math.round((turned.height - height) * y)];
+  return cropRectangle(turned, left, top, width, height);
 }
 
 /** Returns the largest center crop with the given ratio of width to height. */

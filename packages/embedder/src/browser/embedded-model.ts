@@ -1,9 +1,6 @@
 import type { io } from '@tensorflow/tfjs-core';
 
-/**
- * Returns a tfjs IO handler for the model that is inlined in the page. Loading removes the base64 weights from the DOM
- * to free them.
- */
+/** Returns a tfjs IO handler for the model inlined in the page. Loading frees the base64 weights from the DOM. */
 export function embeddedModel(): io.IOHandler {
   return {
     load() {

@@ -20,8 +20,7 @@ export async function neighbourMap(
 ): Promise<Float64Array> {
   const { values, count } = unitEmbeddings(embeddings_ND, dimension);
   if (count <= 2) return new Float64Array(2 * count);
-  // UMAP is imported lazily, so that evaluation alone does not load it. It is CommonJS, which esbuild exposes only as
-  // `default`.
+  // UMAP is loaded only when it is needed. It is CommonJS, which esbuild exposes only as `default`.
   const { UMAP } = (await import('umap-js')).default;
   const map = new UMAP({ nNeighbors: Math.min(NEIGHBOURS, count - 1), random: randomOf(seed) });
   const rows = Array.from({ length: count }, (_, row) => [...values.subarray(row * dimension, (row + 1) * dimension)]);

@@ -9,10 +9,7 @@ export interface Projection {
   readonly shares: readonly [number, number];
 }
 
-/**
- * This many iterations separate two axes whose variances differ by 1%. For equal variances, any two axes of their plane
- * are right.
- */
+/** These iterations separate axes whose variances differ by 1%. For equal variances, any axes of their plane do. */
 const MAX_ITERATIONS = 500;
 const TOLERANCE = 1e-20;
 const ROUNDING = 1e-10;
@@ -54,10 +51,7 @@ function centred(points_ND: Float32Array, numPoints: number, dimension: number):
   return Float64Array.from(points_ND, (value, index) => value - (mean_D[index % dimension] as number));
 }
 
-/**
- * Finds by power iteration the axis of largest variance that is orthogonal to the previous ones. It is zero if no such
- * axis exists.
- */
+/** Finds by power iteration the axis of largest variance orthogonal to the previous ones, or zero if there is none. */
 function leadingAxis(
   centred_ND: Float64Array,
   numPoints: number,
@@ -73,8 +67,7 @@ function leadingAxis(
         next[d] = (next[d] as number) + along * (centred_ND[row * dimension + d] as number);
       }
     }
-    // Orthogonalizing twice removes the rounding error of the first pass, which would dominate if little variance is
-    // left.
+    // A second pass removes the rounding error of the first, which would dominate if little variance is left.
     const rest = orthogonalize(orthogonalize(next, previousAxes), previousAxes);
     // No variance is left, as for points on a line, and the current axis is already orthogonal to the previous ones.
     if (Math.hypot(...rest) <= ROUNDING * Math.hypot(...next)) break;
@@ -87,9 +80,7 @@ function leadingAxis(
   return largest < 0 ? axis.map((value) => -value) : axis;
 }
 
-/**
- * Returns a starting vector whose coordinates all differ, so that it is unlikely to be orthogonal to a principal axis.
- */
+/** Returns a starting vector whose coordinates all differ, so it is unlikely to be orthogonal to a principal axis. */
 function seedAxis(dimension: number): Float64Array {
   return Float64Array.from({ length: dimension }, (_, d) => 1 + Math.sin(d + 1) / 2);
 }

@@ -64,10 +64,7 @@ function parseJson(body: Buffer, rules: RequestRules): Content {
   const { image = [], images = [], ...options } = value;
   return {
     images: [image, images].flat().map(decodeBase64),
-    options: Object.entries(options).map(([name, given]) => [
-      name,
-      typeof given === 'string' ? given : JSON.stringify(given),
-    ]),
+    options: Object.entries(options).map(([key, raw]) => [key, typeof raw === 'string' ? raw : JSON.stringify(raw)]),
   };
 }
 

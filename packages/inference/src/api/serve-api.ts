@@ -38,16 +38,9 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   const warn = (line: string): void => void stream.write(`${line}\n`);
   const { threads, maxBatch, maxQueue } = options;
   const limits = { maxQueue, maxBodyBytes: 2 ** 20 * options.maxBody, bodyTimeoutMs: 1_000 * options.bodyTimeout };
-  const access = pageAccess(
-    {
-      metricsHost: options.host,
-      metricsTokenFile: options.tokenFile,
-      metricsCert: options.cert,
-      metricsKey: options.key,
-    },
-    options.port,
-    { prefix: '--', readers: 'clients' },
-  );
+  const { host, tokenFile, cert, key } = options;
+  const accessFlags = { metricsHost: host, metricsTokenFile: tokenFile, metricsCert: cert, metricsKey: key };
+  const access = pageAccess(accessFlags, options.port, { prefix: '--', readers: 'clients' });
   if (!isLoopback(access.host) && access.tls === null) {
     warn(
       `The API on ${access.host} has no TLS, so its token and the images travel in the clear. Give --cert and --key.`,
@@ -61,14 +54,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   if (threshold === null) print(missingThresholdHint(options.model));
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await loadModel(model, tensors, { directory: locateTensorflow().directory, threads });
-  const indexOptions = {
-    model,
-    tensors,
-    trainer,
-    print,
-    stream,
-    outsideLinks: options.outsideLinks === true,
-  };
+  const indexOptions = { model, tensors, trainer, print, stream, outsideLinks: options.outsideLinks === true };
   using index = options.index === undefined ? null : await loadResidentIndex(options.index, indexOptions);
   const processes = decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
   await using decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
@@ -97,7 +83,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   for (const name of STOP_SIGNALS) process.on(name, () => stopping.abort());
   await using server = await startApiServer(endpoints, { ...limits, access, description, metrics, onFailure });
   const { origin } = server;
-  const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${options.tokenFile})"`;
+  const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${tokenFile})"`;
   print(`Serving ${recipe.name} at ${origin}`);
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);

@@ -47,16 +47,13 @@ export async function startApiServer(
   let isStopping = false;
 
   /** Raises one request's share of the queue and the memory. @throws ApiError if the server has no room for it */
-  function reserve(own: typeof total, wanted: Partial<typeof total>): void {
-    const [images, bytes] = [
-      Math.max(0, (wanted.images ?? 0) - own.images),
-      Math.max(0, (wanted.bytes ?? 0) - own.bytes),
-    ];
+  function reserve(held: typeof total, wanted: Partial<typeof total>): void {
+    const images = Math.max(0, (wanted.images ?? 0) - held.images);
+    const bytes = Math.max(0, (wanted.bytes ?? 0) - held.bytes);
     if (total.images + images > maxQueue || total.bytes + bytes > maxBytes) {
       throw new ApiError(503, 'The server is at its capacity. Try again in a moment.');
     }
-    for (const share of [own, total])
-      Object.assign(share, { images: share.images + images, bytes: share.bytes + bytes });
+    for (const sum of [held, total]) Object.assign(sum, { images: sum.images + images, bytes: sum.bytes + bytes });
     metrics.queuedImages.set(total.images);
   }
 
@@ -73,19 +70,19 @@ export async function startApiServer(
     if ((headers['content-encoding'] ?? 'identity') !== 'identity') {
       throw new ApiError(415, 'Compressed bodies are not accepted. Send it without Content-Encoding.');
     }
-    const own = { images: 0, bytes: 0 };
+    const held = { images: 0, bytes: 0 };
     try {
-      reserve(own, { images: 1, bytes: announced });
+      reserve(held, { images: 1, bytes: announced });
       if (headers.expect !== undefined) response.writeContinue();
-      const body = await readBody(request, options, (bytes) => reserve(own, { bytes }));
+      const body = await readBody(request, options, (bytes) => reserve(held, { bytes }));
       const parsed = parseRequest(url, headers['content-type'] ?? '', body, { ...endpoint, maxImages });
-      reserve(own, { images: parsed.images.length });
+      reserve(held, { images: parsed.images.length });
       // The connection is silent while the request waits for the model, and that is not the client's fault.
       request.socket.setTimeout(0);
       return await endpoint.answer(parsed, signal);
     } finally {
-      total.images -= own.images;
-      total.bytes -= own.bytes;
+      total.images -= held.images;
+      total.bytes -= held.bytes;
       metrics.queuedImages.set(total.images);
       request.socket.setTimeout(RESPONSE_MS);
     }

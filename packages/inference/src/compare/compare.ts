@@ -35,9 +35,8 @@ export async function compareImages(flags: CompareFlags, print: (line: string) =
   const dimension = model.recipe.model.embeddingDimension;
   const { values } = unitEmbeddings(await trainer.embed(new Uint8Array(Buffer.concat(pixels)), 2, 1), dimension);
   const comparison = decide(values.subarray(0, dimension), values.subarray(dimension), rule);
-  (flags.json === true ? [JSON.stringify(comparison)] : comparisonLines(comparison, stored)).forEach((line) =>
-    print(line),
-  );
+  if (flags.json === true) print(JSON.stringify(comparison));
+  else comparisonLines(comparison, stored).forEach((line) => print(line));
   return comparison;
 }
 

@@ -23,7 +23,7 @@ export interface Comparison extends DecisionRule {
   readonly similarity: number;
 }
 
-/** @param hint - How the model gets a threshold if it has none. @throws WorkerUsageError */
+/** Chooses the threshold. `hint` says how the model gets one if it has none. @throws WorkerUsageError */
 export function decisionRule(
   stored: Threshold | null,
   { threshold, far }: ThresholdChoice,

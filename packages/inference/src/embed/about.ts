@@ -66,13 +66,18 @@ export function embeddingFiles(output: string): EmbeddingFiles {
 export function readAbout(path: string): EmbeddingsAbout {
   const { size } = statSync(path);
   if (size > MAX_ABOUT_BYTES) throw new EmbeddingsDamagedError(path, `it has ${size} bytes`);
+  return readJson(path, isAbout, `it is not a description of format ${ABOUT_FORMAT}`);
+}
+
+/** Reads a JSON file. @throws EmbeddingsDamagedError, with `problem` if `isValid` rejects its value */
+export function readJson<T>(path: string, isValid: (value: unknown) => value is T, problem: string): T {
   let value: unknown;
   try {
     value = JSON.parse(readFileSync(path, 'utf8'));
   } catch (cause) {
     throw new EmbeddingsDamagedError(path, 'it is not valid JSON', { cause });
   }
-  if (!isAbout(value)) throw new EmbeddingsDamagedError(path, `it is not a description of format ${ABOUT_FORMAT}`);
+  if (!isValid(value)) throw new EmbeddingsDamagedError(path, problem);
   return value;
 }
 
@@ -87,10 +92,7 @@ export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSetti
   };
 }
 
-/**
- * Describes how the first settings differ from the second, such as `another model`. Returns null if they give the same
- * rows.
- */
+/** Describes how the settings differ, such as `another model`. Returns null if they give the same rows. */
 export function differenceOf(one: EmbeddingSettings, other: EmbeddingSettings): string | null {
   if (one.model.sha256 !== other.model.sha256) return 'another model';
   if (one.data.fingerprint !== other.data.fingerprint) return 'other data';

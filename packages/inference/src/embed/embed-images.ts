@@ -87,10 +87,7 @@ export async function* embedDataset(
   });
 }
 
-/**
- * Returns the number of images in a block. It depends only on the shape, so that a resumed run has the blocks of an
- * uninterrupted one.
- */
+/** Returns the images per block. It depends only on the shape, so a resumed run keeps the same block boundaries. */
 export function blockImagesOf({ height, width, channels }: ImageShape): number {
   const fitting = Math.floor(MAX_BLOCK_BYTES / (height * width * channels * FORWARD_BATCH));
   return FORWARD_BATCH * Math.max(1, Math.min(MAX_BLOCK_IMAGES / FORWARD_BATCH, fitting));
@@ -119,16 +116,16 @@ export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerat
     const kept = [...wanted.items.keys()].filter(isIntact);
     const rows_BD = rowsAt(all, dimension, kept);
     const unit = unitEmbeddings(rows_BD, dimension, 'embedding of image', begin);
-    const reasonOf = (id: string): string => loader.skipped.find((one) => one.id === id)?.reason ?? 'broken';
+    const corruptImage = (item: number): CorruptImage => {
+      const { id } = embeddedItem(dataset, item);
+      return { item, id, reason: loader.skipped.find((skipped) => skipped.id === id)?.reason ?? 'broken' };
+    };
     yield {
       next: begin + wanted.items.length,
       items: kept.map((index) => embeddedItem(dataset, begin + index)),
       rows_BD: unitLength ? unit.values : rows_BD,
       numZero: unit.numZero,
-      broken: [...wanted.items.keys()]
-        .filter((index) => !isIntact(index))
-        .map((index) => ({ item: begin + index, id: embeddedItem(dataset, begin + index).id }))
-        .map(({ item, id }) => ({ item, id, reason: reasonOf(id) })),
+      broken: [...wanted.items].filter((_, index) => !isIntact(index)).map(corruptImage),
     };
   }
 }

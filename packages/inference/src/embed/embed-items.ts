@@ -61,10 +61,6 @@ export function labelsOf(dataset: ImageDataset, items: Int32Array): Int32Array {
 }
 
 /** Pairs the embeddings with their class labels, as the metrics take them. */
-export function labelled(
-  dataset: ImageDataset,
-  { embeddings_ND, items_N }: Embedded,
-  dimension: number,
-): LabelledEmbeddings {
-  return { embeddings: embeddings_ND, dimension, labels: labelsOf(dataset, items_N) };
+export function labelled(dataset: ImageDataset, embedded: Embedded, dimension: number): LabelledEmbeddings {
+  return { embeddings: embedded.embeddings_ND, dimension, labels: labelsOf(dataset, embedded.items_N) };
 }

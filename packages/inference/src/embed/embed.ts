@@ -1,18 +1,18 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { formatCount, readable } from '@circlet/common';
+import { formatCount, type ProgressStream, readable } from '@circlet/common';
 import type { LabelFlags } from '@circlet/data';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf } from '@circlet/training/loader';
 import { optionalInteger } from '../integer-flag.ts';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
 import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
-import { embedDataset, type EmbeddedBlock } from './embed-images.ts';
+import { embedDataset } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, absoluteSource } from './open-images.ts';
-import { type EmbedProgress, type ProgressStream, rateText, withProgress } from './progress-line.ts';
-import { openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
+import { type EmbedProgress, rateText, withProgress } from './progress-line.ts';
+import { openEmbeddings, readerVersionOfOutput } from './unfinished.ts';
 
 export type { EmbedProgress };
 
@@ -61,7 +61,7 @@ const MAX_LISTED = 10;
  * @throws WorkerUsageError, EmbeddingsWriteError, and the errors of the data and the model
  */
 export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<EmbedResult> {
-  const { print } = dependencies;
+  const { print, stream, onProgress } = dependencies;
   const layout = layoutOf(flags.output);
   const kind = dataKind(flags.kind);
   const threads = optionalInteger('--threads', flags.threads, 1);
@@ -73,14 +73,10 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   await using dataset = await openImages(flags.images, kind, flags, readerVersion, pluginOptionsOf(recipe.data, kind));
   const { name, fingerprint } = dataset;
   dataset.caveats.forEach((caveat) => print(caveat));
-  const { layout: dataLayout, namePattern, cameraPattern, columns, imageRoot } = flags;
-  const labels = {
-    layout: dataLayout,
-    namePattern,
-    cameraPattern,
-    columns,
-    imageRoot: imageRoot && resolve(imageRoot),
-  };
+  const { namePattern, cameraPattern, columns } = flags;
+  const imageRoot = flags.imageRoot && resolve(flags.imageRoot);
+  const labels = { layout: flags.layout, namePattern, cameraPattern, columns, imageRoot };
+  const numImages = dataset.items.length;
   const tensors = await readEmbeddingTensors(model.path);
   const settings: EmbeddingSettings = {
     layout,
@@ -89,63 +85,39 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     mirrored: flags.flip === true,
     precision: recipe.precision,
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
-    data: {
-      name,
-      path: absoluteSource(flags.images),
-      kind,
-      fingerprint,
-      readerVersion,
-      labels,
-      images: dataset.items.length,
-    },
+    data: { name, path: absoluteSource(flags.images), kind, fingerprint, readerVersion, labels, images: numImages },
   };
   await using output = await openEmbeddings(flags.output, settings);
   const before = output.next;
-  let work: Work = { seconds: 0, numZero: 0 };
+  let [seconds, numZero] = [0, 0];
   if (output.finished === null) {
     if (before > 0) print(`resuming after ${formatCount(before)} images`);
     await using trainer = await loadModel(model, tensors, { directory, threads });
     const maxBroken = Math.max(0, (brokenLimit ?? recipe.data.maxBroken) - output.broken);
     const { mirrored, unitLength } = settings;
     const blocks = embedDataset(dataset, { recipe, trainer, first: before, mirrored, unitLength, maxBroken });
-    work = await appendBlocks(blocks, output, dataset.items.length, dependencies);
+    const startMs = performance.now();
+    const initial = { numImages, numBefore: before, numBroken: output.broken };
+    for await (const block of withProgress(blocks, stream, initial, onProgress)) {
+      await output.append(block);
+      numZero += block.numZero;
+    }
+    seconds = (performance.now() - startMs) / 1000;
   }
   const about = await output.finish();
   const done = about.data.images - before;
-  const rate = done === 0 ? null : done / Math.max(1e-3, work.seconds);
+  const rate = done === 0 ? null : done / Math.max(1e-3, seconds);
   const isNew = output.finished === null;
   const speed = rate === null ? (isNew ? '' : ', all from an earlier run') : `, ${rateText(rate)} images/s`;
   print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
   (await corruptImageLines(about.broken, embeddingFiles(flags.output).broken)).forEach((line) => print(line));
-  if (work.numZero > 0) print(`${formatCount(work.numZero)} embeddings are zero: they have no direction`);
+  if (numZero > 0) print(`${formatCount(numZero)} embeddings are zero: they have no direction`);
   const { rows, dimension, broken } = about;
   const { sha256 } = about.model;
-  const measured = { embedded: done, seconds: work.seconds, imagesPerSecond: rate };
+  const measured = { embedded: done, seconds, imagesPerSecond: rate };
   const result = { output: resolve(flags.output), rows, dimension, broken, model: sha256, fingerprint, ...measured };
   if (flags.json === true) print(JSON.stringify(result));
   return result;
-}
-
-/** The time that one call spent embedding, and its number of all-zero embeddings. */
-interface Work {
-  readonly seconds: number;
-  readonly numZero: number;
-}
-
-async function appendBlocks(
-  blocks: AsyncIterable<EmbeddedBlock>,
-  output: UnfinishedEmbeddings,
-  numImages: number,
-  { stream, onProgress }: EmbedDependencies,
-): Promise<Work> {
-  const beganMs = performance.now();
-  const before = { numImages, numBefore: output.next, numBroken: output.broken };
-  let numZero = 0;
-  for await (const block of withProgress(blocks, stream, before, onProgress)) {
-    await output.append(block);
-    numZero += block.numZero;
-  }
-  return { seconds: (performance.now() - beganMs) / 1000, numZero };
 }
 
 /** Returns lines with the number of corrupt images and the first few of them. */

@@ -37,14 +37,14 @@ export async function finishedBefore(
       `--output: ${files.embeddings} has ${size} bytes, but ${files.about} says ${about.bytes}; remove both files and run the command again`,
     );
   }
-  await rm(files.unfinished, { recursive: true, force: true }); // of one that was killed at its very end
+  await rm(files.unfinished, { recursive: true, force: true }); // A call that was killed at its very end leaves it.
   return about;
 }
 
 /** Moves the complete files to their final names, the metadata last. It may be killed at any point and called again. */
 export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Promise<void> {
   const { unfinished: folder } = files;
-  if (about.broken === 0) await rm(files.broken, { force: true }); // of an output that somebody removed without it
+  if (about.broken === 0) await rm(files.broken, { force: true }); // A deleted output may have left its list behind.
   if (files.items !== null) await moveIfThere(join(folder, PARTS.items), files.items);
   if (about.broken > 0) await moveIfThere(join(folder, PARTS.broken), files.broken);
   await moveIfThere(join(folder, PARTS.embeddings), files.embeddings);

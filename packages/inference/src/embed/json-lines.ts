@@ -2,9 +2,7 @@ import { createReadStream } from 'node:fs';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_EMBEDDING_LINE_BYTES } from '../limits.ts';
 
-/**
- * Streams the values of a JSON lines file, holding one megabyte and one line in memory. @throws EmbeddingsDamagedError
- */
+/** Streams a JSON lines file, holding one megabyte and one line in memory. @throws EmbeddingsDamagedError */
 export async function* jsonLines(path: string): AsyncGenerator<unknown> {
   let rest: Buffer = Buffer.alloc(0);
   let number = 0;

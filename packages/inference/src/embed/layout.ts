@@ -51,12 +51,9 @@ function jsonLines(items: readonly EmbeddedItem[], rows_BD: Float32Array): Uint8
   const dimension = rows_BD.length / Math.max(1, items.length);
   const lines = items.map((item, row) => {
     const values = rows_BD.subarray(row * dimension, (row + 1) * dimension);
-    return `${JSON.stringify({ ...item, embedding: Array.from(values, shortened) })}\n`;
+    // Nine digits restore every float32 exactly.
+    const embedding = Array.from(values, (value) => Number(value.toPrecision(9)));
+    return `${JSON.stringify({ ...item, embedding })}\n`;
   });
   return Buffer.from(lines.join(''));
-}
-
-/** Rounds to nine digits, which restore every float32 exactly. */
-function shortened(value: number): number {
-  return Number(value.toPrecision(9));
 }

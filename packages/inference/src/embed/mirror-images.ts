@@ -6,18 +6,16 @@ export function withMirrorImages(trainer: Pick<Trainer, 'embed'>, shape: ImageSh
   return {
     async embed(images, count) {
       if (images instanceof Float32Array) throw new TypeError('Cached features cannot be mirrored; pass the pixels.');
-      const own = await trainer.embed(images, count);
+      const original = await trainer.embed(images, count);
       const mirrored = await trainer.embed(mirrorImages(images, shape), count);
-      return own.map((value, position) => value + (mirrored[position] as number));
+      return original.map((value, position) => value + (mirrored[position] as number));
     },
   };
 }
 
 /** Flips a batch of shape [B, height, width, channels] horizontally. */
-export function mirrorImages(
-  images: Uint8Array,
-  { width, channels }: Pick<ImageShape, 'width' | 'channels'>,
-): Uint8Array {
+export function mirrorImages(images: Uint8Array, shape: Pick<ImageShape, 'width' | 'channels'>): Uint8Array {
+  const { width, channels } = shape;
   const mirrored = new Uint8Array(images);
   // The batch is treated as one tall image.
   mirror(mirrored, { height: images.length / (width * channels), width, channels });

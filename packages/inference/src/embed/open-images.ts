@@ -39,8 +39,8 @@ export function openImages(
 
 /** @throws WorkerUsageError */
 export function dataKind(text: string = 'auto'): string {
-  const own = activePlugins().definitions.filter(({ defines }) => defines === 'dataset');
-  const kinds = [...DATA_KINDS, ...own.map(({ name }) => name)];
+  const fromPlugins = activePlugins().definitions.filter(({ defines }) => defines === 'dataset');
+  const kinds = [...DATA_KINDS, ...fromPlugins.map(({ name }) => name)];
   if (kinds.includes(text)) return text;
   throw new WorkerUsageError(`--kind: expected ${kinds.join(', ')} or the data set of a --plugin, got '${text}'`);
 }

@@ -1,4 +1,4 @@
-import { duration, formatCount } from '@circlet/common';
+import { duration, formatCount, progressDisplay, type ProgressStream } from '@circlet/common';
 import type { EmbeddedBlock } from './embed-images.ts';
 
 /** The progress of embedding a data set. */
@@ -10,13 +10,9 @@ export interface EmbedProgress {
   readonly numBroken: number;
 }
 
-export type ProgressStream = Pick<NodeJS.WriteStream, 'write' | 'isTTY'> & { readonly columns?: number };
-
-/** The width of a terminal that does not report its own. */
-const DEFAULT_COLUMNS = 80;
-
 /** The time between two lines of a log, and between two redraws in a terminal. */
-const SECONDS_BETWEEN = { lines: 10, updates: 0.2 } as const;
+const LOG_INTERVAL_MS = 10_000;
+const REDRAW_INTERVAL_MS = 200;
 
 /** Formats a line such as `1,280 of 5,000 images  412 images/s  9 s left  3 corrupt`. */
 export function embedProgress({ numDone, numImages, numBefore, numBroken }: EmbedProgress, seconds: number): string {
@@ -27,30 +23,28 @@ export function embedProgress({ numDone, numImages, numBefore, numBroken }: Embe
   return parts.join('  ');
 }
 
-/** Shows progress by redrawing one line in a terminal, and otherwise by printing a line at intervals. */
-export function progressDisplay(
+/** Redraws one line in a terminal, which stays there after `end`. Elsewhere it prints a line at intervals. */
+export function progressLine(
   stream: ProgressStream,
-  nowMs: () => number,
+  nowMs = (): number => performance.now(),
 ): { update(progress: EmbedProgress): void; end(): void } {
+  const display = progressDisplay(stream, nowMs);
   const startMs = nowMs();
-  const isTerminal = stream.isTTY;
-  let shownMs = isTerminal ? -Infinity : startMs;
-  let isOpen = false;
+  let drawn: string | null = null;
   return {
     update(progress) {
-      const now = nowMs();
-      const isDue = now - shownMs >= 1000 * (isTerminal ? SECONDS_BETWEEN.updates : SECONDS_BETWEEN.lines);
-      if (!isDue && !(isTerminal && progress.numDone === progress.numImages)) return;
-      shownMs = now;
-      isOpen = isTerminal;
-      const line = embedProgress(progress, (now - startMs) / 1000);
-      // A line that reaches the last column wraps, and its first half would not be erased.
-      const width = (stream.columns || DEFAULT_COLUMNS) - 1;
-      stream.write(isTerminal ? `\r\x1b[K${line.slice(0, width)}` : `${line}\n`);
+      const elapsedMs = nowMs() - startMs;
+      const line = embedProgress(progress, elapsedMs / 1000);
+      if (!display.isTerminal) {
+        if (elapsedMs >= LOG_INTERVAL_MS && display.isDue(LOG_INTERVAL_MS)) display.print(line);
+      } else if (display.isDue(REDRAW_INTERVAL_MS) || progress.numDone === progress.numImages) {
+        drawn = line.slice(0, display.width);
+        display.show(drawn);
+      }
     },
     end() {
-      if (isOpen) stream.write('\n');
-      isOpen = false;
+      if (drawn !== null) display.print(drawn);
+      drawn = null;
     },
   };
 }
@@ -66,7 +60,7 @@ export async function* withProgress(
   before: Omit<EmbedProgress, 'numDone'>,
   onProgress?: (progress: EmbedProgress) => void,
 ): AsyncGenerator<EmbeddedBlock> {
-  const progress = progressDisplay(stream, () => performance.now());
+  const progress = progressLine(stream);
   let { numBroken } = before;
   try {
     for await (const block of blocks) {

@@ -1,10 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { isCount, syncFolder, writeWhole } from '@circlet/common';
-import { EmbeddingsDamagedError } from '../errors.ts';
-import { type EmbeddingFiles, type EmbeddingSettings, fieldsOf, isSettings } from './about.ts';
+import { isAlive, isCount, syncFolder, writeWhole } from '@circlet/common';
+import { type EmbeddingFiles, type EmbeddingSettings, fieldsOf, isSettings, readJson } from './about.ts';
 import { LAYOUTS } from './layout.ts';
-import { type Owner, thisOwner } from './owner.ts';
 
 const PROGRESS = 'progress.json';
 
@@ -29,22 +28,13 @@ export function freshProgress(settings: EmbeddingSettings): SavedProgress {
 /** Returns the progress that an earlier call saved, or null. */
 export function readProgress({ unfinished }: EmbeddingFiles): SavedProgress | null {
   const path = join(unfinished, PROGRESS);
-  if (!existsSync(path)) return null;
-  let value: unknown;
-  try {
-    value = JSON.parse(readFileSync(path, 'utf8'));
-  } catch (cause) {
-    throw new EmbeddingsDamagedError(path, 'it is not valid JSON', { cause });
-  }
-  if (!isProgress(value)) throw new EmbeddingsDamagedError(path, 'its contents are invalid');
-  return value;
+  return existsSync(path) ? readJson(path, isProgress, 'its contents are invalid') : null;
 }
 
 function isProgress(value: unknown): value is SavedProgress {
   const { settings, next, rows, broken, bytes } = fieldsOf(value);
-  const { embeddings, items, broken: ofBroken } = fieldsOf(bytes);
-  const counts = [next, rows, broken, embeddings, items, ofBroken];
-  return isSettings(settings) && counts.every(isCount) && isConsistent(value as SavedProgress);
+  const sizes = ['embeddings', 'items', 'broken'].map((part) => fieldsOf(bytes)[part]);
+  return isSettings(settings) && [next, rows, broken, ...sizes].every(isCount) && isConsistent(value as SavedProgress);
 }
 
 /** Checks that every processed image has a row or is corrupt, and that the file's size fits its rows. */
@@ -62,4 +52,35 @@ export async function writeProgress(files: EmbeddingFiles, progress: SavedProgre
 export async function writeJson({ unfinished }: EmbeddingFiles, name: string, value: unknown): Promise<void> {
   await writeWhole(join(unfinished, name), `${JSON.stringify(value, null, 2)}\n`);
   syncFolder(unfinished);
+}
+
+/** The process that writes an output. Process ids are reused, so its start time identifies it too. */
+interface Owner {
+  readonly host: string;
+  readonly process: number;
+  /** The start time in clock ticks since boot, or null if the system does not report it. */
+  readonly began: string | null;
+}
+
+function thisOwner(): Owner {
+  return { host: hostname(), process: process.pid, began: startTimeOf(process.pid) };
+}
+
+/** Returns the id of another process on this host that is writing the output, or null. */
+export function otherOwner(written: unknown): number | null {
+  const { host, process: id, began } = fieldsOf(written);
+  if (host !== hostname() || typeof id !== 'number' || id === process.pid || !isAlive(id)) return null;
+  return began === null || began === startTimeOf(id) ? id : null;
+}
+
+/** Returns a process's start time on Linux. It is null elsewhere, and for a zombie. */
+function startTimeOf(id: number): string | null {
+  try {
+    // The fields follow the command's name, which is in parentheses and may contain any character.
+    const stat = readFileSync(`/proc/${id}/stat`, 'latin1');
+    const fields = stat.replace(/^.*\) /s, '').split(' ');
+    return fields[0] === 'Z' ? null : (fields[19] ?? null);
+  } catch {
+    return null;
+  }
 }

@@ -17,10 +17,10 @@ import {
 import type { EmbeddedBlock } from './embed-images.ts';
 import { finishedBefore, PARTS, publish } from './finished.ts';
 import { LAYOUTS } from './layout.ts';
-import { otherOwner } from './owner.ts';
 import {
   type Bytes,
   freshProgress,
+  otherOwner,
   readProgress,
   type SavedProgress,
   writeJson,
@@ -40,10 +40,7 @@ export interface UnfinishedEmbeddings extends AsyncDisposable {
 }
 
 export interface UnfinishedOptions {
-  /**
-   * The time between saves, which bounds the work that a kill loses. The first block is saved at once. The default is
-   * 5,000, and 0 saves every block.
-   */
+  /** A kill loses at most this much work. The first block is saved at once. Default: 5,000; 0 saves every block. */
   readonly saveEveryMs?: number;
 }
 
@@ -151,21 +148,19 @@ async function writing(
 
 /** @throws WorkerUsageError if the partial output has other settings, or another process is writing it */
 function assertResumable(files: EmbeddingFiles, settings: EmbeddingSettings): void {
-  const { embeddings, unfinished } = files;
   const begun = readProgress(files);
   if (begun === null) return;
   const difference = differenceOf(begun.settings, settings);
   if (difference !== null) {
     throw new WorkerUsageError(
-      `--output: the unfinished embeddings in ${unfinished} were started with ${difference}; run the original command to resume, choose another path, or remove that folder`,
+      `--output: the unfinished embeddings in ${files.unfinished} were started with ${difference}; run the original command to resume, choose another path, or remove that folder`,
     );
   }
-  const writer = otherOwner(begun.owner);
-  if (writer !== null) {
-    throw new WorkerUsageError(
-      `--output: process ${writer} is writing ${embeddings}; wait for it, or name another file`,
-    );
-  }
+  const pid = otherOwner(begun.owner);
+  if (pid === null) return;
+  throw new WorkerUsageError(
+    `--output: process ${pid} is writing ${files.embeddings}; wait for it, or name another file`,
+  );
 }
 
 async function openParts(

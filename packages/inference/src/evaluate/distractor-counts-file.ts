@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { WorkerUsageError } from '@circlet/common';
+import { isCount, WorkerUsageError } from '@circlet/common';
 import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
 import { writeOutput } from './output-file.ts';
@@ -42,10 +42,8 @@ export function readCounts(path: string): { readonly origin: CountsOrigin; reado
   const { model, data, sizes, ranges, numZero, numAhead } = header;
   const begin = end + 1 + 4 * numAhead;
   if (begin > bytes.length || (bytes.length - begin) % 8 !== 0) {
-    throw notCounts(
-      path,
-      `it has ${bytes.length - end - 1} bytes of numbers, which are not ${numAhead} and cells of scores`,
-    );
+    const numBytes = bytes.length - end - 1;
+    throw notCounts(path, `it has ${numBytes} bytes of numbers, which are not ${numAhead} and cells of scores`);
   }
   // The arrays are copied, because they are not aligned in the file.
   const ahead_MS = new Uint32Array(Uint8Array.from(bytes.subarray(end + 1, begin)).buffer);
@@ -68,13 +66,12 @@ function headerOf(line: string): Header | null {
     const header = JSON.parse(line) as Partial<Header>;
     return isHeader(header) ? header : null;
   } catch {
-    return null; // No JSON, so no counts: the caller names the file.
+    return null; // The caller reports the file.
   }
 }
 
 function isHeader(header: Partial<Header>): header is Header {
   const { format, model, data, sizes, ranges, numZero, numAhead } = header;
-  const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
   return (
     format === FORMAT &&
     [model, data].every((text) => typeof text === 'string') &&

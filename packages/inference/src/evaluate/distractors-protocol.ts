@@ -18,18 +18,13 @@ import type { CountedPartOptions, DistractorShare } from './protocol-flags.ts';
 import type { CountedPart, Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
-/**
- * The challenge has this many distractors. InsightFace's list has some 27,000 more, which would give an incomparable
- * score.
- */
+/** The challenge has this many distractors. InsightFace's 27,000 or so more would give an incomparable score. */
 const MAX_DISTRACTORS = 1_000_000;
 
 /** This many distractors are embedded and compared at a time, which is 8 MiB at 512 dimensions. */
 const BLOCK = 4096;
 
-/**
- * InsightFace's remove_noises.py replaces noisy probes. Its noisy distractors are too far from all probes to matter.
- */
+/** InsightFace's remove_noises.py replaces noisy probes. Noisy distractors are too far from all probes to matter. */
 const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
 /**
@@ -92,9 +87,8 @@ function mergeCounts(files: readonly string[], dataset: ImageDataset, numDistrac
   const all = counts as DistractorCounts;
   mustCountAll(all.ranges, numDistractors);
   return (input) => {
-    const { model: own } = input;
     for (const [file, model] of models) {
-      if (model === own) continue;
+      if (model === input.model) continue;
       throw new WorkerUsageError(
         `--merge: the counts in ${file} come from another model or --flip setting; count that part again with the same model and flags`,
       );
@@ -116,13 +110,9 @@ async function count(input: ProtocolInput, distractors: Int32Array, range: Distr
   }
   const sizes = sizesUpTo(distractors.length);
   using similarityBlock = engineSimilarity();
-  const counts = await countDistractors({
-    probes: labelled(input.dataset, input, input.dimension),
-    distractors: blocks(),
-    sizes,
-    similarityBlock,
-  });
-  return { ...counts, ranges: [range] }; // Broken ones at either end are in it.
+  const probes = labelled(input.dataset, input, input.dimension);
+  const counts = await countDistractors({ probes, distractors: blocks(), sizes, similarityBlock });
+  return { ...counts, ranges: [range] }; // The range includes corrupt images at either end.
 }
 
 function scoresOf(input: ProtocolInput, counts: DistractorCounts): Printable<DistractorScores> {
@@ -132,10 +122,7 @@ function scoresOf(input: ProtocolInput, counts: DistractorCounts): Printable<Dis
   return { ...scores, conventions: { ...scores.conventions, ...(hasNoisy && { noisy: NOISY }) } };
 }
 
-/**
- * Splits the distractors at block boundaries, so that the batches, and with them the bits of the scores, are those of
- * one process.
- */
+/** Splits the distractors at block boundaries, so that the batches and the scores' bits are those of one process. */
 function rangeOf({ part, numParts }: CountedPartOptions, numDistractors: number): DistractorRange {
   const numBlocks = Math.ceil(numDistractors / BLOCK);
   const endOf = (parts: number): number => Math.min(numDistractors, BLOCK * Math.floor((parts * numBlocks) / numParts));

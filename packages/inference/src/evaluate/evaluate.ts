@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import type { ProgressStream } from '@circlet/common';
 import { thresholdLines } from '@circlet/common/threshold';
 import { imageLoader } from '@circlet/data';
 import type { ReRanking, RocCurve } from '@circlet/evaluation';
@@ -6,7 +7,7 @@ import { locateTensorflow } from '@circlet/tensorflow';
 import { shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
 import { withMirrorImages } from '../embed/mirror-images.ts';
-import { type EmbedProgress, type ProgressStream, progressDisplay } from '../embed/progress-line.ts';
+import { type EmbedProgress, progressLine } from '../embed/progress-line.ts';
 import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
 import { assertCalibratable, saveThreshold } from './calibrate.ts';
 import { writeCurve } from './curve-file.ts';
@@ -56,7 +57,7 @@ export interface Evaluation {
 
 /** Evaluates a trained model on images. @throws WorkerUsageError, and the errors of the data, the model and the protocol */
 export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
-  const { print, flip = false, singleShot = false } = options;
+  const { print, threads, flip = false, singleShot = false } = options;
   const [ks, reRanking] = [kList(options.ks), reRankingOf(options.reRank)];
   const model = findModel(options.model);
   const { recipe } = model;
@@ -72,32 +73,26 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     data: source,
   });
   const { directory } = locateTensorflow();
-  await using whole = await openEvaluationData(source, recipe, options);
-  const { dataset, heldOut, hasTrainedClasses = false, notes } = selectImages(whole, source, recipe, options);
+  await using fullDataset = await openEvaluationData(source, recipe, options);
+  const { dataset, heldOut, hasTrainedClasses = false, notes } = selectImages(fullDataset, source, recipe, options);
   const { items, numFurther = 0, calibration, score } = protocol(dataset);
   const calibrates = options.saveThreshold === true;
   if (calibrates) assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined });
-  if (options.curve !== undefined) writeCurve(options.curve, undefined); // Whether it can be, before hours of embedding.
+  // An unwritable file is reported now, before hours of embedding.
+  if (options.curve !== undefined) writeCurve(options.curve, undefined);
   const tensors = await readEmbeddingTensors(model.path);
-  await using trainer = await loadModel(model, tensors, {
-    directory,
-    threads: options.threads,
-  });
-  const { seed, data } = recipe;
-  await using loader = imageLoader(dataset, {
-    shape: shapeOf(recipe),
-    seed,
-    resize: data.resize,
-    prefetch: 0,
-    maxBroken: data.maxBroken,
-  });
+  await using trainer = await loadModel(model, tensors, { directory, threads });
+  const shape = shapeOf(recipe);
+  const { resize, maxBroken } = recipe.data;
+  await using loader = imageLoader(dataset, { shape, seed: recipe.seed, resize, prefetch: 0, maxBroken });
+  const network = flip ? withMirrorImages(trainer, shape) : trainer;
   const dimension = recipe.model.embeddingDimension;
   const numImages = items.length + numFurther;
-  const progress = progressDisplay(options.terminal, () => performance.now());
+  const progress = progressLine(options.terminal);
   let numEmbedded = 0;
   const embed = async (wanted: Int32Array): Promise<Embedded> => {
     const embedded = await embedItems(
-      flip ? withMirrorImages(trainer, shapeOf(recipe)) : trainer,
+      network,
       (part) => loader.load({ items: part, augment: null }),
       wanted,
       dimension,
@@ -133,9 +128,9 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     classes: new Set(labelsOf(dataset, items)).size,
     skipped: loader.skipped.length + (numBrokenElsewhere as number),
   };
-  print(`${subject.images} images of ${subject.classes}${heldOut ? ' held-out' : ''} classes in ${whole.name}`);
+  print(`${subject.images} images of ${subject.classes}${heldOut ? ' held-out' : ''} classes in ${fullDataset.name}`);
   notes.forEach((note) => print(note));
-  whole.caveats.forEach((caveat) => print(caveat));
+  fullDataset.caveats.forEach((caveat) => print(caveat));
   if (subject.skipped > 0) print(`${subject.skipped} corrupt images were skipped`);
   scoreLines({ ...scored, conventions: named.conventions }).forEach((line) => print(line));
   const pairs = calibration === 'labels' ? undefined : calibration;

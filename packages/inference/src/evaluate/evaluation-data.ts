@@ -43,10 +43,10 @@ export interface SelectedImages {
 export function openEvaluationData(source: string, recipe: Recipe, selection: DataSelection): Promise<ImageDataset> {
   const { data } = recipe;
   const { kind, outsideLinks, pairs, labels } = selection;
-  if (kind === undefined && isSameSource(source, data.source))
-    mustBeDefined(recipe, activePlugins(), 'dataset', data.kind);
+  const isTrainingData = isSameSource(source, data.source);
+  if (kind === undefined && isTrainingData) mustBeDefined(recipe, activePlugins(), 'dataset', data.kind);
   return openDataset(source, {
-    ...(isSameSource(source, data.source) && datasetOptionsOf(data)),
+    ...(isTrainingData && datasetOptionsOf(data)),
     ...labelOptionsOf(labels),
     ...(needsNewReader(data, labels) && { readerVersion: READER_VERSION }),
     ...(kind !== undefined && { kind: dataKind(kind), pluginOptions: pluginOptionsOf(data, kind) }),
@@ -88,13 +88,8 @@ export function selectImages(
   if (isTrainingData) notes.push('these images include those that the model was trained on');
   if (parts.join() !== 'validation')
     return { dataset: whole, heldOut: false, hasTrainedClasses: isTrainingData, notes };
-  const dataset = subset(
-    whole,
-    [...whole.classes.keys()],
-    whole.name,
-    'split: validation',
-    ({ part }) => part === 'validation',
-  );
+  const classes = [...whole.classes.keys()];
+  const dataset = subset(whole, classes, whole.name, 'split: validation', ({ part }) => part === 'validation');
   return { dataset, heldOut: false, notes };
 }
 

@@ -20,10 +20,10 @@ export function queriesAndGallery(
   embedded: Embedded,
   dimension: number,
 ): { readonly queries: Embedded; readonly gallery: Embedded } | null {
-  const [queries, gallery] = (['query', 'gallery'] as const).map((part) =>
-    rowsOfPart(dataset, embedded, dimension, part),
-  );
-  return queries === undefined || gallery === undefined || queries.items_N.length === 0 ? null : { queries, gallery };
+  const queries = rowsOfPart(dataset, embedded, dimension, 'query');
+  return queries.items_N.length === 0
+    ? null
+    : { queries, gallery: rowsOfPart(dataset, embedded, dimension, 'gallery') };
 }
 
 /** Returns the camera of each image, or null if an image has none. */
@@ -32,12 +32,8 @@ export function maybeCamerasOf(dataset: ImageDataset, items: Int32Array): Int32A
   return cameras.includes(-1) ? null : cameras;
 }
 
-function rowsOfPart(
-  dataset: ImageDataset,
-  { embeddings_ND, items_N }: Embedded,
-  dimension: number,
-  part: Part,
-): Embedded {
+function rowsOfPart(dataset: ImageDataset, embedded: Embedded, dimension: number, part: Part): Embedded {
+  const { embeddings_ND, items_N } = embedded;
   const rows = [...items_N.keys()].filter((row) => dataset.items.at(items_N[row] as number)?.part === part);
   const [first = 0] = rows;
   // A part's rows usually follow one another, and then need no copy.

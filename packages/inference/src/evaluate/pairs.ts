@@ -6,7 +6,6 @@ import {
   type ListedPairsScores,
   locatePairs,
   MAX_PAIR_LIST_BYTES,
-  type PairList,
   PairListError,
   parsePairList,
 } from '@circlet/evaluation';
@@ -30,11 +29,17 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
     return {
       items: images,
       calibration: { items: pairs, same },
-      score: ({ embeddings_ND, items_N, dimension }) => {
-        if (items_N.length < images.length) throw corruptImageError(list, pairs, images, items_N, ids);
-        return Promise.resolve({
-          ...evaluateListedPairs({ embeddings: embeddings_ND, dimension, pairs, same, numFolds: list.numFolds }),
-        });
+      score: ({ embeddings_ND: embeddings, items_N, dimension }) => {
+        // A pair cannot be skipped, because the folds would shift and the score would not be comparable.
+        if (items_N.length < images.length) {
+          const row = images.findIndex((item, index) => items_N[index] !== item);
+          throw new PairListError(
+            list.pairs[Math.floor(pairs.indexOf(row) / 2)]?.line ?? 0,
+            `the image ${ids[images[row] ?? 0]} is corrupt; repair it, because the protocol needs every pair of the list`,
+          );
+        }
+        const { numFolds } = list;
+        return Promise.resolve({ ...evaluateListedPairs({ embeddings, dimension, pairs, same, numFolds }) });
       },
     };
   };
@@ -51,16 +56,14 @@ export function builtInPairs(dataset: ImageDataset, { items, same }: DatasetPair
   return {
     items: images,
     calibration: { items: pairs, same },
-    score: ({ embeddings_ND, items_N, dimension }) => {
+    score: ({ embeddings_ND: embeddings, items_N, dimension }) => {
       if (items_N.length < images.length) {
         const broken = images.find((item, row) => items_N[row] !== item) ?? 0;
         throw new WorkerUsageError(
           `the image ${dataset.items.at(broken)?.id} of ${dataset.name} is corrupt; repair it, because the protocol needs every pair`,
         );
       }
-      return Promise.resolve({
-        ...evaluateListedPairs({ embeddings: embeddings_ND, dimension, pairs, same, numFolds: NUM_FOLDS }),
-      });
+      return Promise.resolve({ ...evaluateListedPairs({ embeddings, dimension, pairs, same, numFolds: NUM_FOLDS }) });
     },
   };
 }
@@ -78,20 +81,4 @@ function textOf(path: string): string {
       { cause },
     );
   }
-}
-
-/** A pair cannot be skipped, because the folds would shift and the score would not be comparable. */
-function corruptImageError(
-  list: PairList,
-  pairs: Int32Array,
-  images: Int32Array,
-  items_N: Int32Array,
-  ids: readonly string[],
-): PairListError {
-  const broken = images.findIndex((item, index) => items_N[index] !== item);
-  const pair = list.pairs[Math.floor(pairs.indexOf(broken) / 2)];
-  return new PairListError(
-    pair?.line ?? 0,
-    `the image ${ids[images[broken] ?? 0]} is corrupt; repair it, because the protocol needs every pair of the list`,
-  );
 }

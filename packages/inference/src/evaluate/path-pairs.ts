@@ -27,10 +27,8 @@ export function pathPairs(
       const corrupt = images.find((item, row) => items_N[row] !== item);
       if (corrupt !== undefined) {
         const line = pairs[Math.floor(items.indexOf(corrupt) / 2)]?.line ?? 0;
-        throw new PairListError(
-          line,
-          `the image ${dataset.items.at(corrupt)?.id} is corrupt; repair it or remove its pairs`,
-        );
+        const id = dataset.items.at(corrupt)?.id;
+        throw new PairListError(line, `the image ${id} is corrupt; repair it or remove its pairs`);
       }
       const scores = evaluateListedPairs({ embeddings: embeddings_ND, dimension, pairs: rows, same, numFolds });
       const folds = `${numFolds} stratified folds, to which the same and then the different pairs are dealt in turn`;

@@ -49,11 +49,7 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
 
 const WITH_CURVE: readonly string[] = ['verification', 'templates', 'megaface'];
 
-/**
- * Returns the protocol that `--protocol` and `--pairs` select. The default is verification if there are pairs, and
- * retrieval otherwise.
- * @throws WorkerUsageError, PairListError
- */
+/** Returns the protocol that the flags select, or else the data's default. @throws WorkerUsageError, PairListError */
 export function protocolOf(options: ProtocolOptions): Protocol {
   const { protocol, pairs, ks, reRanking, singleShot, curve, share } = options;
   const make = (name: string): Protocol => {
@@ -68,28 +64,21 @@ export function protocolOf(options: ProtocolOptions): Protocol {
       `--pairs needs --protocol=verification, not --protocol=${requested}; leave one of them out`,
     );
   }
-  if (reRanking !== undefined && requested !== 're-identification') {
+  const requireProtocol = (flag: string, needed: string): void => {
+    if (requested === needed) return;
     throw new WorkerUsageError(
-      `--re-rank needs --protocol=re-identification, got ${requested ?? 'none'}; pass that protocol, or leave the flag out`,
+      `${flag} needs --protocol=${needed}, got ${requested ?? 'none'}; pass that protocol, or leave the flag out`,
     );
-  }
-  if (singleShot && requested !== 're-identification') {
-    throw new WorkerUsageError(
-      `--single-shot needs --protocol=re-identification, got ${requested ?? 'none'}; pass that protocol, or leave the flag out`,
-    );
-  }
+  };
+  if (reRanking !== undefined) requireProtocol('--re-rank', 're-identification');
+  if (singleShot) requireProtocol('--single-shot', 're-identification');
   if (ks !== undefined && requested !== undefined && requested !== 'retrieval' && requested !== 're-identification') {
     throw new WorkerUsageError(
       `--ks applies only to retrieval and re-identification, not to --protocol=${requested}; leave it out`,
     );
   }
   if (curve !== undefined && requested !== undefined) assertHasCurve(requested);
-  if (share !== undefined && requested !== 'megaface') {
-    const flag = share.kind === 'merge' ? '--merge' : '--part';
-    throw new WorkerUsageError(
-      `${flag} needs --protocol=megaface, got ${requested ?? 'none'}; pass that protocol, or leave the flag out`,
-    );
-  }
+  if (share !== undefined) requireProtocol(`--${share.kind}`, 'megaface');
   if (share?.kind === 'part' && curve !== undefined) {
     throw new WorkerUsageError(
       '--curve cannot be computed from one part of the distractors; pass it together with --merge',

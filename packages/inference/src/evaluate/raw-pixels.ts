@@ -12,11 +12,7 @@ export interface PixelKeeper {
   embedded(): Embedded;
 }
 
-/**
- * Wraps a loader so that it keeps its pixels. Returns null if they would not fit into memory.
- * @param numImages - The number of images that will be loaded.
- * @param numValues - The number of values in one image.
- */
+/** Wraps a loader of `numImages` images of `numValues` values each to keep their pixels. Null if they do not fit. */
 export function pixelKeeper(
   load: TrainingData['evaluation'],
   numImages: number,

@@ -114,11 +114,8 @@ function rocRows(scores: { rocAuc: number; equalErrorRate: number; tarAtFar: rea
 
 function tarRow({ far, tar, threshold, resolvable }: TarAtFar): Row {
   const at = threshold === null ? '' : `at a threshold of ${fixed(threshold)}`;
-  return [
-    `TAR@FAR=${far < 0.001 ? far.toExponential() : far}`,
-    fixed(tar),
-    resolvable ? at : 'too few different pairs to measure this FAR',
-  ];
+  const title = `TAR@FAR=${far < 0.001 ? far.toExponential() : far}`;
+  return [title, fixed(tar), resolvable ? at : 'too few different pairs to measure this FAR'];
 }
 
 function byK(prefix: string, rates: Readonly<Record<number, number>>, suffix = ''): Row[] {

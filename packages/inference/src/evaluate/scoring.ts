@@ -48,10 +48,7 @@ export interface Scoring<S = AnyScores> {
   readonly numFurther?: number;
   /** A threshold can be calibrated on the labels, or on listed pairs of rows of `items`. Without this, it cannot be. */
   readonly calibration?: 'labels' | DatasetPairs;
-  /**
-   * Computes the metrics. They may include `curve`, and `numBrokenElsewhere`, the number of images that other processes
-   * could not decode.
-   */
+  /** Computes the metrics, perhaps with `curve` and `numBrokenElsewhere`, the corrupt images of other processes. */
   score(input: ProtocolInput): Promise<Printable<S>>;
 }
 

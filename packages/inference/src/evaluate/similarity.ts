@@ -1,10 +1,7 @@
 import type { SimilarityBlock } from '@circlet/evaluation';
 import * as tf from '@tensorflow/tfjs-core';
 
-/**
- * Returns a function that computes blocks of cosine similarities on the device. Galleries stay there until it is
- * disposed of.
- */
+/** Returns a function that computes cosine similarities on the device, where galleries stay until it is disposed. */
 export function engineSimilarity(): SimilarityBlock & Disposable {
   const galleries = new Map<Float32Array, tf.Tensor2D>();
   const similarityBlock: SimilarityBlock = async (queries_QD, gallery_GD, dimension) => {

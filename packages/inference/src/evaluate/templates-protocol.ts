@@ -14,10 +14,7 @@ import { rowsAt } from '../embed/rows-at.ts';
 import type { Printable, Protocol, ProtocolInput } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
-/**
- * Returns the 1:1 template verification of IJB-B and IJB-C.
- * @param data - The folder with `loose_crop` and `meta`, or a set prepared from it.
- */
+/** Returns IJB's 1:1 template verification. `data` has `loose_crop` and `meta`, or was prepared from such a folder. */
 export function templatesProtocol(data: string): Protocol<TemplateVerificationScores> {
   return templateProtocol('templates', data, async (options) => {
     const { first, second, same, notes } = await readTemplatePairs(data);
@@ -66,10 +63,8 @@ function templateProtocol<S>(
   };
 }
 
-async function imagesOf(
-  { embeddings_ND, items_N, dimension, dataset }: ProtocolInput,
-  data: string,
-): Promise<TemplateOptions> {
+async function imagesOf(input: ProtocolInput, data: string): Promise<TemplateOptions> {
+  const { embeddings_ND, items_N, dimension, dataset } = input;
   const images = await readIjbImages(data);
   // The data set orders the images differently from the lists, so each image's id ends with its line in them.
   const lines = items_N.map((item) => lineOf(dataset.items.at(item)?.id ?? ''));

@@ -33,8 +33,7 @@ const GRID_SIZE = 40;
 const GAMMA = 32;
 
 /**
- * A is from the paper's Fig. 2, where s_p is good and s_n is not. T and T′ are from Fig. 1, and have the same s_p −
- * s_n. The paper gives no coordinates for B.
+ * A is from the paper's Fig. 2 (good s_p, bad s_n; B has no coordinates). T and T′, of equal s_p − s_n, are Fig. 1's.
  */
 const STATES: GradientMaps['states'] = [
   { name: 'A', negative: 0.8, positive: 0.8 },
@@ -56,10 +55,7 @@ function classLevel(loss: ClassLevelLoss): Gradients {
   return (engine, states) => classGradients(engine, loss, states);
 }
 
-/**
- * Differentiates the training losses over the plane of similarities, and writes the gradients to a file. @throws
- * WorkerUsageError
- */
+/** Writes the gradients of the training losses over the plane of similarities to a file. @throws WorkerUsageError */
 export async function gradientMaps({ out, threads, print }: GradientMapOptions): Promise<void> {
   const begun = performance.now();
   const { directory } = locateTensorflow();

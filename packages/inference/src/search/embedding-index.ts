@@ -31,7 +31,7 @@ export interface StoredIndex extends EmbeddingIndex {
 const BLOCK_VALUES = 2 ** 23;
 
 /**
- * Opens an embeddings file. A block holds `blockValues` numbers, but at least one row. @throws WorkerUsageError,
+ * Opens an embeddings file, to be read `blockValues` numbers at a time. @throws WorkerUsageError,
  * EmbeddingsDamagedError
  */
 export function openIndex(path: string, blockValues: number = BLOCK_VALUES): StoredIndex {
@@ -89,9 +89,8 @@ function aboutOf(path: string): EmbeddingsAbout {
 function asIndexError(path: string, error: unknown): Error {
   const { code = '', message } = error as NodeJS.ErrnoException;
   if (code.startsWith('CIRCLET_')) return error as Error;
-  return new WorkerUsageError(`--index: cannot read ${path}: ${message}; check permissions and the disk`, {
-    cause: error,
-  });
+  const text = `--index: cannot read ${path}: ${message}; check permissions and the disk`;
+  return new WorkerUsageError(text, { cause: error });
 }
 
 /** Reads .npy and .safetensors, which hold float32 values after a header. */
@@ -116,8 +115,8 @@ async function* listedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock:
   let [block, numRows, total] = [new Float32Array(rowsPerBlock * dimension), 0, 0];
   for await (const line of jsonLines(path)) {
     const { embedding } = fieldsOf(line);
-    const isWhole = Array.isArray(embedding) && embedding.length === dimension;
-    if (!isWhole || !embedding.every((value) => typeof value === 'number')) {
+    const isComplete = Array.isArray(embedding) && embedding.length === dimension;
+    if (!isComplete || !embedding.every((value) => typeof value === 'number')) {
       throw new EmbeddingsDamagedError(path, `line ${total + 1} has no embedding of ${dimension} numbers`);
     }
     block.set(embedding as number[], numRows * dimension);

@@ -11,10 +11,7 @@ export interface GalleryPage {
   readonly facts: readonly string[];
 }
 
-/**
- * Returns a self-contained HTML page of the results. It embeds its thumbnails, makes no requests and escapes every
- * name.
- */
+/** Returns a self-contained HTML page of the results. It makes no requests and escapes every name. */
 export function galleryPage({ results, queryPictures, indexPictures, facts }: GalleryPage): string {
   const sections = results.map(({ query, neighbours }, position) => {
     const rows = neighbours.map((neighbour) => `<li>${neighbourFigure(neighbour, indexPictures)}</li>`);
@@ -59,9 +56,7 @@ function picture(url: string | undefined, text: string): string {
   return `<img src="${url}" alt="${escaped(text)}" width="${THUMBNAIL_PIXELS}" height="${THUMBNAIL_PIXELS}" loading="lazy">`;
 }
 
-/**
- * Escapes text for HTML content and attributes. Control and bidirectional characters are replaced with a visible mark.
- */
+/** Escapes text for HTML content and attributes. Control and bidirectional characters become a visible mark. */
 export function escaped(text: string): string {
   return escapeHtml(text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, '\ufffd'));
 }

@@ -1,33 +1,41 @@
+import { formatCount, type ProgressStream } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
-import { embedDataset, type EmbedDatasetOptions } from '../embed/embed-images.ts';
+import type { Trainer } from '@circlet/training';
+import { embedDataset } from '../embed/embed-images.ts';
 import type { EmbeddedItem } from '../embed/layout.ts';
-import { type ProgressStream, withProgress } from '../embed/progress-line.ts';
+import { withProgress } from '../embed/progress-line.ts';
+import { type EmbeddingTensors, type FoundModel, modelHash } from '../open-model.ts';
 import type { EmbeddingIndex } from './embedding-index.ts';
 
-/**
- * Embeds images into an index that is not written to disk. It keeps their names and float32 embeddings in memory.
- * @throws as `embedDataset`
- */
-export async function embedIndex(
-  { path, dataset, model }: { readonly path: string; readonly dataset: ImageDataset; readonly model: string },
-  options: EmbedDatasetOptions,
-  stream: ProgressStream,
-): Promise<EmbeddingIndex> {
+export interface IndexOptions {
+  readonly model: FoundModel;
+  readonly tensors: EmbeddingTensors;
+  readonly trainer: Pick<Trainer, 'embed'>;
+  readonly print: (line: string) => void;
+  readonly stream: ProgressStream;
+}
+
+/** Embeds the images at `path` into an index that is kept in memory only. @throws as `embedDataset` */
+export async function embedIndex(path: string, dataset: ImageDataset, options: IndexOptions): Promise<EmbeddingIndex> {
+  const { model, tensors, trainer, print, stream } = options;
+  const { recipe } = model;
+  const settings = { recipe, trainer, unitLength: true, mirrored: false, maxBroken: recipe.data.maxBroken };
   const items: EmbeddedItem[] = [];
   const blocks: Float32Array[] = [];
   const before = { numImages: dataset.items.length, numBefore: 0, numBroken: 0 };
-  for await (const block of withProgress(embedDataset(dataset, options), stream, before)) {
+  for await (const block of withProgress(embedDataset(dataset, settings), stream, before)) {
     items.push(...block.items);
     blocks.push(block.rows_BD);
   }
-  const { mirrored, recipe } = options;
+  const numCorrupt = dataset.items.length - items.length;
+  if (numCorrupt > 0) print(`${formatCount(numCorrupt)} corrupt images of ${path} were skipped`);
   return {
     path,
     about: {
       rows: items.length,
       dimension: recipe.model.embeddingDimension,
-      mirrored,
-      model: { sha256: model },
+      mirrored: false,
+      model: { sha256: modelHash(recipe, tensors) },
       data: { name: dataset.name },
     },
     blocks: () => blocks,

@@ -43,7 +43,7 @@ export async function collect(blocks: AsyncIterable<EmbeddedBlock>): Promise<Que
 /** Searches the whole index for every query, by the engine's matrix product. */
 export async function searchQueries(
   index: EmbeddingIndex,
-  { items, embeddings_QD }: Queries,
+  { items, embeddings_QD: queries }: Queries,
   numNeighbours: number,
 ): Promise<SearchResult[]> {
   using similarityBlock = engineSimilarity();
@@ -55,13 +55,7 @@ export async function searchQueries(
     }
   }
   const { dimension } = index.about;
-  const found = await searchGallery({
-    queries: embeddings_QD,
-    dimension,
-    numNeighbours,
-    blocks: blocks(),
-    similarityBlock,
-  });
+  const found = await searchGallery({ queries, dimension, numNeighbours, blocks: blocks(), similarityBlock });
   const itemsByRow = await index.itemsOf(new Set(found.rows_QK.filter((row) => row >= 0)));
   return items.map((query, position) => ({ query, neighbours: neighboursOf(found, position, itemsByRow) }));
 }

@@ -71,12 +71,8 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
   const index = maybeLayoutOf(flags.index) === null ? null : openIndex(flags.index);
   const { directory } = locateTensorflow();
   // Queries are decoded as the index's images were.
-  await using queries = await openImages(
-    flags.query,
-    'auto',
-    flags,
-    index === null ? undefined : (index.about.data.readerVersion ?? 1),
-  );
+  const readerVersion = index === null ? undefined : (index.about.data.readerVersion ?? 1);
+  await using queries = await openImages(flags.query, 'auto', flags, readerVersion);
   queries.caveats.forEach((caveat) => dependencies.print(`${queries.name}: ${caveat}`));
   if (queries.items.length * k > MAX_SEARCH_RESULTS) {
     throw new WorkerUsageError(
@@ -91,7 +87,7 @@ async function searchIndex(index: StoredIndex, request: Search): Promise<SearchR
   const { flags } = request;
   const model = findModel(flags.model ?? index.about.model.path);
   const tensors = await readEmbeddingTensors(model.path);
-  mustHaveMade(index, model, tensors);
+  assertSameModel(index, model, tensors);
   await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
   await using trainer = await startModel(model, tensors, request);
   return await runQueries(index, images, { recipe: model.recipe, trainer }, request);
@@ -105,17 +101,12 @@ async function searchImages(request: Search): Promise<SearchResults> {
     );
   }
   const model = findModel(flags.model);
-  const { recipe } = model;
   await using images = await openImages(flags.index, 'auto', flags);
   images.caveats.forEach((caveat) => print(`${images.name}: ${caveat}`));
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await startModel(model, tensors, request);
-  const options = { recipe, trainer, unitLength: true, mirrored: false, maxBroken: recipe.data.maxBroken };
-  const embedded = { path: flags.index, dataset: images, model: modelHash(recipe, tensors) };
-  const index = await embedIndex(embedded, options, stream);
-  const broken = images.items.length - index.about.rows;
-  if (broken > 0) print(`${formatCount(broken)} corrupt images of ${flags.index} were skipped`);
-  return await runQueries(index, images, { recipe, trainer }, request);
+  const index = await embedIndex(flags.index, images, { model, tensors, trainer, print, stream });
+  return await runQueries(index, images, { recipe: model.recipe, trainer }, request);
 }
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<Trainer> {
@@ -147,11 +138,8 @@ async function runQueries(
   return found;
 }
 
-/**
- * Checks that this model made the index, because cosines between two models' embeddings mean nothing. @throws
- * WorkerUsageError
- */
-export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
+/** Cosines between two models' embeddings mean nothing. @throws WorkerUsageError unless this model made the index */
+export function assertSameModel({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
   const hash = modelHash(model.recipe, tensors);
   if (hash === about.model.sha256) return;
   const short = (sha256: string): string => sha256.slice(0, 12);
@@ -161,22 +149,13 @@ export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, te
 }
 
 /** Opens the images of an index, for thumbnails. @throws WorkerUsageError if they are not those that were embedded */
-async function imagesOf(
-  { about, path }: StoredIndex,
-  flags: SearchFlags,
-  { recipe }: FoundModel,
-): Promise<ImageDataset> {
-  const { data } = about;
+async function imagesOf(index: StoredIndex, flags: SearchFlags, { recipe }: FoundModel): Promise<ImageDataset> {
+  const { data } = index.about;
   const where = flags.images ?? data.path;
-  const images = await openImages(
-    where,
-    dataKind(data.kind),
-    { ...data.labels, ...flags },
-    data.readerVersion ?? 1,
-    pluginOptionsOf(recipe.data, data.kind),
-  );
+  const [kind, plugin] = [dataKind(data.kind), pluginOptionsOf(recipe.data, data.kind)];
+  const images = await openImages(where, kind, { ...data.labels, ...flags }, data.readerVersion ?? 1, plugin);
   if (images.fingerprint === data.fingerprint) return images;
   throw new WorkerUsageError(
-    `--images: ${path} was made from other images than those at ${where}; give the original folder, or embed the images again`,
+    `--images: ${index.path} was made from other images than those at ${where}; give the original folder, or embed the images again`,
   );
 }

@@ -11,13 +11,8 @@ export async function thumbnails(dataset: ImageDataset, items: Iterable<number>)
   const wanted = Int32Array.from(new Set(items));
   const shape = { height: THUMBNAIL_PIXELS, width: THUMBNAIL_PIXELS, channels: 3 } as const;
   const pictures = new Map<number, string>();
-  await using loader = imageLoader(dataset, {
-    shape,
-    seed: 0,
-    resize: { fit: 'cover' },
-    prefetch: 0,
-    maxBroken: wanted.length,
-  });
+  const maxBroken = wanted.length;
+  await using loader = imageLoader(dataset, { shape, seed: 0, resize: { fit: 'cover' }, prefetch: 0, maxBroken });
   for (let begin = 0; begin < wanted.length; begin += BATCH) {
     const part = wanted.subarray(begin, begin + BATCH);
     const batch = await loader.load({ items: part, augment: null });

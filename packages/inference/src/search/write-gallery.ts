@@ -9,19 +9,11 @@ import { thumbnails } from './thumbnails.ts';
 
 /** Writes the HTML page of a search's results. @throws WorkerUsageError if it cannot be written */
 export async function writeGallery(
-  path: string,
-  index: EmbeddingIndex,
-  results: readonly SearchResult[],
-  datasets: { readonly queries: ImageDataset; readonly images: ImageDataset },
-): Promise<void> {
-  writeOutput('--gallery', path, await pageOf(index, results, datasets));
-}
-
-async function pageOf(
+  file: string,
   { about, path }: EmbeddingIndex,
   results: readonly SearchResult[],
   { queries, images }: { readonly queries: ImageDataset; readonly images: ImageDataset },
-): Promise<string> {
+): Promise<void> {
   const perQuery = 1 + (results[0]?.neighbours.length ?? 0);
   const shown = results.slice(0, Math.max(1, Math.floor(MAX_GALLERY_PICTURES / perQuery)));
   const isCut = shown.length < results.length;
@@ -30,16 +22,9 @@ async function pageOf(
     ...(isCut ? [`This page shows the first ${formatCount(shown.length)} queries.`] : []),
     `Index ${path}, model ${about.model.sha256.slice(0, 12)}.`,
   ];
-  return galleryPage({
-    results: shown,
-    facts,
-    queryPictures: await thumbnails(
-      queries,
-      shown.map(({ query }) => query.item),
-    ),
-    indexPictures: await thumbnails(
-      images,
-      shown.flatMap(({ neighbours }) => neighbours.map(({ item }) => item)),
-    ),
-  });
+  const queryItems = shown.map(({ query }) => query.item);
+  const indexItems = shown.flatMap(({ neighbours }) => neighbours.map(({ item }) => item));
+  const queryPictures = await thumbnails(queries, queryItems);
+  const indexPictures = await thumbnails(images, indexItems);
+  writeOutput('--gallery', file, galleryPage({ results: shown, facts, queryPictures, indexPictures }));
 }

@@ -5,16 +5,14 @@ function byClass(dataset: ImageDataset, items: Int32Array): readonly (readonly n
   const classes = new Map<number, number[]>();
   for (const item of items) {
     const { classIndex } = dataset.items.at(item) as Item;
-    const own = classes.get(classIndex);
-    if (own === undefined) classes.set(classIndex, [item]);
-    else own.push(item);
+    const members = classes.get(classIndex);
+    if (members === undefined) classes.set(classIndex, [item]);
+    else members.push(item);
   }
-  return [...classes].sort(([a], [b]) => a - b).map(([, own]) => own);
+  return [...classes].sort(([a], [b]) => a - b).map(([, members]) => members);
 }
 
-/**
- * Samples at most `maxImages` images as complete classes, spread evenly over all classes. It takes at least one class.
- */
+/** Samples at most `maxImages` images as complete classes, at least one, spread evenly over all classes. */
 export function itemsOfWholeClasses(dataset: ImageDataset, items: Int32Array, maxImages: number): Int32Array {
   if (items.length <= maxImages) return items;
   const classes = byClass(dataset, items);

@@ -5,7 +5,7 @@ import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
-import { progressDisplay } from '../embed/progress-line.ts';
+import { progressLine } from '../embed/progress-line.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
@@ -138,10 +138,6 @@ async function loadInitialWeights(trainer: Trainer, recipe: Recipe, print: (line
 
 /** Returns a callback that prints the progress at intervals. */
 function progressPrinter(numImages: number, when: string, print: (line: string) => void): (share: number) => void {
-  const write = (line: string): boolean => {
-    print(`${when}: ${line.trimEnd()}`);
-    return true;
-  };
-  const progress = progressDisplay({ write, isTTY: false }, () => performance.now());
+  const progress = progressLine({ write: (line) => print(`${when}: ${line.trimEnd()}`) });
   return (share) => progress.update({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });
 }

@@ -1,19 +1,20 @@
+import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { embedProgress, progressDisplay } from '../../src/embed/progress-line.ts';
+import { embedProgress, progressLine } from '../../src/embed/progress-line.ts';
 
 const at = (numDone: number, numBroken = 0) => ({ numDone, numImages: 5000, numBefore: 1000, numBroken });
 
-/** What is written when progress is told at these milliseconds. */
+/** Returns the output, without escape sequences, of updates at these times in milliseconds. */
 function written(isTTY: boolean, times: readonly number[], columns?: number): string {
   let [text, now] = ['', 0];
   const stream = { isTTY, columns, write: (piece: string) => (text += piece) !== '' } as never;
-  const display = progressDisplay(stream, () => now);
+  const display = progressLine(stream, () => now);
   times.forEach((time, index) => {
     now = time;
     display.update(at(index === times.length - 1 ? 5000 : 2000));
   });
   display.end();
-  return text;
+  return stripVTControlCharacters(text);
 }
 
 describe('progress of embedding', () => {
@@ -23,14 +24,15 @@ describe('progress of embedding', () => {
     expect(embedProgress(at(1000), 0)).toBe('1,000 of 5,000 images');
   });
 
-  it('redraws one line in a terminal', () => {
+  it('redraws one line in a terminal, and leaves the last one there', () => {
+    const last = '5,000 of 5,000 images  2,000 images/s  0 s left';
     expect(written(true, [1000, 1001, 2000])).toBe(
-      '\r\x1b[K2,000 of 5,000 images  1,000 images/s  3 s left\r\x1b[K5,000 of 5,000 images  2,000 images/s  0 s left\n',
+      `\r2,000 of 5,000 images  1,000 images/s  3 s left\r${last}\r${last}\n`,
     );
   });
 
   it('is cut one column short of the terminal width', () => {
-    expect(written(true, [2000], 25)).toBe('\r\x1b[K5,000 of 5,000 images  2\n');
+    expect(written(true, [2000], 25)).toBe('\r5,000 of 5,000 images  2\r5,000 of 5,000 images  2\n');
   });
 
   it('prints a line every ten seconds without a terminal, and none for a short job', () => {

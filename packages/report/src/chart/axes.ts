@@ -23,9 +23,7 @@ export interface Axis {
   readonly label: string;
 }
 
-/**
- * Creates an axis that covers `values`. It ignores those that are not finite, or not positive on a logarithmic scale.
- */
+/** Creates an axis that covers `values`, ignoring those that are not finite, or not positive on a log scale. */
 export function axisOf(
   { label, scale = 'linear', domain, format = figure, ticks: givenTicks }: AxisOptions,
   values: Iterable<number>,

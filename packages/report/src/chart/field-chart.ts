@@ -44,12 +44,11 @@ export function fieldChart({ columns, rowTitles, axes, marks }: FieldChart, pale
   });
   const labels = rowTitles.map((title, row) => {
     const y = TOP + row * (side + GAP) + side / 2;
-    return markup`<text transform="translate(13 ${at(y)}) rotate(-90)" text-anchor="middle" fill="${palette('ink')}">${title}</text>${[
-      0, 1,
-    ].map(
+    const ticks = [0, 1].map(
       (value) =>
         markup`<text x="${LEFT - 6}" y="${at(y + side / 2 - value * side + (value === 0 ? 0 : 9))}" text-anchor="end">${value}</text>`,
-    )}<text transform="translate(${LEFT - 8} ${at(y)}) rotate(-90)" text-anchor="middle">${axes[1]}</text>`;
+    );
+    return markup`<text transform="translate(13 ${at(y)}) rotate(-90)" text-anchor="middle" fill="${palette('ink')}">${title}</text>${ticks}<text transform="translate(${LEFT - 8} ${at(y)}) rotate(-90)" text-anchor="middle">${axes[1]}</text>`;
   });
   const xLabels = columns.map((_, index) => {
     const x = LEFT + index * (side + GAP);
@@ -89,9 +88,7 @@ function drawHeatMap(
   return markup`<g shape-rendering="crispEdges" transform="translate(${at(x)} ${at(y)}) scale(${String(side / gridSize)})">${paths}</g><rect x="${at(x)}" y="${at(y)}" width="${at(side)}" height="${at(side)}" fill="none" stroke="${palette('line')}"/>${placed}`;
 }
 
-/**
- * Returns an SVG path for each shade, in which adjacent cells of a row are merged. Cells below half a shade stay empty.
- */
+/** Returns an SVG path for each shade, merging adjacent cells of a row. Cells below half a shade stay empty. */
 function shadePaths(values: readonly number[], maxValue: number): string[] {
   const gridSize = Math.sqrt(values.length);
   const paths = Array.from({ length: NUM_LEVELS }, () => '');

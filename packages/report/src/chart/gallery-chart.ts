@@ -12,8 +12,7 @@ const STEP = SIDE + 22;
 const MAX_LABEL_LENGTH = 12;
 
 /**
- * Draws queries with their nearest neighbors, each marked as correct or wrong. `firstTile` is the first query's index
- * in the sprite sheet.
+ * Draws queries and their neighbors, marked as correct or wrong. `firstTile` is the first query's tile in the sheet.
  */
 export function galleryChart(
   rows: readonly GalleryRow[],

@@ -37,16 +37,11 @@ export function lineChart(chart: LineChart, palette: Palette): Drawing {
   const { lines, markers = [], levels = [] } = chart;
   const legend = legendOf(lines, LEFT);
   const plot = { left: LEFT, right: RIGHT, top: legend.height, bottom: legend.height + PLOT_HEIGHT };
-  const x = axisOf(chart.x, values(lines.map((entry) => entry.x)), [plot.left, plot.right], 6);
-  const y = axisOf(
-    chart.y,
-    values([
-      ...lines.flatMap((entry) => [entry.y, ...(entry.bands ?? []).flatMap(({ low, high }) => [low, high])]),
-      levels.map((level) => level.y),
-    ]),
-    [plot.bottom, plot.top],
-    5,
-  );
+  const xValues = lines.flatMap((entry) => entry.x);
+  const bandValues = lines.flatMap(({ bands = [] }) => bands.flatMap(({ low, high }) => [...low, ...high]));
+  const yValues = [...lines.flatMap((entry) => entry.y), ...bandValues, ...levels.map((level) => level.y)];
+  const x = axisOf(chart.x, xValues, [plot.left, plot.right], 6);
+  const y = axisOf(chart.y, yValues, [plot.bottom, plot.top], 5);
   const { right, top, bottom } = plot;
   const shown = markers.filter(({ step }) => x(step) >= LEFT && x(step) <= RIGHT);
   const content = markup`${legend.draw(palette)}${axes(x, y, plot, palette)}${shown.map(
@@ -75,8 +70,4 @@ function dots(entry: Line, x: Axis, y: Axis, colour: string): Markup[] {
       ? [markup`<circle cx="${at(cx)}" cy="${at(cy)}" r="3.5" fill="${colour}"/>`]
       : [];
   });
-}
-
-function* values(columns: readonly (readonly number[])[]): Generator<number> {
-  for (const column of columns) yield* column;
 }

@@ -8,9 +8,7 @@ const PAD = 16;
 const HEIGHT = 560;
 const TILE = 20;
 
-/**
- * Draws a 2D projection of embeddings, with a thumbnail at each point. `id` names the sprite sheet of the thumbnails.
- */
+/** Draws a 2D projection of embeddings, with a thumbnail at each point. `id` names the thumbnails' sprite sheet. */
 export function mapChart(
   { classes, sheet }: ImageMap,
   points: Places,

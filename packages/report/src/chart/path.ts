@@ -9,14 +9,10 @@ interface Point {
 /** A curve with a single point is drawn as a ring of this radius. */
 const RING = 3;
 
-/**
- * Returns the SVG path of a curve. It keeps only the lowest and highest point in each pixel column, so its size is
- * bounded.
- */
+/** Returns a curve's SVG path, whose size is bounded because it keeps only the extremes of each pixel column. */
 export function line(xs: readonly number[], ys: readonly number[], x: Axis, y: Axis): string {
   const points = keepExtremes(toPoints(xs, ys, x, y));
   const [first] = points;
-  // A single point has no line, so it becomes a ring.
   if (points.length === 1 && first !== undefined) {
     return `M${at(first.x - RING)} ${at(first.y)}a${RING} ${RING} 0 1 0 ${2 * RING} 0a${RING} ${RING} 0 1 0 ${-2 * RING} 0`;
   }

@@ -10,8 +10,7 @@ const LABELS = {
 } as const;
 
 /**
- * Plots the paper's Fig. 4: each loss's mean s_p (solid) and s_n (dashed) over training. Class-level and pair-level
- * losses get separate figures.
+ * Plots the paper's Fig. 4, mean s_p (solid) and s_n (dashed) over training, for class- and pair-level losses apart.
  */
 export function balancePictures(panels: readonly BalancePanel[]): readonly Picture[] {
   return panels.flatMap(({ level, runs }) => {

@@ -2,20 +2,14 @@ import { score } from '../numbers.ts';
 import { endOf } from './balance-pictures.ts';
 import type { BalancePanel, Sweep } from './figure-facts.ts';
 
-/**
- * Checks the paper's claims against the trained runs, and returns a sentence for each. A claim without runs is left
- * out.
- */
+/** Checks the paper's claims against the trained runs, and returns a sentence for each claim that has runs. */
 export function claims(sweeps: readonly Sweep[], panels: readonly BalancePanel[]): readonly string[] {
   return [...sweeps.flatMap(robustness), ...panels.flatMap(best), ...panels.flatMap(balance)];
 }
 
 const NAMES = { gamma: 'γ', margin: 'm' } as const;
 
-/**
- * The paper claims that Circle loss is more robust to γ and m than other losses. This compares the ranges of their
- * Recall@1.
- */
+/** The paper claims that Circle loss is more robust to γ and m than other losses. This compares Recall@1 ranges. */
 function robustness({ parameter, lines }: Sweep): string[] {
   const [circle, ...others] = lines.filter(({ points }) => points.length > 0);
   if (circle === undefined || circle !== lines[0] || circle.points.length < 2) return [];
@@ -49,9 +43,7 @@ function best({ runs }: BalancePanel): string[] {
   const [first, second] = scored.toSorted((a, b) => b.recallAt1 - a.recallAt1);
   const comparison = `${first?.name ?? ''} reaches ${score(first?.recallAt1)}, ${second?.name ?? ''} ${score(second?.recallAt1)}`;
   return [
-    first?.isCircle === true
-      ? `Circle loss has the best Recall@1 of these: ${comparison}.`
-      : `Circle loss does not have the best Recall@1 of these: ${comparison}.`,
+    `Circle loss ${first?.isCircle === true ? 'has' : 'does not have'} the best Recall@1 of these: ${comparison}.`,
   ];
 }
 

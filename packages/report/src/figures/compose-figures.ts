@@ -18,9 +18,6 @@ export function composeFigures(
   const palette = filePalette(options.styleSheet);
   return {
     page: figuresPage(facts, { ...options, gradients, robustness, balance }),
-    pictures: [gradients, ...robustness, ...balance].map((picture) => ({
-      name: picture.name,
-      svg: svgFile(picture, palette),
-    })),
+    pictures: [gradients, ...robustness, ...balance].map((one) => ({ name: one.name, svg: svgFile(one, palette) })),
   };
 }

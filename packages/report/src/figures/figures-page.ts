@@ -16,12 +16,12 @@ export interface FiguresPageOptions {
 }
 
 /**
- * Renders the self-contained page with the paper's figures from Circlet's runs, their tables, and the checks of the
- * paper's claims.
+ * Renders the self-contained page with the paper's figures from Circlet's runs, their tables and the claims' checks.
  */
 export function figuresPage(facts: FigureFacts, options: FiguresPageOptions): string {
   const { styleSheet, made, gradients, robustness, balance } = options;
   const checkedClaims = claims(facts.robustness, facts.balance);
+  const setup = facts.facts.map(({ name, value }) => ({ name, cells: [value] }));
   const content = markup`<header class="top"><h1>The figures of the Circle loss paper</h1><p class="about">Sun et al., Circle Loss: A Unified Perspective of Pair Similarity Optimization, CVPR 2020: Fig. 2, 3 and 4, drawn from the losses and runs of Circlet.</p></header>
 <main>
 ${checkedClaims.length === 0 ? null : markup`<section class="card"><h2>The paper’s claims, checked against these runs</h2><ul>${checkedClaims.map((text) => markup`<li>${text}</li>`)}</ul><p class="aside">Each result comes from one run with one seed. Before you trust a difference, repeat it with --set=seed=2 in another folder.</p></section>`}
@@ -32,15 +32,7 @@ ${facts.robustness.map(sweepTable)}
 ${section('Fig. 4: similarities over training', balance)}
 ${balanceTable(facts)}
 ${missing(facts.missing)}
-${
-  facts.facts.length === 0
-    ? null
-    : markup`<section class="card"><h2>Training setup</h2>${runTable(
-        'Training setup',
-        [''],
-        facts.facts.map(({ name, value }) => ({ name, cells: [value] })),
-      )}</section>`
-}
+${setup.length === 0 ? null : markup`<section class="card"><h2>Training setup</h2>${runTable('Training setup', [], setup)}</section>`}
 </main>`;
   return pageOf({ title: 'Figures of the Circle loss paper', styleSheet, made, content });
 }
@@ -61,11 +53,7 @@ function atStates({ states, losses }: GradientFacts): Markup {
       { name: `∂L/∂s_n at ${state}`, cells: losses.map(({ atStates: at }) => figure(at.negative[index])) },
     ];
   });
-  return markup`<section class="card"><h2>Gradients at single states</h2>${runTable(
-    'Gradients at single states',
-    losses.map(({ name }) => name),
-    rows,
-  )}<p class="aside">The gradients come from automatic differentiation of the training losses, with one positive and one negative. The triplet loss takes Euclidean distances of unit vectors, whose gradient with respect to a cosine is one over the distance; the paper draws it on cosines.</p></section>`;
+  return markup`<section class="card"><h2>Gradients at single states</h2>${runTable('Gradients at single states', losses, rows)}<p class="aside">The gradients come from automatic differentiation of the training losses, with one positive and one negative. The triplet loss takes Euclidean distances of unit vectors, whose gradient with respect to a cosine is one over the distance; the paper draws it on cosines.</p></section>`;
 }
 
 function sweepTable({ parameter, lines }: Sweep): Markup | null {
@@ -73,14 +61,11 @@ function sweepTable({ parameter, lines }: Sweep): Markup | null {
   if (values.length === 0) return null;
   const label = parameter === 'gamma' ? 'γ' : 'm';
   const caption = `Recall@1 over ${label}`;
-  return markup`<section class="card"><h2>${caption}</h2>${runTable(
-    caption,
-    lines.map(({ name }) => name),
-    values.map((value) => ({
-      name: `${label} ${figure(value)}`,
-      cells: lines.map(({ points }) => score(points.find((point) => point.value === value)?.recallAt1)),
-    })),
-  )}</section>`;
+  const rows = values.map((value) => ({
+    name: `${label} ${figure(value)}`,
+    cells: lines.map(({ points }) => score(points.find((point) => point.value === value)?.recallAt1)),
+  }));
+  return markup`<section class="card"><h2>${caption}</h2>${runTable(caption, lines, rows)}</section>`;
 }
 
 function balanceTable({ balance }: FigureFacts): Markup | null {
@@ -95,7 +80,7 @@ function balanceTable({ balance }: FigureFacts): Markup | null {
   ];
   return markup`<section class="card"><h2>Where training ends</h2>${runTable(
     'Where training ends',
-    runs.map(({ name }) => name),
+    runs,
     rows.map(([name, of]) => ({ name, cells: runs.map((run) => score(of(run))) })),
   )}<p class="aside">Class-level losses compare an image with class weights, pair-level ones with images: their s_p and s_n are not the same thing, so each kind has a picture of its own.</p></section>`;
 }

@@ -30,19 +30,10 @@ function pictureOf({ parameter, lines, rawPixels }: Sweep): Picture {
   });
   const levels =
     rawPixels === null ? [] : [{ y: rawPixels, text: `raw pixels ${score(rawPixels)}`, colour: 'muted' as const }];
-  return {
-    ...{ name, title },
-    summary: `${lines.map((line) => rangeOf(line, label)).join('; ')}.`,
-    draw: (palette) =>
-      lineChart(
-        {
-          x: { label, scale, ticks: [...new Set(drawn.flatMap(({ x }) => x))] },
-          y: { label: 'Recall@1 on held-out classes', domain: [0, roundedUp(drawn, rawPixels)] },
-          ...{ lines: drawn, levels },
-        },
-        palette,
-      ),
-  };
+  const x = { label, scale, ticks: [...new Set(drawn.flatMap((line) => line.x))] };
+  const y = { label: 'Recall@1 on held-out classes', domain: [0, roundedUp(drawn, rawPixels)] as const };
+  const summary = `${lines.map((line) => rangeOf(line, label)).join('; ')}.`;
+  return { name, title, summary, draw: (palette) => lineChart({ x, y, lines: drawn, levels }, palette) };
 }
 
 /** Describes a line's range, such as `Circle from 0.412 (γ 1,024) to 0.534 (γ 80)`. */

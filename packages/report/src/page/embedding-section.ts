@@ -29,9 +29,5 @@ export function embeddingSection(runs: readonly RunFacts[]): Markup {
   ];
   const { images, ofImages, classes, scores } = first.summary;
   const sampled = images < ofImages ? `, sampled from ${ofImages.toLocaleString('en')} images` : '';
-  return markup`<section class="card"><h2>Verification on held-out images</h2>${runTable(
-    'Verification of all pairs',
-    columns.map(({ name }) => name),
-    rows,
-  )}<ul class="aside"><li>The table covers ${counted(images, 'image')} of ${counted(classes, 'class', 'classes')}${sampled}.</li>${conventionItems(scores.conventions)}</ul></section>`;
+  return markup`<section class="card"><h2>Verification on held-out images</h2>${runTable('Verification of all pairs', columns, rows)}<ul class="aside"><li>The table covers ${counted(images, 'image')} of ${counted(classes, 'class', 'classes')}${sampled}.</li>${conventionItems(scores.conventions)}</ul></section>`;
 }

@@ -41,9 +41,8 @@ export function figures(run: RunFacts): Markup {
     ['Training time', duration(work.trainSeconds), 'with validations and checkpoints'],
     ['Fraction of peak (MFU)', percent(speed.shareOfLimit), 'of the measured matrix multiplication rate'],
   ];
-  return markup`<dl class="figures">${entries
-    .slice(0, NUM_FIGURES)
-    .map(
-      ([name, value, note]) => markup`<div><dt>${name}</dt><dd>${value}</dd><dd class="note">${note}</dd></div>`,
-    )}</dl>`;
+  const items = entries.map(
+    ([name, value, note]) => markup`<div><dt>${name}</dt><dd>${value}</dd><dd class="note">${note}</dd></div>`,
+  );
+  return markup`<dl class="figures">${items.slice(0, NUM_FIGURES)}</dl>`;
 }

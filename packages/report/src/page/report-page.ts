@@ -65,23 +65,12 @@ function setupSection(runs: readonly RunFacts[]): Markup {
     name,
     cells: runs.map(({ facts }) => facts.find((fact) => fact.name === name)?.value ?? '–'),
   }));
-  const ended =
-    runs.length === 1
-      ? []
-      : [
-          {
-            name: 'Ended',
-            cells: runs.map(
-              ({ outcome }) => `${ENDINGS[outcome.kind]}${outcome.text === '' ? '' : `: ${outcome.text}`}`,
-            ),
-          },
-        ];
+  const endings = runs.map(({ outcome: { kind, text } }) => `${ENDINGS[kind]}${text === '' ? '' : `: ${text}`}`);
+  if (runs.length !== 1) rows.push({ name: 'Ended', cells: endings });
   const notes = [...new Set(runs.flatMap((run) => run.notes))];
-  return markup`<section class="card"><h2>Training setup</h2>${runTable(
-    'Training setup',
-    runs.map(({ name }) => name),
-    [...rows, ...ended],
-  )}${notes.length === 0 ? null : markup`<ul class="aside">${notes.map((note) => markup`<li>${note}</li>`)}</ul>`}</section>`;
+  const list =
+    notes.length === 0 ? null : markup`<ul class="aside">${notes.map((note) => markup`<li>${note}</li>`)}</ul>`;
+  return markup`<section class="card"><h2>Training setup</h2>${runTable('Training setup', runs, rows)}${list}</section>`;
 }
 
 /** Shows the counts of cluster events such as lost workers, and each run's list of events. */
@@ -91,13 +80,10 @@ function historySection(runs: readonly RunFacts[]): Markup {
     name,
     cells: runs.map(({ history }) => history.counts.find((fact) => fact.name === name)?.value ?? '0'),
   }));
-  return markup`<section class="card"><h2>Cluster history</h2>${runTable(
-    'Cluster history',
-    runs.map(({ name }) => name),
-    counts,
-  )}${runs.map((run) =>
+  const lists = runs.map((run) =>
     runs.length === 1 ? events(run) : markup`<details><summary>Events of ${run.name}</summary>${events(run)}</details>`,
-  )}</section>`;
+  );
+  return markup`<section class="card"><h2>Cluster history</h2>${runTable('Cluster history', runs, counts)}${lists}</section>`;
 }
 
 function events({ history }: RunFacts): Markup {
@@ -119,13 +105,10 @@ function recipeSection(runs: readonly RunFacts[]): Markup {
 function difference(runs: readonly RunFacts[]): Markup {
   const differences = recipeDifference(runs.map(({ recipe }) => recipe.values));
   if (differences.length === 0) return markup`<p class="aside">All runs used the same recipe.</p>`;
-  return runTable(
-    'Where the recipes differ',
-    runs.map(({ name }) => name),
-    differences.map(({ key, values }) => ({
-      name: key,
-      isCode: true,
-      cells: values.map((value) => (value === null ? '–' : markup`<code>${value}</code>`)),
-    })),
-  );
+  const rows = differences.map(({ key, values }) => ({
+    name: key,
+    isCode: true,
+    cells: values.map((value) => (value === null ? '–' : markup`<code>${value}</code>`)),
+  }));
+  return runTable('Where the recipes differ', runs, rows);
 }

@@ -33,13 +33,9 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
     cells: columns.map(({ scores }) => score(scores?.[key])),
   }));
   const conventions = runs.flatMap((run) => run.conventions);
-  return markup`<section class="card"><h2>Results on held-out images</h2>${runTable(
-    'Results',
-    columns.map(({ name }) => name),
-    rows,
-  )}${
+  const explanation =
     conventions.length === 0
       ? null
-      : markup`<h3 class="aside">How the metrics are computed</h3><ul class="aside">${conventionItems(conventions)}</ul>`
-  }</section>`;
+      : markup`<h3 class="aside">How the metrics are computed</h3><ul class="aside">${conventionItems(conventions)}</ul>`;
+  return markup`<section class="card"><h2>Results on held-out images</h2>${runTable('Results', columns, rows)}${explanation}</section>`;
 }

@@ -17,14 +17,11 @@ function thresholdTable(threshold: Threshold, run: string | null): Markup {
     name,
     cells: [String(point.value), formatRate(point.falseAcceptRate), formatRate(point.falseRejectRate)],
   });
-  const table = runTable(
-    run === null ? 'Threshold' : `Threshold of ${run}`,
-    ['Threshold', 'False accepts', 'False rejects'],
-    [
-      row('Balanced (default)', threshold),
-      ...threshold.stricter.map((point) => row(`For ${formatRate(point.targetFalseAcceptRate)} false accepts`, point)),
-    ],
-  );
+  const columns = ['Threshold', 'False accepts', 'False rejects'].map((name) => ({ name }));
+  const table = runTable(run === null ? 'Threshold' : `Threshold of ${run}`, columns, [
+    row('Balanced (default)', threshold),
+    ...threshold.stricter.map((point) => row(`For ${formatRate(point.targetFalseAcceptRate)} false accepts`, point)),
+  ]);
   const notes = [`It was calibrated on ${formatPairCounts(threshold)}.`, threshold.method, ...threshold.warnings];
   return markup`${run === null ? null : markup`<h3 class="aside">${run}</h3>`}${table}<ul class="aside">${notes.map((text) => markup`<li>${text}</li>`)}</ul>`;
 }

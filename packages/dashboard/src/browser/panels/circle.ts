@@ -19,13 +19,8 @@ const MARGIN = { left: 40, right: 12, top: 12, bottom: 38 };
  */
 export function circle(colours: Colours): { show(page: PageState): void; repaint(): void } {
   const picture = element('div', { class: 'square', role: 'img' });
-  const range = element('input', {
-    type: 'range',
-    min: 0,
-    max: 0,
-    value: 0,
-    'aria-label': 'Step shown in the similarity plot',
-  });
+  const label = 'Step shown in the similarity plot';
+  const range = element('input', { type: 'range', min: 0, max: 0, value: 0, 'aria-label': label });
   const from = element('span', {}, '');
   const to = element('span', {}, '');
   const scrub = element('div', { class: 'scrub' }, from, range, to);
@@ -107,10 +102,8 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       const between = frameShown()?.between === 'classes' ? 'images and class weights' : 'images';
       setText(kind, `Pairs of ${between}: `);
       setText(means[0], ` ${score(positive)}, `);
-      setText(
-        means[1],
-        ` ${score(negative)} on average.${boundary === null ? ' This loss has no decision boundary.' : ''}`,
-      );
+      const remark = boundary === null ? ' This loss has no decision boundary.' : '';
+      setText(means[1], ` ${score(negative)} on average.${remark}`);
       picture.setAttribute(
         'aria-label',
         `Density of similarity pairs of step ${frameShown()?.step ?? 0}. Mean similarity of positive pairs ${score(positive)}, of negative pairs ${score(negative)}; the target is 1 and 0.${boundary === null ? '' : ` The decision boundary is a circle of radius ${score(boundary.radius)} around the target.`}`,
@@ -131,10 +124,7 @@ function symbol(index: string): HTMLElement {
 
 type Scale = (value: number) => number;
 
-/**
- * Decodes a frame's cells and smooths them with a 1–2–1 kernel, because a batch has too few positives to show their
- * density.
- */
+/** Decodes a frame and smooths it with a 1–2–1 kernel, because a batch has too few positives to show their density. */
 function cellsOf({ cells, bins }: PairDensity): Float32Array {
   const raw = Float32Array.from(atob(cells), (character) => character.charCodeAt(0) / 255);
   return smooth(smooth(raw, bins, 1), bins, bins);

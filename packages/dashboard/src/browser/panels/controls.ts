@@ -20,10 +20,7 @@ export interface Controls {
 
 export const NOT_THE_TOKEN = 'That is not the token of this run.';
 
-/**
- * Creates the buttons that stop the run, save a checkpoint or drain a worker. Each asks for confirmation and needs the
- * run's token.
- */
+/** Creates the buttons to stop the run, save a checkpoint or drain a worker. Each needs confirmation and the token. */
 export function controls(token: PageToken, announce: (text: string) => void): Controls {
   const dialog = byId('ask') as HTMLDialogElement;
   let tokenFile = '';
@@ -53,18 +50,12 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
 
   const field = (): { root: HTMLElement; input: HTMLInputElement } => {
     const input = element('input', { type: 'password', id: 'ask-token', autocomplete: 'off', spellcheck: 'false' });
-    const where =
+    const hint =
       tokenFile === ''
-        ? element(
-            'p',
-            { class: 'aside' },
-            "Use the token that this dashboard's readers were given (--metrics-token-file).",
-          )
-        : element('p', { class: 'aside' }, "Print it on the run's host: ", element('code', {}, `cat ${tokenFile}`));
-    return {
-      root: element('div', { class: 'field' }, element('label', { for: 'ask-token' }, 'Run token'), input, where),
-      input,
-    };
+        ? ["Use the token that this dashboard's readers were given (--metrics-token-file)."]
+        : ["Print it on the run's host: ", element('code', {}, `cat ${tokenFile}`)];
+    const label = element('label', { for: 'ask-token' }, 'Run token');
+    return { root: element('div', { class: 'field' }, label, input, element('p', { class: 'aside' }, ...hint)), input };
   };
   const open = (title: string, children: readonly Node[], focus: HTMLElement): void => {
     dialog.replaceChildren(element('h2', { id: 'ask-title' }, title), ...children);
@@ -87,10 +78,7 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
     );
     form.addEventListener('submit', (event) => {
       event.preventDefault();
-      if (needsToken && input.value.trim() === '') {
-        input.focus();
-        return;
-      }
+      if (needsToken && input.value.trim() === '') return input.focus();
       if (needsToken) token.set(input.value.trim());
       yes.disabled = true;
       void send(question);

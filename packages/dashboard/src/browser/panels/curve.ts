@@ -20,7 +20,7 @@ export interface CurveOptions {
   readonly hasBand?: boolean;
   readonly empty: string;
   /** Announces the value to a screen reader when the cursor is moved with the keys. */
-  readonly say: (text: string) => void;
+  readonly announce: (text: string) => void;
 }
 
 export interface CurveData {
@@ -43,32 +43,23 @@ export interface Curve {
   repaint(): void;
 }
 
-/**
- * Creates a card with one metric plotted over steps, a cursor for mouse and keyboard, and markers where the workers
- * changed.
- */
+/** Creates a card with one metric over steps, a cursor for mouse and keys, and markers where the workers changed. */
 export function curve(options: CurveOptions): Curve {
-  const { title, colour, colours, format, range, hasPoints = false, hasBand = false, say } = options;
+  const { title, colour, colours, format, range, hasPoints = false, hasBand = false, announce } = options;
   const value = element('span', { class: 'now' });
   const at = element('span', { class: 'at' });
   const container = element('div', { class: 'plot', tabindex: 0, role: 'img' });
   const empty = element('p', { class: 'empty' }, options.empty);
-  const root = element(
-    'figure',
-    { class: 'card curve', 'data-curve': colour },
-    element('figcaption', {}, element('h2', {}, title), at, value),
-    container,
-    empty,
-  );
+  const caption = element('figcaption', {}, element('h2', {}, title), at, value);
+  const root = element('figure', { class: 'card curve', 'data-curve': colour }, caption, container, empty);
   let data: CurveData = { steps: [], values: [], markers: [], span: [0, 1] };
   /** The newest data. `data` is what was last drawn. */
   let latest = data;
   let plot: uPlot | null = null;
   let now = NaN;
 
-  const indexShown = (): number => plot?.cursor.idx ?? data.values.length - 1;
   const readout = (): void => {
-    const index = indexShown();
+    const index = plot?.cursor.idx ?? data.values.length - 1;
     const isAtCursor = plot?.cursor.idx !== null && plot?.cursor.idx !== undefined;
     setText(value, isAtCursor ? format(data.values[index] ?? NaN) : format(now));
     const step = data.steps[index];
@@ -88,11 +79,11 @@ export function curve(options: CurveOptions): Curve {
       grid: { stroke: () => colours.of('hairline'), width: 1 },
       gap: 6,
     };
-    const limits = (_u: uPlot, least: number, most: number): uPlot.Range.MinMax => {
+    const limits = (_u: uPlot, min: number, max: number): uPlot.Range.MinMax => {
       if (range !== null) return [range[0], range[1]];
       const level = data.level?.value ?? NaN;
-      const low = options.startsAtZero === true ? 0 : Math.min(least, Number.isNaN(level) ? least : level);
-      const high = Math.max(most, Number.isNaN(level) ? most : level);
+      const low = options.startsAtZero === true ? 0 : Math.min(min, Number.isNaN(level) ? min : level);
+      const high = Math.max(max, Number.isNaN(level) ? max : level);
       const room = 0.08 * (high - low) || Math.abs(high) * 0.1 || 1;
       return [options.startsAtZero === true ? 0 : low - room, high + room];
     };
@@ -107,19 +98,10 @@ export function curve(options: CurveOptions): Curve {
           points: { size: 7, fill: paint, stroke: () => colours.of('card') },
           drag: { setScale: false },
         },
-        scales: {
-          x: { time: false, range: () => [...data.span] },
-          y: { range: limits },
-        },
+        scales: { x: { time: false, range: () => [...data.span] }, y: { range: limits } },
         axes: [
-          {
-            ...axis,
-            grid: { show: false },
-            size: 26,
-            space: 70,
-            values: (_u, ticks) => ticks.map((tick) => integer(tick)),
-          },
-          { ...axis, size: 46, space: 34, values: (_u, ticks) => ticks.map((tick) => shortTick(tick)) },
+          { ...axis, grid: { show: false }, size: 26, space: 70, values: (_u, ticks) => ticks.map(integer) },
+          { ...axis, size: 46, space: 34, values: (_u, ticks) => ticks.map(shortTick) },
         ],
         series: [
           {},
@@ -204,14 +186,11 @@ export function curve(options: CurveOptions): Curve {
     const next = { ArrowLeft: now - stride, ArrowRight: now + stride, Home: 0, End: last, Escape: null }[event.key];
     if (next === undefined) return;
     event.preventDefault();
-    if (next === null) {
-      plot.setCursor({ left: -10, top: -10 });
-      return;
-    }
+    if (next === null) return plot.setCursor({ left: -10, top: -10 });
     const index = Math.min(last, Math.max(0, next));
     plot.setCursor({ left: plot.valToPos(data.steps[index] as number, 'x'), top: 10 });
     readout();
-    say(`${title}: ${format(data.values[index] ?? NaN)} at step ${data.steps[index]}`);
+    announce(`${title}: ${format(data.values[index] ?? NaN)} at step ${data.steps[index]}`);
   });
   const draw = drawWhenVisible(container, () => {
     data = copied(latest);

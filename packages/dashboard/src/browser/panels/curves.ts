@@ -7,9 +7,9 @@ import { type Curve, type CurveData, curve } from './curve.ts';
 /** Shows the loss, validation Recall@1, throughput and learning rate over steps. */
 export function curves(
   colours: Colours,
-  say: (text: string) => void,
+  announce: (text: string) => void,
 ): { show(page: PageState): void; repaint(): void } {
-  const shared = { colours, say, range: null, empty: 'Nothing is trained yet.' };
+  const shared = { colours, announce, range: null, empty: 'Nothing is trained yet.' };
   const loss = curve({ ...shared, title: 'Loss', colour: 'loss', format: figure, hasBand: true });
   const recall = curve({
     ...shared,

@@ -13,11 +13,8 @@ const SIGNS: Readonly<Record<RunEvent['kind'], readonly [sign: string, name: str
 /** Lists the run's events, newest first, each with its reason and advice. */
 export function events(): (page: PageState) => void {
   const list = element('ol');
-  const log = element(
-    'div',
-    { class: 'events', tabindex: 0, role: 'log', 'aria-label': 'Events, the newest first' },
-    list,
-  );
+  const attributes = { class: 'events', tabindex: 0, role: 'log', 'aria-label': 'Events, the newest first' };
+  const log = element('div', attributes, list);
   const empty = element('p', { class: 'empty' }, 'Nothing has happened yet.');
   byId('events').append(log, empty);
   let shown = 0;

@@ -49,19 +49,11 @@ function lookup(retrievals: GalleryFacts, row: number, url: string): HTMLElement
   };
   const found = neighbours.map((neighbour, index) => {
     const verdict = neighbour.isRight ? 'right' : 'wrong';
-    const created = tile(
-      index + 1,
-      verdict,
-      `${index + 1}: ${neighbour.name}, ${verdict}, cosine ${neighbour.cosine.toFixed(2)}`,
-    );
+    const label = `${index + 1}: ${neighbour.name}, ${verdict}, cosine ${neighbour.cosine.toFixed(2)}`;
+    const created = tile(index + 1, verdict, label);
     created.append(element('span', { class: 'mark', 'aria-hidden': 'true' }, neighbour.isRight ? '✓' : '✕'));
     return created;
   });
-  return element(
-    'li',
-    { class: 'lookup' },
-    tile(0, 'query', `query: ${name}`),
-    ...found,
-    element('p', { class: 'name', title: name }, name),
-  );
+  const caption = element('p', { class: 'name', title: name }, name);
+  return element('li', { class: 'lookup' }, tile(0, 'query', `query: ${name}`), ...found, caption);
 }

@@ -20,11 +20,9 @@ export function headline(): (page: PageState) => void {
   const about = byId('run-about');
   const state = element('span', { class: 'pill' });
   const done = element('div', { class: 'done' });
-  const bar = element('div', { class: 'bar' }, done);
+  const attributes = { class: 'bar', role: 'progressbar', 'aria-label': 'Steps trained', 'aria-valuemin': 0 };
+  const bar = element('div', attributes, done);
   const progressText = element('p', { class: 'along' });
-  bar.setAttribute('role', 'progressbar');
-  bar.setAttribute('aria-label', 'Steps trained');
-  bar.setAttribute('aria-valuemin', '0');
   byId('progress').append(bar, progressText);
   const figures = new Map(
     ['Loss', 'Recall@1', 'Images per second', 'Learning rate', 'Workers', 'Time left'].map((title) => {
@@ -85,8 +83,7 @@ function timeLeft({ phase, steps, remainingSeconds }: RunStatus, totalSteps: num
 }
 
 function aboutText({ run, status }: LiveState): string {
-  if (status.phase === 'failed') return status.text;
-  if (run === null) return status.text;
+  if (status.phase === 'failed' || run === null) return status.text;
   return `${(run.numParameters / 1e6).toFixed(1)} million parameters on ${run.engine}`;
 }
 

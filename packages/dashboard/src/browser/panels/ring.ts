@@ -13,6 +13,7 @@ const MAX_LABELLED_RANKS = 6;
 const NUM_LISTED_LINKS = 3;
 /** In a crowded ring, the mark beside the slowest link spans this angle. */
 const MARK_ANGLE = Math.PI / 24;
+const CENTERED = { 'text-anchor': 'middle', 'dominant-baseline': 'middle' };
 
 /** Draws the all-reduce ring, with the throughput of each link and the link that the ranks wait for. */
 export function ring(): (page: PageState) => void {
@@ -126,28 +127,18 @@ function drawRing(
     const [tipX, tipY] = at(end + (size * 1.3) / radius, radius);
     const [leftX, leftY] = at(end - 1 / radius, radius - size);
     const [rightX, rightY] = at(end - 1 / radius, radius + size);
-    svg.append(
-      shape('path', {
-        class: isSlowest ? 'head slowest' : 'head',
-        d: `M${tipX} ${tipY}L${leftX} ${leftY}L${rightX} ${rightY}Z`,
-      }),
-    );
+    const d = `M${tipX} ${tipY}L${leftX} ${leftY}L${rightX} ${rightY}Z`;
+    svg.append(shape('path', { class: isSlowest ? 'head slowest' : 'head', d }));
     if (isSlowest || ranks.length <= MAX_LABELLED_RANKS) {
       const [x, y] = at((begin + end) / 2, radius - 34);
       const lines = edgeLabels(edge);
-      svg.append(
-        shape(
-          'text',
-          { class: isSlowest ? 'small slow' : 'small', 'text-anchor': 'middle', 'dominant-baseline': 'middle' },
-          ...lines.map((line, index) => shape('tspan', { x, y: y + 13 * (index - (lines.length - 1) / 2) }, line)),
-        ),
+      const spans = lines.map((line, index) =>
+        shape('tspan', { x, y: y + 13 * (index - (lines.length - 1) / 2) }, line),
       );
+      svg.append(shape('text', { class: isSlowest ? 'small slow' : 'small', ...CENTERED }, ...spans));
     }
   }
-  /**
-   * In a large ring, all ranks with one state share one path element, because every element adds to the cost of a
-   * layout.
-   */
+  /** In a large ring, ranks with the same state share one path, because every element adds to the layout's cost. */
   const dots = new Map<WorkerState, string>();
   for (const { rank, state } of ranks) {
     const [x, y] = at(angle(rank), radius).map((coordinate) => coordinate.toFixed(1)) as [string, string];
@@ -158,13 +149,10 @@ function drawRing(
       dots.set(state, `${dots.get(state) ?? ''}${dot}`);
       continue;
     }
+    const label = { x, y: (Number(y) + 0.5).toFixed(1), ...CENTERED, 'dominant-baseline': 'central' };
     svg.append(
       shape('circle', { class: 'node', 'data-state': state, cx: x, cy: y, r }),
-      shape(
-        'text',
-        { x, y: (Number(y) + 0.5).toFixed(1), 'text-anchor': 'middle', 'dominant-baseline': 'central' },
-        String(rank),
-      ),
+      shape('text', label, String(rank)),
     );
   }
   dots.forEach((d, state) => svg.append(shape('path', { class: 'node', 'data-state': state, d })));
@@ -176,17 +164,10 @@ function drawRing(
     const [x1, y1] = at(middle - MARK_ANGLE / 2, radius + 9);
     const [x2, y2] = at(middle + MARK_ANGLE / 2, radius + 9);
     const [x, y] = at(middle, radius - 30);
+    const d = `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius + 9} ${radius + 9} 0 0 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`;
     svg.append(
-      shape('path', {
-        class: 'edge slowest',
-        d: `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius + 9} ${radius + 9} 0 0 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`,
-        'stroke-width': 6,
-      }),
-      shape(
-        'text',
-        { class: 'small slow', x, y, 'text-anchor': 'middle', 'dominant-baseline': 'middle' },
-        `${slowest.from} → ${slowest.to}`,
-      ),
+      shape('path', { class: 'edge slowest', d, 'stroke-width': 6 }),
+      shape('text', { class: 'small slow', x, y, ...CENTERED }, `${slowest.from} → ${slowest.to}`),
     );
   }
   return svg;

@@ -6,15 +6,6 @@ import { bytes, integer } from '../format.ts';
 
 const HEADS = ['Rank', 'State', 'Step', 'Activity', 'Memory', 'Device', 'Process', ''];
 
-const STATES: Readonly<Record<WorkerState, string>> = {
-  joining: 'joining',
-  waiting: 'waiting',
-  training: 'training',
-  leaving: 'leaving',
-  lost: 'lost',
-  finished: 'finished',
-};
-
 /** Rows are laid out and observed in groups of this size, because observing hundreds of single rows is slow. */
 const GROUP = 8;
 
@@ -35,26 +26,13 @@ interface WorkerRow {
 export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageState) => void {
   // The ARIA roles are explicit, because some browsers stop treating a table as one when its rows are CSS grids.
   const count = element('p', { class: 'aside' });
-  const table = element(
-    'table',
-    { role: 'table' },
-    element(
-      'thead',
-      { role: 'rowgroup' },
-      element(
-        'tr',
-        { role: 'row' },
-        ...HEADS.map((head) =>
-          head === '' ? element('td', { role: 'cell' }) : element('th', { scope: 'col', role: 'columnheader' }, head),
-        ),
-      ),
-    ),
+  const heads = HEADS.map((head) =>
+    head === '' ? element('td', { role: 'cell' }) : element('th', { scope: 'col', role: 'columnheader' }, head),
   );
-  const scroll = element(
-    'div',
-    { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Workers, one per row' },
-    table,
-  );
+  const header = element('thead', { role: 'rowgroup' }, element('tr', { role: 'row' }, ...heads));
+  const table = element('table', { role: 'table' }, header);
+  const region = { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Workers, one per row' };
+  const scroll = element('div', region, table);
   byId('workers').append(count, scroll);
   const rows = new Map<string, WorkerRow>();
   const groups: HTMLElement[] = [];
@@ -119,12 +97,8 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
     [...outdatedRows].slice(0, OFFSCREEN_ROWS_PER_UPDATE).forEach(update);
     const byState = new Map<WorkerState, number>();
     latest.forEach(({ state }) => byState.set(state, (byState.get(state) ?? 0) + 1));
-    setText(
-      count,
-      latest.length === 0
-        ? 'No worker has joined yet.'
-        : [...byState].map(([state, number]) => `${integer(number)} ${STATES[state]}`).join(' · '),
-    );
+    const counts = [...byState].map(([state, number]) => `${integer(number)} ${state}`);
+    setText(count, latest.length === 0 ? 'No worker has joined yet.' : counts.join(' · '));
   };
 }
 
@@ -140,7 +114,7 @@ function fill(row: WorkerRow): void {
 function textsOf({ rank, state, step, phase, shareDone, memoryBytes, device, host, pid }: WorkerFacts): string[] {
   return [
     rank < 0 ? '–' : String(rank),
-    STATES[state],
+    state,
     integer(step),
     state === 'lost' ? '–' : `${phaseWords(phase)}${shareDone > 0 ? ` ${Math.round(100 * shareDone)} %` : ''}`,
     bytes(memoryBytes),
