@@ -1,12 +1,7 @@
 import { CollectiveArgumentError } from './errors.ts';
 import { type Leaves, subtreesOf } from './tree/subtree.ts';
 
-/**
- * Checks that `counts` has a non-negative integer for each rank.
- *
- * @param local - If it is given, `counts[rank]` must equal the number of elements that this rank passes.
- * @throws CollectiveArgumentError
- */
+/** Checks that `counts` has a non-negative integer for each rank, and that `counts[local.rank]` is `local.length`. */
 export function assertCounts(
   operation: string,
   counts: readonly number[],
@@ -25,7 +20,6 @@ export function assertCounts(
   }
 }
 
-/** @throws CollectiveArgumentError */
 export function assertCountsSumTo(operation: string, counts: readonly number[], length: number): void {
   if (counts.reduce((sum, count) => sum + count, 0) !== length) {
     throw new CollectiveArgumentError(
@@ -34,18 +28,13 @@ export function assertCountsSumTo(operation: string, counts: readonly number[], 
   }
 }
 
-/** @throws CollectiveArgumentError */
 export function assertRoot(root: number, size: number): void {
   if (!Number.isInteger(root) || root < 0 || root >= size) {
     throw new CollectiveArgumentError(`broadcast: expected a root from 0 to ${size - 1}, got ${root}`);
   }
 }
 
-/**
- * Checks that the ranks' leaves are contiguous from 0, and that this rank passes one sum for each of its subtrees.
- *
- * @throws CollectiveArgumentError
- */
+/** Checks that the ranks' leaves are contiguous from 0, and that this rank passes one sum for each of its subtrees. */
 export function assertLeaves(
   operation: string,
   leaves: readonly Leaves[],

@@ -7,9 +7,7 @@ import { type Segment, wrap } from './segments.ts';
 export interface RingContext {
   /** Sends to the successor on the ring, and receives from the predecessor. */
   readonly edge: Edge;
-  /**
-   * This rank's position on the ring, and the ring's size. The ring is the whole group, or a part of it (`subRing`).
-   */
+  /** This rank's position on the ring, and the ring's size. The ring is the whole group or a `subRing` of it. */
   readonly rank: number;
   readonly size: number;
   /** This rank's number in the whole group, which frames and errors use. */
@@ -26,9 +24,7 @@ export interface RingContext {
   readonly chunkLength: number;
   /** Records the algorithm's current phase, for errors and metrics. */
   setPhase(phase: string): void;
-  /**
-   * Records the step and chunk that this rank waits for. Ranks at later steps wait longer before they blame a neighbor.
-   */
+  /** Records the step and chunk that this rank waits for. The later the step, the longer the silence timeout. */
   readonly setPosition: (step: number, chunk: number) => void;
   /** Aborts when the group fails, with the failure as its reason. */
   readonly signal: AbortSignal;
@@ -92,10 +88,7 @@ export class Sender {
   }
 }
 
-/**
- * Receives the next frame, which must be exactly the one that the algorithm expects. Any other frame means that the
- * neighbor is in a different collective op.
- */
+/** Receives the next frame, which must be the expected one. Any other means that the neighbor is in another op. */
 export async function expectFrame(
   context: RingContext,
   step: number,

@@ -37,10 +37,7 @@ export interface Group extends AsyncDisposable {
     counts: readonly number[],
     options: CollectiveOptions,
   ): Promise<T>;
-  /**
-   * Returns to rank r the sum of segment r over all ranks. `counts` are the segments' lengths, and add up to
-   * `buffer.length`.
-   */
+  /** Returns to rank r the sum of segment r over all ranks. The segments' lengths, `counts`, add up to the buffer's. */
   reduceScatter(buffer: Float32Array, counts: readonly number[], options: CollectiveOptions): Promise<Float32Array>;
   /** Overwrites the buffer on every rank with that of rank `root`. */
   broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions): Promise<void>;

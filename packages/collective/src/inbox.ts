@@ -11,24 +11,16 @@ export class Inbox {
   }
 
   put(frame: Frame): void {
-    if (this.#waiting === undefined) {
-      this.#frames.push(frame);
-      return;
-    }
-    const { resolve } = this.#waiting;
+    if (this.#waiting === undefined) this.#frames.push(frame);
+    else this.#waiting.resolve(frame);
     this.#waiting = undefined;
-    resolve(frame);
   }
 
   /** Returns the next frame. At most one call may be pending. */
   take(): Promise<Frame> {
-    if (this.#failure !== undefined) {
-      return Promise.reject(this.#failure);
-    }
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const frame = this.#frames.shift();
-    if (frame !== undefined) {
-      return Promise.resolve(frame);
-    }
+    if (frame !== undefined) return Promise.resolve(frame);
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
     });

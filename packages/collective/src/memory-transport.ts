@@ -7,9 +7,7 @@ import { wrap } from './segments.ts';
 
 type Lane = 'bulk' | 'urgent';
 
-/**
- * Returns process groups whose ranks all live in this process and are connected by queues. They are meant for tests.
- */
+/** Returns process groups for tests, whose ranks all live in this process and are connected by queues. */
 export function memoryGroups(size: number, options: RingGroupOptions): Group[] {
   return memoryTransports(size).map((transport) => ringGroup(transport, options));
 }
@@ -49,11 +47,10 @@ export function memoryTransports(size: number): MemoryTransport[] {
     send(header, payload) {
       // The payload is copied late, as by a network card, which exposes an algorithm that overwrites it too early.
       setImmediate(() => {
-        if (!signalOf(rank).aborted) {
-          const copy = payload.slice();
-          // Freed payloads become NaN, which exposes any use after `free`.
-          inboxOf(receiver, sentAs).put({ header, payload: copy, free: () => copy.fill(0xff) });
-        }
+        if (signalOf(rank).aborted) return;
+        const copy = payload.slice();
+        // Freed payloads become NaN, which exposes any use after `free`.
+        inboxOf(receiver, sentAs).put({ header, payload: copy, free: () => copy.fill(0xff) });
       });
       return Promise.resolve();
     },
@@ -74,9 +71,7 @@ export function memoryTransports(size: number): MemoryTransport[] {
     vanish() {
       failures[rank]?.abort(new Error('vanished'));
       for (const neighbour of new Set([wrap(rank - 1, size), wrap(rank + 1, size)])) {
-        if (neighbour !== rank) {
-          setImmediate(() => lostListeners[neighbour]?.(rank));
-        }
+        if (neighbour !== rank) setImmediate(() => lostListeners[neighbour]?.(rank));
       }
     },
     [Symbol.asyncDispose]: () => Promise.resolve(),

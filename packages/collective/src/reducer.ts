@@ -25,9 +25,7 @@ export const scalarReducer: Reducer = {
   add(target, first, ...others) {
     if (first === undefined) return;
     const sum = others.length === 0 ? first : first.slice();
-    for (const values of others) {
-      accumulate(sum, sum, values);
-    }
+    for (const values of others) accumulate(sum, sum, values);
     accumulate(target, sum, target);
   },
   pack: (packed, values) => packBfloat16(values, packed),

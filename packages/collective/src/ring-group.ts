@@ -20,10 +20,7 @@ export interface RingGroupOptions extends PlanOverrides {
   readonly generation: number;
   /** The ranks of each host. By default all ranks are on one. */
   readonly hosts?: Hosts;
-  /**
-   * Returns the plan for each collective op, which must be the same on all ranks. The default follows the overrides, or
-   * is the ring.
-   */
+  /** Returns each op's plan, which must be the same on all ranks. The default is the ring, with the overrides. */
   readonly plan?: () => CollectivePlan;
   /** Adds the values that arrive in frames. Shared memory has its own kernels, which give the same bits. */
   readonly reducer?: Reducer;
@@ -37,10 +34,7 @@ export interface RingGroupOptions extends PlanOverrides {
   readonly onWait?: (wait: Wait) => void;
   /** Called when a collective op starts, with an object that tracks its progress from then on. */
   readonly onBegin?: (activity: Readonly<CollectiveActivity>) => void;
-  /**
-   * Returns the shared memory of this host for each all-reduce, or null (the default). All ranks of the host must
-   * agree.
-   */
+  /** Returns this host's shared memory for each all-reduce, or null (the default). All its ranks must agree. */
   readonly sharedMemory?: () => SharedMemory | null;
   /** Smaller all-reduces use frames even if there is shared memory. The default is 64 KiB. */
   readonly sharedMemoryFromBytes?: number;
@@ -53,7 +47,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
   const { rank, size } = transport;
   const { generation, reducer = defaultReducer(), silenceMs, onCollective, onWait, onBegin } = options;
   const { sharedMemory = () => null, sharedMemoryFromBytes = SHARED_MEMORY_FROM_BYTES } = options;
-  const { hosts = oneHost(size), plan = constant(fixedPlan(hosts, options)) } = options;
+  const { hosts = oneHost(size) } = options;
+  const defaultPlan = fixedPlan(hosts, options);
+  const { plan = () => defaultPlan } = options;
   const codecs = { fp32: float32Codec(reducer), bf16: bfloat16Codec(reducer) };
   const pairReducer = bfloat16PairReducer(reducer);
   const peerFraction = (size - 1) / size;
@@ -89,7 +85,6 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       });
       return scheduler.run({
         options,
-        defaultLane: 'bulk',
         operation: operation === 'sum' ? OPERATION.ALL_REDUCE_SUM : OPERATION.ALL_REDUCE_MEAN,
         total: parts.length,
         bytesPerElement: codec.bytesPerElement,
@@ -107,7 +102,6 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       const total = localSums.at(-1)?.length ?? 0;
       await scheduler.run({
         options,
-        defaultLane: 'bulk',
         operation: OPERATION.ALL_REDUCE_TREE,
         total,
         bytesPerElement: codecs.fp32.bytesPerElement,
@@ -119,20 +113,15 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       });
     },
 
-    async allGather<T extends Float32Array | Int32Array | Uint8Array>(
-      local: T,
-      counts: readonly number[],
-      options: CollectiveOptions,
-    ): Promise<T> {
+    async allGather(local, counts, options) {
       assertCounts('allGather', counts, size, { rank, length: local.length });
       const segments = segmentsOf(counts);
       const total = segments.at(-1)?.end ?? 0;
-      const gathered = new (local.constructor as new (length: number) => T)(total);
+      const gathered = new (local.constructor as new (length: number) => typeof local)(total);
       gathered.set(local, segments[rank]?.begin ?? 0);
       const codec = bytesCodec(local.BYTES_PER_ELEMENT);
       await scheduler.run({
         options,
-        defaultLane: 'bulk',
         operation: OPERATION.ALL_GATHER,
         total,
         bytesPerElement: codec.bytesPerElement,
@@ -155,7 +144,6 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       const work = buffer.slice();
       await scheduler.run({
         options,
-        defaultLane: 'bulk',
         operation: OPERATION.REDUCE_SCATTER,
         total: buffer.length,
         bytesPerElement: codecs.fp32.bytesPerElement,
@@ -173,7 +161,6 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
       await scheduler.run({
         options,
-        defaultLane: 'bulk',
         operation: OPERATION.BROADCAST,
         total: bytes.length,
         bytesPerElement: 1,
@@ -207,8 +194,4 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       await transport[Symbol.asyncDispose]();
     },
   };
-}
-
-function constant<T>(value: T): () => T {
-  return () => value;
 }

@@ -4,19 +4,8 @@ import { copyOf, expectFrame, type RingContext, Sender } from './frames.ts';
 import type { TensorList } from './tensor-list.ts';
 import { chunksOf, type Segment, wrap } from './segments.ts';
 
-/**
- * The codes of the collective ops in frame headers. Sum and mean have different codes, so that ranks that disagree
- * fail.
- */
-export const OPERATION: {
-  readonly ALL_REDUCE_SUM: 1;
-  readonly ALL_REDUCE_MEAN: 2;
-  readonly ALL_GATHER: 3;
-  readonly REDUCE_SCATTER: 4;
-  readonly BROADCAST: 5;
-  readonly BARRIER: 6;
-  readonly ALL_REDUCE_TREE: 7;
-} = {
+/** The codes of the collective ops in frame headers. Sum and mean differ, so that ranks that disagree fail. */
+export const OPERATION = {
   ALL_REDUCE_SUM: 1,
   ALL_REDUCE_MEAN: 2,
   ALL_GATHER: 3,
@@ -24,7 +13,7 @@ export const OPERATION: {
   BROADCAST: 5,
   BARRIER: 6,
   ALL_REDUCE_TREE: 7,
-};
+} as const;
 
 const EMPTY = new Uint8Array(0);
 
@@ -133,8 +122,7 @@ export function allGatherPhase(
       const values = parts.at(chunk);
       codec.decodeInto(values, payload);
       if (nextStep !== null) {
-        // Without a closing barrier the caller's buffer must not be read later, so the received frame itself is
-        // forwarded.
+        // Without a closing barrier the caller's buffer must not be read later, so the frame itself is forwarded.
         const kept = isLarge ? holdUntilBarrier(codec.keep(values, payload)) : payload;
         outgoing.push({ step: nextStep, chunk, payload: () => kept });
       }
@@ -165,9 +153,7 @@ export async function ringBroadcast(context: RingContext, buffer: Uint8Array, ro
       buffer.set(payload, chunk.begin);
       if (position === size - 1) frame.free();
     }
-    if (position < size - 1) {
-      outgoing.push({ step: 0, chunk, payload: () => payload });
-    }
+    if (position < size - 1) outgoing.push({ step: 0, chunk, payload: () => payload });
   }
   await outgoing.drained();
 }

@@ -39,7 +39,8 @@ export interface SchedulerOptions {
 /** A collective op that is queued on a lane. */
 export interface QueuedOp {
   readonly options: CollectiveOptions;
-  readonly defaultLane: 'bulk' | 'urgent';
+  /** The lane to use if the options name none. It defaults to `bulk`. */
+  readonly defaultLane?: 'urgent';
   /** The op's code in frame headers, from `OPERATION`. */
   readonly operation: number;
   /** The number of elements in the whole buffer, over all ranks, and the size of each on the wire. */
@@ -90,31 +91,19 @@ export class Scheduler {
   }
 
   async run(op: QueuedOp): Promise<void> {
-    const lane = this.#lanes[op.options.lane ?? op.defaultLane];
+    const laneName = op.options.lane ?? op.defaultLane ?? 'bulk';
+    const lane = this.#lanes[laneName];
     const sequence = lane.sequence++;
-    const ended = lane.tail.then(() => this.#start(op, lane, sequence));
+    const ended = lane.tail.then(() => this.#start(op, laneName, sequence));
     lane.tail = ended.catch(() => undefined);
     await ended;
   }
 
-  async #start(
-    {
-      options,
-      defaultLane,
-      operation,
-      total,
-      bytesPerElement,
-      bytes,
-      algorithm,
-      busFraction,
-      chunkBytes,
-      body,
-    }: QueuedOp,
-    lane: Lane,
-    sequence: number,
-  ) {
+  async #start(op: QueuedOp, laneName: 'bulk' | 'urgent', sequence: number): Promise<void> {
+    const { operation, total, bytesPerElement, bytes, algorithm, busFraction, chunkBytes, body } = op;
+    const { name, signal } = op.options;
     const { rank, size } = this.#transport;
-    const { name, signal, lane: laneName = defaultLane } = options;
+    const lane = this.#lanes[laneName];
     this.#transport.signal.throwIfAborted();
     const beginMs = performance.now();
     const activity = beginActivity({ name, lane: laneName, generation: this.#options.generation, sequence }, beginMs);
@@ -129,12 +118,8 @@ export class Scheduler {
       }
       if (size > 1) {
         await body({
-          edge: this.#monitored(
-            this.#transport.lanes[laneName],
-            { from: wrap(rank - 1, size), to: wrap(rank + 1, size) },
-            activity,
-          ),
-          direct: (peer) => this.#monitored(this.#transport.direct(laneName, peer), { from: peer, to: peer }, activity),
+          edge: this.#monitored(this.#transport.lanes[laneName], wrap(rank - 1, size), wrap(rank + 1, size), activity),
+          direct: (peer) => this.#monitored(this.#transport.direct(laneName, peer), peer, peer, activity),
           rank,
           self: rank,
           size,
@@ -182,11 +167,7 @@ export class Scheduler {
    * error names the silent rank and not an innocent one. The timeout therefore grows by 1/(2N) of `silenceMs` with each
    * step, to less than twice that.
    */
-  #monitored(
-    edge: Edge,
-    { from, to }: { readonly from: number; readonly to: number },
-    activity: CollectiveActivity,
-  ): Edge {
+  #monitored(edge: Edge, from: number, to: number, activity: CollectiveActivity): Edge {
     const { silenceMs } = this.#options;
     const { rank, size } = this.#transport;
     const receive = async (): Promise<Frame> => {

@@ -27,10 +27,7 @@ export function segmentsOf(counts: readonly number[]): Segment[] {
   });
 }
 
-/**
- * Splits a segment into chunks of at most `chunkLength` elements. An empty one gives one empty chunk, so that every
- * step has a frame.
- */
+/** Cuts a segment into chunks of up to `chunkLength`. An empty one gives one empty chunk, as a step needs a frame. */
 export function chunksOf(segment: Segment, chunkLength: number): Segment[] {
   const chunks: Segment[] = [];
   for (let begin = segment.begin; begin < segment.end; begin += chunkLength) {

@@ -1,9 +1,7 @@
 import { halvingDoublingSchedule } from './all-reduce/halving-doubling.ts';
 import { wrap } from './segments.ts';
 
-/**
- * The ranks of each host, in ascending order. Hosts are ordered by their first rank, and every rank is on exactly one.
- */
+/** The ranks of each host, in ascending order. Hosts are ordered by their first rank, and each rank is on one. */
 export type Hosts = readonly (readonly number[])[];
 
 /** Returns the topology in which all ranks share one host. */
@@ -26,9 +24,7 @@ export function hostsOf(addresses: readonly string[]): Hosts {
   return [...ranksAt.values()];
 }
 
-/**
- * Whether the two-level all-reduce differs from the ring, which needs several hosts and several ranks on one of them.
- */
+/** Whether the two-level all-reduce differs from the ring, which needs several hosts and several ranks on one. */
 export function hasTwoLevels(hosts: Hosts): boolean {
   return hosts.length > 1 && hosts.some((ranks) => ranks.length > 1);
 }

@@ -1,7 +1,4 @@
-/**
- * The number of floats in 64 KiB. The reducer's memory has one such page for floats, and one for the terms that are
- * added to them.
- */
+/** The floats in 64 KiB. The reducer's memory has one such page for floats, and one for the terms added to them. */
 export const PAGE_LENGTH = 16_384;
 
 /**

@@ -66,15 +66,10 @@ function wasmReducer(): Reducer | null {
 }
 
 function forEachPage(length: number, work: (begin: number, end: number) => void): void {
-  for (let begin = 0; begin < length; begin += PAGE_LENGTH) {
-    work(begin, Math.min(begin + PAGE_LENGTH, length));
-  }
+  for (let begin = 0; begin < length; begin += PAGE_LENGTH) work(begin, Math.min(begin + PAGE_LENGTH, length));
 }
 
-/**
- * Returns the WebAssembly SIMD reducer, or the plain JavaScript one if the runtime has no SIMD. Both give the same
- * bits.
- */
+/** Returns the WebAssembly SIMD reducer, or without SIMD the plain JavaScript one. Both give the same bits. */
 export function defaultReducer(): Reducer {
   return wasmReducer() ?? scalarReducer;
 }

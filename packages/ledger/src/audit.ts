@@ -9,14 +9,9 @@ import type { PositionPlan, Range, RecordOf } from './record.ts';
 import { type GenerationHistory, type History, replay } from './replay.ts';
 import type { BatchSpan } from './batch-spans.ts';
 
-/**
- * The result of checking that a job trained every planned sample exactly once. A position is a sample's index in the
- * global order.
- */
+/** The result of checking that a job trained each planned sample (a position in the global order) exactly once. */
 export interface Audit {
-  /**
-   * Whether every planned position was trained exactly once, apart from skipped batches. There are then no findings.
-   */
+  /** Whether each planned position, apart from skipped batches, was trained exactly once. It implies no findings. */
   readonly isProven: boolean;
   readonly findings: readonly Finding[];
   /** This is null if no generation began. */
@@ -26,10 +21,7 @@ export interface Audit {
   readonly steps: number;
   readonly trainedPositions: number;
   readonly abandonedPositions: number;
-  /**
-   * The batches that were skipped because they were not finite. Each is made up for by one more batch at the end of the
-   * order.
-   */
+  /** The batches that were skipped for not being finite. Each adds one batch to the end of the order. */
   readonly refused: readonly RecordOf<'refused'>[];
   /** The corrupt images in surviving steps, each with the image that was trained instead. */
   readonly replaced: readonly RecordOf<'replaced'>[];
@@ -105,10 +97,8 @@ function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History):
   const { surviving, generations } = history;
   const refused = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
   const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(refused));
-  const { gaps, duplicates, beyond } = coverageOf(
-    surviving.map(({ positions }) => positions),
-    expected.end,
-  );
+  const covered = surviving.map(({ positions }) => positions);
+  const { gaps, duplicates, beyond } = coverageOf(covered, expected.end);
   const findingsOf = (kind: Finding['kind'], ranges: readonly Range[], what: string): Finding[] =>
     ranges.map((positions) => ({ kind, positions, text: `${describePositions(plan, positions)} ${what}` }));
   return [
@@ -147,10 +137,7 @@ function expectedCoverage(
   };
 }
 
-/**
- * Checks that the steps are consecutive in the order of their positions. After a skipped batch, the next batch takes
- * its step.
- */
+/** Checks that steps are consecutive in the order of their positions. The batch after a skipped one takes its step. */
 function stepFindings(surviving: readonly BatchSpan[]): Finding[] {
   const inOrder = surviving.toSorted((a, b) => a.positions[0] - b.positions[0]);
   return inOrder.flatMap(({ steps, positions }, index): Finding[] => {
@@ -200,10 +187,7 @@ function spanOf(surviving: readonly BatchSpan[], image: RecordOf<'replaced'>): B
   );
 }
 
-/**
- * Whether the work at this position was lost, because a later generation resumed from before it or the last run did not
- * complete.
- */
+/** Whether this position's work was lost: a later generation resumed before it, or the last run did not complete. */
 function wasRolledBack(
   { position }: RecordOf<'replaced'>,
   entry: GenerationHistory | undefined,

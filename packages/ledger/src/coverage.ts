@@ -10,10 +10,7 @@ export interface Coverage {
   readonly beyond: readonly Range[];
 }
 
-/**
- * Compares ranges, in any order, with the planned positions 0 … plannedEnd − 1. The sweep takes O(n log n) for n ranges
- * of any length.
- */
+/** Compares n unordered ranges of any length with the planned positions 0 … plannedEnd − 1, in O(n log n). */
 export function coverageOf(ranges: readonly Range[], plannedEnd: number): Coverage {
   const changes = new Map<number, number>([
     [0, 0],

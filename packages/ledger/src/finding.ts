@@ -1,4 +1,3 @@
-import { locatePosition } from './plan.ts';
 import type { PositionPlan, Range } from './record.ts';
 
 /** One problem that the audit of a ledger found. A position is a sample's index in the global training order. */
@@ -30,7 +29,8 @@ export function describePositions(plan: PositionPlan, [begin, end]: Range): stri
   return `${which} (${from === to ? from : `${from} to ${to}`})`;
 }
 
-function batchName(plan: PositionPlan, position: number): string {
-  const { epoch, step } = locatePosition(plan, position);
-  return `epoch ${epoch}, batch ${step}`;
+/** Names a position's epoch and its batch in that epoch, which both count from 0. */
+function batchName({ globalBatch, stepsPerEpoch }: PositionPlan, position: number): string {
+  const batch = Math.floor(position / globalBatch);
+  return `epoch ${Math.floor(batch / stepsPerEpoch)}, batch ${batch % stepsPerEpoch}`;
 }

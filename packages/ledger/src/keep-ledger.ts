@@ -12,10 +12,7 @@ import {
 import { type GenerationHistory, type History, replay } from './replay.ts';
 import { abandonedBy, appendSpan, mergeSpans, type BatchSpan, withoutPositions } from './batch-spans.ts';
 
-/**
- * Writes the ledger, the log of which samples a job has trained, from the workers' reports. Consecutive steps become
- * one record.
- */
+/** Writes the ledger, the log of a job's trained samples, from workers' reports. Consecutive steps share a record. */
 export interface LedgerKeeper {
   /**
    * Records that a generation (one membership of the process group) starts to train. Later reports belong to it.
@@ -28,9 +25,7 @@ export interface LedgerKeeper {
   refused(step: Pick<ControlBodies['batchRefused'], 'step' | 'batch' | 'loss' | 'gradientNorm'>): void;
   /** Records the replacements of corrupt images. Only the first for each position of a generation counts. */
   replaced(images: ControlBodies['imagesReplaced']['images']): void;
-  /**
-   * Catches up with a surviving worker's progress, by recording the steps whose reports were lost with a failed rank.
-   */
+  /** Catches up with a surviving worker, by recording the steps whose reports were lost with a failed rank. */
   account(standing: Pick<ControlBodies['available'], 'batches' | 'refused'>): void;
   /** Writes buffered steps that are older than ten minutes. Call it periodically. */
   tick(): void;
@@ -54,9 +49,7 @@ export interface LedgerKeeperDependencies {
   readonly store: LedgerStore;
   /** The ledger of the run that is resumed, or null. Its intact records are already in the store. */
   readonly previous: StoredLedger | null;
-  /**
-   * Whether `previous` belongs to this same run, whose coordinator was killed. By default it belongs to an earlier run.
-   */
+  /** Whether `previous` is from this same run, whose coordinator was killed. By default it is from an earlier one. */
   readonly isSameRun?: boolean;
   readonly nowMs: () => number;
   /** Called with the ledger's new position, and the number of applied steps that have just been rolled back. */
@@ -80,13 +73,8 @@ interface ActiveGeneration {
   readonly replaced: Set<number>;
 }
 
-export function keepLedger({
-  store,
-  previous,
-  isSameRun = false,
-  nowMs,
-  told: onProgress = () => undefined,
-}: LedgerKeeperDependencies): LedgerKeeper {
+export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper {
+  const { store, previous, isSameRun = false, nowMs, told: onProgress = () => undefined } = dependencies;
   const history = replay(previous?.records ?? []);
   const surviving = [...history.surviving];
   const last = history.generations.at(-1);
@@ -192,12 +180,7 @@ export function keepLedger({
 function resumeGeneration(last: GenerationHistory, replaced: History['replaced']): ActiveGeneration | null {
   if (last.ended !== null) return null;
   const ofGeneration = replaced.filter(({ run, generation }) => run === last.run && generation === last.generation);
-  const { generation, plan, endStep, endPosition } = last;
-  const where = { step: endStep, position: endPosition };
-  return {
-    generation,
-    globalBatch: plan.globalBatch,
-    ...where,
-    replaced: new Set(ofGeneration.map(({ position }) => position)),
-  };
+  const { generation, plan, endStep: step, endPosition: position } = last;
+  const positions = new Set(ofGeneration.map((image) => image.position));
+  return { generation, globalBatch: plan.globalBatch, step, position, replaced: positions };
 }

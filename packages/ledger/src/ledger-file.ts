@@ -7,10 +7,7 @@ import { MAX_LEDGER_BYTES } from './limits.ts';
 /** The ledger's file name in a run's folder. */
 export const LEDGER_FILE = 'ledger.jsonl';
 
-/**
- * Stores a ledger's lines. It never throws: training continues without a disk, and a failed write is retried with the
- * next one.
- */
+/** Stores a ledger's lines. It never throws, so that training goes on. A failed write is retried with the next one. */
 export interface LedgerStore extends Disposable {
   append(text: string): void;
   /** Returns when all appended lines are on the disk, or after a warning that they are not. */
@@ -87,10 +84,7 @@ export function ledgerFile(
   };
 }
 
-/**
- * Opens the file and truncates it to `keptBytes`, which drops incomplete or damaged records. With null it creates a new
- * file.
- */
+/** Opens the file and cuts it to `keptBytes`, which drops torn or damaged records. With null it creates a new file. */
 function openLedger(path: string, keptBytes: number | null): number {
   if (keptBytes === null) return openSync(path, 'w');
   const file = openSync(path, 'r+');

@@ -18,12 +18,3 @@ export function planOf(recipe: Recipe, { dataFingerprint, numImages, stepsPerEpo
     totalSteps: totalSteps(recipe, stepsPerEpoch),
   };
 }
-
-/** Returns a position's epoch, its step in that epoch, and its index in that step's global batch. All count from 0. */
-export function locatePosition(
-  { globalBatch, stepsPerEpoch }: PositionPlan,
-  position: number,
-): { readonly epoch: number; readonly step: number; readonly index: number } {
-  const batch = Math.floor(position / globalBatch);
-  return { epoch: Math.floor(batch / stepsPerEpoch), step: batch % stepsPerEpoch, index: position % globalBatch };
-}

@@ -7,10 +7,7 @@ export const LEDGER_FORMAT = 1;
 /** A range that includes `begin` and excludes `end`. */
 export type Range = [begin: number, end: number];
 
-/**
- * Determines the global order of the training samples, and how much of it is trained. A position is an index into that
- * order.
- */
+/** Determines the global order of the training samples, and how much of it is trained. A position is an index in it. */
 export interface PositionPlan {
   readonly seed: number;
   readonly sampler:
@@ -53,10 +50,7 @@ interface RecordOrigin {
   readonly generation: number;
 }
 
-/**
- * One line of the ledger. Positions count samples since the start of training, across epochs. Steps count updates of
- * the weights.
- */
+/** One line of the ledger. Positions count samples since the start, across epochs. Steps count weight updates. */
 export type LedgerRecord =
   /** The header, which is the first record. */
   | { readonly kind: 'ledger'; readonly format: typeof LEDGER_FORMAT }

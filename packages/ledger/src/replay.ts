@@ -24,10 +24,7 @@ export interface GenerationHistory {
 
 export interface History {
   readonly generations: readonly GenerationHistory[];
-  /**
-   * The batches whose updates are in the weights, and the skipped ones that were not tried again, in the ledger's
-   * order.
-   */
+  /** The batches whose updates are in the weights, and the skipped ones that were not retried, in ledger order. */
   readonly surviving: readonly BatchSpan[];
   readonly replaced: readonly RecordOf<'replaced'>[];
   /** All skipped batches, including those that were rolled back. */
@@ -42,8 +39,7 @@ type MutableHistory = { -readonly [K in keyof History]: History[K] extends reado
 export function replay(records: readonly LedgerRecord[]): History {
   const history: MutableHistory = { generations: [], surviving: [], replaced: [], refused: [], findings: [] };
   records.forEach((record, index) => {
-    // A rollback is recorded right after its generation begins. After that, the generation must start where the
-    // surviving batches end.
+    // Once a generation has begun and its rollback is recorded, it must start where the surviving batches end.
     const hasBegun = records[index - 1]?.kind === 'abandoned' || records[index - 1]?.kind === 'began';
     const resumeProblem = hasBegun && record.kind !== 'abandoned' ? checkResumePosition(history) : null;
     for (const problem of [resumeProblem, applyRecord(history, record)]) {
@@ -63,8 +59,7 @@ function applyRecord(history: MutableHistory, record: LedgerRecord): Problem {
   if (record.kind === 'began') return begin(history, current, record);
   if (current === undefined) return orderProblem('expected a generation to begin first');
   if (record.run !== current.run || record.generation !== current.generation) {
-    const text = `expected ${nameOf(current)}, got ${nameOf(record)}`;
-    return { kind: 'foreign', text };
+    return { kind: 'foreign', text: `expected ${nameOf(current)}, got ${nameOf(record)}` };
   }
   if (current.ended !== null) return orderProblem(`${nameOf(current)} had ended`);
   switch (record.kind) {
@@ -94,13 +89,8 @@ function checkResumePosition({ generations, surviving }: MutableHistory): Proble
 
 function begin(history: MutableHistory, current: GenerationHistory | undefined, record: RecordOf<'began'>): Problem {
   const { kind: _, ...began } = record;
-  history.generations.push({
-    ...began,
-    endStep: record.step,
-    endPosition: record.position,
-    abandoned: null,
-    ended: null,
-  });
+  const { step: endStep, position: endPosition } = record;
+  history.generations.push({ ...began, endStep, endPosition, abandoned: null, ended: null });
   // Generations that failed to form leave no record, so numbers may be skipped.
   const isNextRun = record.run === (current?.run ?? 0) + 1;
   const isNextGeneration = record.run === current?.run && record.generation > current.generation;

@@ -12,9 +12,6 @@ export type ClockReading = ControlBodies['trace']['readings'][number];
  * @param receivedMs - When the worker received the reply, on its clock.
  */
 export function clockReading(askedMs: number, answeredMs: number, receivedMs: number): ClockReading {
-  return {
-    workerMs: (askedMs + receivedMs) / 2,
-    coordinatorMs: answeredMs,
-    uncertaintyMs: (receivedMs - askedMs) / 2,
-  };
+  const uncertaintyMs = (receivedMs - askedMs) / 2;
+  return { workerMs: (askedMs + receivedMs) / 2, coordinatorMs: answeredMs, uncertaintyMs };
 }

@@ -21,10 +21,7 @@ export function numFields(bytes: Uint8Array): number | null {
 function count(bytes: Uint8Array, begin: number, end: number, depth: number): number | null {
   let fields = 0;
   let at = begin;
-  /**
-   * Reads the varint at `at` and advances past it. Only its low bits are kept, because no valid length needs more than
-   * 32.
-   */
+  /** Reads the varint at `at` and advances past it. It keeps only the low bits, as a valid length needs at most 32. */
   const readVarint = (): number => {
     let value = 0;
     for (let shift = 0; at < end && shift < 70; shift += 7) {

@@ -107,9 +107,7 @@ export function encodeControl<K extends ControlKind>(
   const envelope = { version: PROTOCOL_VERSION, ...head, [kind]: body };
   // The generated encoder does not validate, so NaN in an integer field would arrive as 0.
   const problem = Envelope.verify(envelope);
-  if (problem !== null) {
-    throw new ProtocolBodyError(kind, problem);
-  }
+  if (problem !== null) throw new ProtocolBodyError(kind, problem);
   return Envelope.encode(envelope).finish();
 }
 
@@ -132,24 +130,17 @@ export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMe
   }
   const { Envelope, Version } = circlet.control;
   const { version } = decoded(bytes, () => Version.decode(bytes));
-  if (version !== PROTOCOL_VERSION) {
-    throw new ProtocolVersionError(version, PROTOCOL_VERSION);
-  }
+  if (version !== PROTOCOL_VERSION) throw new ProtocolVersionError(version, PROTOCOL_VERSION);
   const fields = numFields(bytes);
   if (fields === null) throw malformedError(bytes);
   if (fields > MAX_CONTROL_FIELDS) {
     throw new ProtocolMessageError(`expected a control message of at most ${MAX_CONTROL_FIELDS} fields, got ${fields}`);
   }
   const envelope = decoded(bytes, () => Envelope.decode(bytes));
-  const plain = Envelope.toObject(envelope, {
-    defaults: true,
-    arrays: true,
-    longs: Number,
-    oneofs: true,
-  }) as Record<string, unknown> & ControlHead & { body?: ControlKind };
-  if (plain.body === undefined) {
+  const options = { defaults: true, arrays: true, longs: Number, oneofs: true };
+  const plain = Envelope.toObject(envelope, options) as Record<string, unknown> & ControlHead & { body?: ControlKind };
+  if (plain.body === undefined)
     throw new ProtocolMessageError('expected a control message with a body, got an empty one');
-  }
   const body = plain[plain.body] as Record<string, unknown>;
   // protobufjs fills in null for a nested message that was left out.
   for (const name of Object.keys(body)) if (body[name] === null) delete body[name];

@@ -1,9 +1,6 @@
 import type { ControlBodies } from './control.ts';
 
-/**
- * The workers' most recent activity, like PyTorch's flight recorder dump. docs/troubleshooting.md says when a run
- * writes this file.
- */
+/** The workers' latest activity, like PyTorch's flight recorder. docs/troubleshooting.md says when it is written. */
 export interface FlightRecordFile {
   readonly format: 1;
   /** The time of writing, in ISO 8601. */

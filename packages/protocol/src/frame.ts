@@ -7,10 +7,7 @@ export const FRAME: { readonly HELLO: 1; readonly DATA: 2; readonly ABORT: 3 } =
 /** Increment this when the header's layout or the schedule of the collective ops changes. */
 export const FRAME_VERSION = 2;
 
-/**
- * The header of a frame between two ranks. The payload is a separate part of the ZeroMQ message, because protobuf would
- * copy it.
- */
+/** The header of a frame between two ranks. The payload is a separate ZeroMQ part, because protobuf would copy it. */
 export interface FrameHeader {
   readonly kind: number;
   readonly generation: number;
@@ -58,9 +55,7 @@ export function decodeFrame(bytes: Uint8Array): FrameHeader {
   if (view.length < FIXED_BYTES || view.readUInt32LE(0) !== MAGIC) {
     throw new ProtocolMessageError(`expected a data frame, got ${view.length} bytes that cannot be decoded`);
   }
-  if (view.readUInt8(4) !== FRAME_VERSION) {
-    throw new ProtocolVersionError(view.readUInt8(4), FRAME_VERSION);
-  }
+  if (view.readUInt8(4) !== FRAME_VERSION) throw new ProtocolVersionError(view.readUInt8(4), FRAME_VERSION);
   const nameBytes = view.readUInt32LE(32);
   if (nameBytes > MAX_FRAME_NAME_BYTES || view.length !== FIXED_BYTES + nameBytes) {
     throw new ProtocolMessageError(`expected a data frame of ${FIXED_BYTES + nameBytes} bytes, got ${view.length}`);

@@ -1,5 +1,4 @@
-// Workers send these names, and the coordinator uses them as metric labels. The lists are fixed, because each value
-// makes a time series.
+// Workers send these names, which become metric labels. The lists are fixed, because each value makes a time series.
 
 /** The phases into which a step's time is divided. */
 export const STEP_PHASES = [

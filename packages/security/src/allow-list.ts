@@ -15,10 +15,7 @@ export interface AllowList extends Disposable {
     ({ readonly curveServer: true } | { readonly plainServer: true });
 }
 
-/**
- * Creates an allow-list for CURVE sockets, which have a secret key and encrypt their connections. Bind them after this
- * call.
- */
+/** Creates an allow-list for CURVE sockets, which encrypt their connections. Bind them after this call. */
 export async function allowList(admit: Admit): Promise<AllowList> {
   const domain = await zapDomain('CURVE', async ([key]) => await admit(encodeZ85(key as Buffer)));
   return { ...domain, socketOptions: { curveServer: true, ...domain.socketOptions } };

@@ -1,15 +1,9 @@
 import type { Socket } from 'zeromq';
 import type { OnStranger } from './stranger.ts';
 
-/**
- * Infers when a bound socket loses its authorized peers. ZeroMQ's events do not identify their connection, so this
- * counts them.
- */
+/** Infers when a bound socket loses its authorized peers. ZeroMQ's events name no connection, so it counts them. */
 export interface ConnectionWatch {
-  /**
-   * Registers a listener for the closing of the last accepted connection. An unauthorized peer that comes and goes does
-   * not trigger it.
-   */
+  /** Registers a listener for the closing of the last accepted connection. Unauthorized peers do not trigger it. */
   onLast(listener: () => void): void;
 }
 
@@ -26,10 +20,7 @@ export function watchConnections(socket: Pick<Socket, 'events'>, onStranger: OnS
   let numHandshakes = 0;
   let numRejected = 0;
   let numAccepted = 0;
-  /**
-   * Has a timer for each disconnect that may belong to an unauthorized peer or to a member that is reconnecting. A
-   * timeout means the former.
-   */
+  /** Has a timer for each disconnect that may be a reconnecting member's. A timeout means an unauthorized peer. */
   const undecided: NodeJS.Timeout[] = [];
   let onLast: () => void = () => undefined;
   const onAcceptedClosed = (num: number): void => {

@@ -3,10 +3,7 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 const COUNTER_BYTES = 8;
 const TAG_BYTES = 16;
 
-/**
- * A seal authenticates a frame. It follows the header, and consists of the frame's number on its connection and a GMAC
- * tag.
- */
+/** A seal follows a header and authenticates the frame. It is the frame's number on its connection and a GMAC tag. */
 export const SEAL_BYTES: number = COUNTER_BYTES + TAG_BYTES;
 
 /** Authenticates the outgoing frames of one connection, in order. */

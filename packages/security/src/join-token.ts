@@ -19,10 +19,7 @@ const PREFIX = 'circlet1-';
 const CHECK_BYTES = 4;
 const BODY_BYTES = 1 + 6 + 3 * KEY_BYTES;
 
-/**
- * Encodes a token as one word of 152 characters: the mode, the expiry in seconds, the three keys, and a checksum for
- * copying errors.
- */
+/** Encodes a token as one word of 152 characters: the mode, the expiry in seconds, the three keys and a checksum. */
 export function encodeJoinToken({ mode, expiresAtMs, coordinatorKey, joinKeys }: JoinToken): string {
   const body = Buffer.alloc(BODY_BYTES);
   body.writeUInt8(SECURITY_MODES.indexOf(mode), 0);

@@ -1,9 +1,6 @@
 const DIGITS = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#';
 
-/**
- * Encodes a multiple of four bytes in Z85, ZeroMQ's text format for keys (RFC 32), with five characters for every four
- * bytes.
- */
+/** Encodes a multiple of four bytes in Z85, ZeroMQ's text format for keys (RFC 32). Four bytes take five characters. */
 export function encodeZ85(bytes: Uint8Array): string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let text = '';

@@ -4,10 +4,7 @@ import { Router } from 'zeromq';
 /** A client authenticates with a key pair (RFC 26), or with an unencrypted name and password (RFC 24). */
 export type Mechanism = 'CURVE' | 'PLAIN';
 
-/**
- * Decides whether to accept a connection. The credentials are a 32-byte public key for CURVE, and a name and password
- * for PLAIN.
- */
+/** Decides whether to accept a connection, from a 32-byte public key (CURVE) or a name and password (PLAIN). */
 export type Decide = (credentials: readonly Buffer[]) => Promise<boolean>;
 
 /** A set of sockets that share one authentication rule in the ZeroMQ Authentication Protocol (ZAP, RFC 27). */
@@ -80,17 +77,8 @@ async function bindWithRetry(socket: Router): Promise<void> {
 async function answerAll(socket: Router): Promise<void> {
   let numPending = 0;
   let tail: Promise<void> = Promise.resolve();
-  for await (const [
-    client = '',
-    empty = '',
-    version = '',
-    request = '',
-    name = '',
-    ,
-    ,
-    mechanismName,
-    ...credentials
-  ] of socket) {
+  for await (const parts of socket) {
+    const [client = '', empty = '', version = '', request = '', name = '', , , mechanismName, ...credentials] = parts;
     const answer = (isAdmitted: boolean): void => {
       const status = isAdmitted ? ['200', 'OK'] : ['400', 'no member'];
       // A socket allows one send at a time. A send fails if the client has left, which then needs no answer.
@@ -102,15 +90,10 @@ async function answerAll(socket: Router): Promise<void> {
       continue;
     }
     numPending++;
-    domain.decide(credentials as Buffer[]).then(
-      (isAdmitted) => {
-        numPending--;
-        answer(isAdmitted);
-      },
-      () => {
-        numPending--;
-        answer(false);
-      },
-    );
+    const settle = (isAdmitted: boolean): void => {
+      numPending--;
+      answer(isAdmitted);
+    };
+    domain.decide(credentials as Buffer[]).then(settle, () => settle(false));
   }
 }

@@ -1,4 +1,4 @@
-import { readable } from '@circlet/common';
+import { listOf } from './errors.ts';
 import type { MatchedWeights } from './match-weights.ts';
 import type { WeightsFile } from './read-weights.ts';
 
@@ -25,19 +25,11 @@ export function describeMatch(
   return [
     `Loaded ${tensors.size - initial.length} tensors from ${file.path} (${source.join(', ')}).`,
     skipped.length > 0 && `The file's other entries are skipped: ${listOf(skipped, MAX_ENTRIES)}.`,
-    unused.length > 0 && `The network does not use ${listOf(unused)}.`,
-    initial.length > 0 && `These are missing from the file and freshly initialized: ${listOf(initial)}.`,
+    unused.length > 0 && `The network does not use ${listOf(unused, MAX_NAMES)}.`,
+    initial.length > 0 && `These are missing from the file and freshly initialized: ${listOf(initial, MAX_NAMES)}.`,
     numMerged > 0 &&
       `${numMerged} BatchNorm layers were folded into other layers, so the model embeds correctly but is not suitable for fine-tuning.`,
   ]
     .filter(Boolean)
     .join(' ');
-}
-
-function listOf(names: readonly string[], maxNames = MAX_NAMES): string {
-  const shown = names
-    .slice(0, maxNames)
-    .map((name) => readable(name, 120))
-    .join(', ');
-  return names.length > maxNames ? `${shown} and ${names.length - maxNames} more` : shown;
 }

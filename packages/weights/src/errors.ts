@@ -125,7 +125,8 @@ function describe({ missing, unexpected, shapes }: WeightDifferences): string {
   return parts.join('; ');
 }
 
-function listOf(names: readonly string[]): string {
-  const shown = names.slice(0, MAX_NAMES).map((name) => readable(name, MAX_NAME_CHARACTERS));
+/** Lists the first `maxNames` names, escaped and truncated, and counts the rest. */
+export function listOf(names: readonly string[], maxNames: number = MAX_NAMES): string {
+  const shown = names.slice(0, maxNames).map((name) => readable(name, MAX_NAME_CHARACTERS));
   return `${shown.join(', ')}${names.length > shown.length ? ` and ${names.length - shown.length} more` : ''}`;
 }

@@ -6,10 +6,7 @@ import { type OnnxOptions, writeOnnx } from './onnx/write-onnx.ts';
 import { writeGraphModel } from './tfjs/write-graph-model.ts';
 import { writeSavedModel } from './tfjs/write-saved-model.ts';
 
-/**
- * `onnx` writes a file. `tfjs` writes the folder of a TensorFlow.js graph model, and `savedmodel` that of a TensorFlow
- * SavedModel.
- */
+/** `onnx` writes a file. `tfjs` (a TensorFlow.js graph model) and `savedmodel` (TensorFlow's) write a folder. */
 export type GraphFormat = 'onnx' | 'tfjs' | 'savedmodel';
 
 export interface ExportOptions extends OnnxOptions {

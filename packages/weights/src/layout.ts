@@ -47,9 +47,7 @@ export function flattenedChannels(network: Network, parameter: string): number {
   return network.parameters.find(({ name }) => name === 'bn2.weight')?.shape[0] ?? 0;
 }
 
-/**
- * Returns the length of each of Circlet's axes and its stride in PyTorch's tensor, or null if the layouts are equal.
- */
+/** Returns the length of each of Circlet's axes and its stride in PyTorch's tensor, or null for equal layouts. */
 function torchOrder(shape: readonly number[], channels: number): readonly (readonly [number, number])[] | null {
   const [a = 0, b = 0, c = 0, d = 0] = shape;
   if (shape.length === 4) return [[a, b], [b, 1], [c, a * b], [d, c * a * b]]; // prettier-ignore

@@ -19,10 +19,7 @@ export interface MatchedWeights {
   readonly leftOut: readonly string[];
   /** The network's tensors that the file lacks. They have their initial values. */
   readonly initial: readonly string[];
-  /**
-   * The number of batch norms that an exporter folded into other layers. They load as a mere shift, which training
-   * would undo.
-   */
+  /** The number of batch norms that an exporter folded away. They load as a mere shift, which training would undo. */
   readonly numMerged: number;
 }
 
@@ -114,18 +111,18 @@ function matchNames(
     const targets = networkName === null ? [] : targetsOf(networkName, needed, given);
     if (networkName === null || (targets.length === 0 && (map.skipsMismatch(networkName) || isTrainingOnly(name))))
       leftOut.push(fileName);
-    else if (targets.length === 0 || targets.some((place) => loaded.has(place))) unexpected.push(fileName);
-    for (const place of targets) {
-      const targetShape = needed.get(place) as readonly number[];
+    else if (targets.length === 0 || targets.some((target) => loaded.has(target))) unexpected.push(fileName);
+    for (const target of targets) {
+      const targetShape = needed.get(target) as readonly number[];
       const expected = isCircletLayout ? targetShape : torchShape(targetShape);
       if (isShape(shape, expected)) {
         const converted = isCircletLayout
           ? values
-          : fromTorch(values, { shape: targetShape, channels: flattenedChannels(network, place) });
+          : fromTorch(values, { shape: targetShape, channels: flattenedChannels(network, target) });
         const tensor = { shape: targetShape, values: converted };
-        loaded.set(place, map.expectsBgr(place) ? withInputsReversed(tensor) : tensor);
-      } else if (map.skipsMismatch(place)) leftOut.push(fileName);
-      else shapes.set(place, `${fileName} should be [${expected.join(', ')}], it is [${shape.join(', ')}]`);
+        loaded.set(target, map.expectsBgr(target) ? withInputsReversed(tensor) : tensor);
+      } else if (map.skipsMismatch(target)) leftOut.push(fileName);
+      else shapes.set(target, `${fileName} should be [${expected.join(', ')}], it is [${shape.join(', ')}]`);
     }
   }
   const absent = [...needed.keys()].filter((name) => !loaded.has(name));
@@ -133,11 +130,8 @@ function matchNames(
     .filter((name) => !map.isOptional(name) && !name.startsWith(PROBE_PREFIX) && !shapes.has(name))
     .map((name) => prefix + map.toLibrary(name));
   if (missing.length > 0 || unexpected.length > 0 || shapes.size > 0) {
-    throw new WeightsMismatchError(file.path, network.name, scheme, {
-      missing,
-      unexpected,
-      shapes: [...shapes.values()],
-    });
+    const differences = { missing, unexpected, shapes: [...shapes.values()] };
+    throw new WeightsMismatchError(file.path, network.name, scheme, differences);
   }
   return {
     names: scheme,
@@ -149,23 +143,17 @@ function matchNames(
   };
 }
 
-/**
- * These branches start as copies of pretrained layers: MGN's of the end of a ResNet50, and ABE's of the middle of
- * BN-Inception.
- */
+/** These branches start as copies of pretrained layers: of ResNet50's end in MGN, of BN-Inception's middle in ABE. */
 const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 
-/**
- * Returns the network's tensors that a file's tensor fills: that of its name, and its copies in branches that the file
- * lacks.
- */
+/** Returns the tensors that a file's tensor fills: that of its name, and its copies in branches that the file lacks. */
 function targetsOf(
   name: string,
   needed: ReadonlyMap<string, readonly number[]>,
   given: ReadonlySet<string | null>,
 ): readonly string[] {
-  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((place) => !given.has(place));
-  return [name, ...copies].filter((place) => needed.has(place));
+  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((target) => !given.has(target));
+  return [name, ...copies].filter((target) => needed.has(target));
 }
 
 /** Compares shapes. ONNX may store a per-channel vector as [C, 1, 1]. */
@@ -191,11 +179,7 @@ function inOrder(network: Network, loaded: ReadonlyMap<string, NamedTensor>, see
 }
 
 /** Random values come from one stream for the whole network, which takes seconds, so it is drawn only if the file omits one of them. */
-function omittedValues(
-  network: Network,
-  loaded: ReadonlyMap<string, NamedTensor>,
-  seed: number,
-): Map<string, Float32Array> {
+function omittedValues(network: Network, loaded: TensorMap, seed: number): Map<string, Float32Array> {
   const omitted = network.parameters.filter(({ name }) => !loaded.has(name));
   const isRandom = omitted.some(({ initializer: { kind } }) => kind !== 'constant' && kind !== 'values');
   const drawn = isRandom ? network : { ...network, parameters: omitted };

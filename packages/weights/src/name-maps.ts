@@ -23,10 +23,7 @@ export interface NameMap {
   toLibrary(name: string): string;
   /** Tells whether a file may lack the parameter, which then keeps its initial values. */
   isOptional(name: string): boolean;
-  /**
-   * Tells whether a shape mismatch skips the tensor. A library's classifier may have the name of Circlet's embedding
-   * layer.
-   */
+  /** Tells whether a shape mismatch skips the tensor, as for a classifier with the name of the embedding layer. */
   skipsMismatch(name: string): boolean;
   /** Tells whether the parameter is a filter that the library applies to BGR images. Circlet's images are RGB. */
   expectsBgr(name: string): boolean;
@@ -106,9 +103,7 @@ const transformers: NameMap = {
   toLibrary: (name) => renamed(name, toTransformers),
 };
 
-/**
- * In fast-reid the neck's batch norm comes first in `heads.bottleneck`, unless the model has a projection before it.
- */
+/** In fast-reid the neck's batch norm comes first in `heads.bottleneck`, unless a projection precedes it. */
 const FAST_REID_NECK = 'heads.bottleneck.0.';
 
 /** A fast-reid model has `backbone`, `heads`, and the constants of its image normalization. */
@@ -157,10 +152,7 @@ export function nameMapOf(network: Network, names: WeightNames): NameMap {
   return names !== 'circlet' && isVit(network) ? { ...identity, ...vitNameMap(network, names) } : NAME_MAPS[names];
 }
 
-/**
- * Returns the naming scheme that pretrained files of a network usually have. The network's name begins with its
- * backbone's.
- */
+/** Returns the usual naming scheme of a network's pretrained files. The network's name begins with its backbone's. */
 export function usualNames(network: string): WeightNames {
   return BUILT_IN_BACKBONES.find(({ name }) => network.startsWith(name))?.weights.names ?? 'torchvision';
 }

@@ -73,9 +73,7 @@ async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors
       }
       tensors.set(name, { shape, values });
     },
-    {
-      inspect: (entries) => assertWithinLimits(path, 'safetensors file', entries),
-    },
+    { inspect: (entries) => assertWithinLimits(path, 'safetensors file', entries) },
   );
   return { tensors: metadata['format'] === 'circlet' ? tensors : withoutWrappers(tensors), metadata };
 }
@@ -91,11 +89,8 @@ async function beginningOf(path: string): Promise<{ readonly first: Buffer; read
     const stats = await file.stat();
     if (!stats.isFile()) throw new WeightsUnreadableError(path, 'it is not a file');
     if (stats.size > MAX_WEIGHTS_BYTES) {
-      throw new WeightsFormatError(
-        path,
-        'file of weights',
-        `expected at most ${MAX_WEIGHTS_BYTES} bytes, it has ${stats.size}`,
-      );
+      const problem = `expected at most ${MAX_WEIGHTS_BYTES} bytes, it has ${stats.size}`;
+      throw new WeightsFormatError(path, 'file of weights', problem);
     }
     const bytes = Buffer.alloc(Math.min(FIRST_BYTES, stats.size));
     await file.read(bytes, 0, bytes.length, 0);

@@ -76,18 +76,14 @@ export function splitVitTensors(tensors: TensorMap): TensorMap {
   for (const [name, tensor] of tensors) {
     const { shape, values } = tensor;
     const [rows = 0, numPositions = 0, dimension = 0] = shape;
+    const isSquareGrid = shape.length === 3 && rows === 1 && Number.isInteger(Math.sqrt(numPositions));
     if (/\battn\.qkv\.(weight|bias)$/.test(name) && rows % 3 === 0) {
       const length = values.length / 3;
       ['q', 'k', 'v'].forEach((part, index) => {
         const third = { shape: shape.with(0, rows / 3), values: values.subarray(index * length, (index + 1) * length) };
         split.set(name.replace(/qkv(?=\.\w+$)/, part), third);
       });
-    } else if (
-      /\bpos_embed$/.test(name) &&
-      shape.length === 3 &&
-      rows === 1 &&
-      Number.isInteger(Math.sqrt(numPositions))
-    ) {
+    } else if (/\bpos_embed$/.test(name) && isSquareGrid) {
       const longer = new Float32Array(dimension + values.length);
       longer.set(values, dimension);
       split.set(name, { shape: [1, 1 + numPositions, dimension], values: longer });

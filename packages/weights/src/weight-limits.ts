@@ -2,10 +2,7 @@ import { numElements } from '@circlet/common';
 import { WeightsFormatError } from './errors.ts';
 import { MAX_WEIGHTS_TENSORS, MAX_WEIGHTS_VALUES } from './limits.ts';
 
-/**
- * Returns a function that counts one tensor, and throws WeightsFormatError when a file's tensors are too many or too
- * large.
- */
+/** Returns a function that counts a file's tensors, and throws WeightsFormatError at too many tensors or values. */
 export function weightCounter(path: string, format: string): (shape: readonly number[]) => void {
   let numTensors = 0;
   let numValues = 0;

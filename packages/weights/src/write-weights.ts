@@ -29,10 +29,8 @@ export async function writeWeights(
   const renamed = [...network.parameters, ...network.buffers].map(({ name }) => {
     const original = tensors.get(name) as NamedTensor;
     const tensor = map.expectsBgr(name) ? withInputsReversed(original) : original;
-    return [
-      map.toLibrary(name),
-      names === 'circlet' ? tensor : toTorch(tensor, flattenedChannels(network, name)),
-    ] as const;
+    const converted = names === 'circlet' ? tensor : toTorch(tensor, flattenedChannels(network, name));
+    return [map.toLibrary(name), converted] as const;
   });
   const written =
     names !== 'circlet' && isVit(network) ? joinVitTensors(network, new Map(renamed), names) : new Map(renamed);

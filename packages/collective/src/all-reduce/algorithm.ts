@@ -2,10 +2,7 @@ import type { Codec } from '../codec.ts';
 import type { RingContext } from '../frames.ts';
 import type { TensorList } from '../tensor-list.ts';
 
-/**
- * The all-reduce algorithms. Each gives all ranks the same bits, but two algorithms may differ in the last bit of a
- * sum.
- */
+/** The all-reduce algorithms. Each gives all ranks the same bits, but two of them may differ in a sum's last bit. */
 export const ALGORITHMS: readonly ['ring', 'halving-doubling', 'two-level'] = ['ring', 'halving-doubling', 'two-level'];
 export type Algorithm = (typeof ALGORITHMS)[number];
 

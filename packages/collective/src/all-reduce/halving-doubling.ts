@@ -4,10 +4,7 @@ import { scale } from '../reducer.ts';
 import type { Segment } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
-/**
- * One step of the halving phase. This rank sends the peer one half of its range, and adds the peer's values to the
- * other.
- */
+/** One halving step: this rank sends one half of its range to the peer, and adds the peer's values to the other. */
 export interface Exchange {
   readonly peer: number;
   readonly sent: Segment;

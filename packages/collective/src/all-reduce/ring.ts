@@ -4,10 +4,7 @@ import { allGatherPhase } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
-/**
- * A window has this many chunks, and at least this many bytes on the wire. That fills a 10 Gb/s link with a delay of 6
- * ms.
- */
+/** A window has this many chunks and at least this many wire bytes, which fills a 10 Gb/s link with 6 ms of delay. */
 const WINDOW_CHUNKS = 4;
 export const MIN_WINDOW_BYTES = 8_388_608;
 

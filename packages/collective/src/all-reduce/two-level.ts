@@ -9,9 +9,8 @@ import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
 
 /**
- * The two halves of an all-reduce between the ranks of one host. `context` is their ring, and `segments` has one entry
- * for each of them. Frames and shared memory both add in the ring's order, so float32 sums have the same bits either
- * way.
+ * The two halves of an all-reduce within one host. `context` is the ring of its ranks, and `segments` has one entry for
+ * each. Frames and shared memory both add in the ring's order, so their float32 sums have the same bits.
  */
 export interface LocalPhases {
   reduceScatter(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
@@ -46,8 +45,7 @@ export function localPhasesInFrames(float32: Codec): LocalPhases {
  * segment on a ring with one rank from every host, and ends with an all-gather within each host. With H hosts it takes
  * 2(H − 1) steps between hosts, in which the ranks of a host together send 2(H − 1)/H of the buffer.
  *
- * Hosts may have different numbers of ranks. The smallest host decides the number of segments, and surplus ranks own
- * none.
+ * Hosts may differ in size. The smallest decides the number of segments, and surplus ranks own none.
  *
  * @param hosts - There must be at least two, because sums are scaled and rounded in the ring between them.
  */

@@ -21,10 +21,7 @@ export interface CalibrationDependencies {
 const NUM_HOPS = 12;
 const NUM_TRIALS = 5;
 
-/**
- * An all-reduce must take this long to show the link's bandwidth, which buffers and a rate limiter's burst otherwise
- * hide.
- */
+/** An all-reduce must last this long, or buffers and a rate limiter's burst hide the link's bandwidth. */
 const MIN_TRIAL_SECONDS = 0.06;
 /** The size of each rank's segment in the first trial. */
 const FIRST_BYTES = 524_288;

@@ -1,9 +1,7 @@
 import type { Algorithm } from '../all-reduce/algorithm.ts';
 import { type Hosts, ringsOf } from '../topology.ts';
 
-/**
- * A group's measurements of its network and CPUs. They are those of the slowest rank, and are the same on all ranks.
- */
+/** A group's measurements of its network and CPUs. All ranks hold those of the slowest rank. */
 export interface Calibration {
   /** α is the time that a small frame takes from one rank to the next. */
   readonly latencySeconds: number;
@@ -13,9 +11,7 @@ export interface Calibration {
   readonly secondsPerFrame: number;
   /** γ is the time to add one byte. */
   readonly secondsPerSummedByte: number;
-  /**
-   * λ is the time per byte of the reduce-scatter and all-gather within a host. It is 0 if no host has several ranks.
-   */
+  /** λ is the time per byte of the reduce-scatter and all-gather within a host, or 0 if no host has several ranks. */
   readonly localSecondsPerByte: number;
   /** The number of parallel connections with which β was measured. */
   readonly streams: number;

@@ -1,12 +1,11 @@
+import { ALGORITHMS } from '../all-reduce/algorithm.ts';
 import { predictSeconds } from './cost-model.ts';
 import { choiceFor, type CollectivePlan } from './plan.ts';
 
 const KIB = 1024;
 
 /** The buffer sizes that the table shows. */
-const SHOWN_BYTES: readonly number[] = [1, 16, 256, 1024, 4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024].map(
-  (kib) => kib * KIB,
-);
+const SHOWN_BYTES = [1, 16, 256, 1024, 4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024].map((kib) => kib * KIB);
 
 /** Describes the measurements and the chosen algorithms in one line, for a log. */
 export function describePlan({ calibration, hosts, streams, rules }: CollectivePlan): string {
@@ -26,18 +25,14 @@ export function describePlan({ calibration, hosts, streams, rules }: CollectiveP
   );
 }
 
-/**
- * Returns a table of each algorithm's predicted milliseconds and the chosen algorithm, by size. It is empty without a
- * calibration.
- */
+/** Tabulates each algorithm's predicted milliseconds and the choice, by size. It is empty without a calibration. */
 export function planTable(plan: CollectivePlan): string[] {
   const { calibration, hosts } = plan;
   if (calibration === null) return [];
-  const algorithms = ['ring', 'halving-doubling', 'two-level'] as const;
-  const head = ['bytes', ...algorithms, 'taken'];
+  const head = ['bytes', ...ALGORITHMS, 'taken'];
   const rows = SHOWN_BYTES.map((bytes) => {
     const { algorithm: taken, chunkBytes } = choiceFor(plan, bytes);
-    const times = algorithms.map((algorithm) =>
+    const times = ALGORITHMS.map((algorithm) =>
       (1000 * predictSeconds(algorithm, bytes, chunkBytes, calibration, hosts)).toFixed(3),
     );
     return [sizeText(bytes), ...times, taken];

@@ -28,9 +28,7 @@ export interface CollectivePlan {
   readonly rules: readonly (Choice & { readonly fromBytes: number })[];
 }
 
-/**
- * Frames smaller than 2 MiB are slower, because of their fixed cost (docs/design-notes.md#shared-memory-and-frames).
- */
+/** Frames below 2 MiB are slower, because of their fixed cost (docs/design-notes.md#shared-memory-and-frames). */
 export const DEFAULT_CHUNK_BYTES = 2_097_152;
 
 /** The chunk sizes to consider. The default comes first, so it wins unless another is clearly faster. */
@@ -39,10 +37,7 @@ const CHUNKS: readonly number[] = [DEFAULT_CHUNK_BYTES, 4_194_304, 1_048_576, 52
 /** A rule may start at 0, or at a power of two from 256 bytes to 256 MiB on the wire. */
 const SIZES: readonly number[] = [0, ...Array.from({ length: 21 }, (_, power) => 256 * 2 ** power)];
 
-/**
- * An alternative must be at least 5% faster to be chosen, because neither the model nor the measurements are more
- * precise.
- */
+/** An alternative must be 5% faster to be chosen, because neither the model nor the measurements are more precise. */
 export const CLEARLY_FASTER = 0.95;
 
 /** @throws CollectiveArgumentError that lists every invalid override */

@@ -9,10 +9,7 @@ import { addUp, type Leaves, type SubtreeSum, subtreesOf } from './subtree.ts';
 export interface TreeInput {
   /** The leaves of every rank, in rank order. */
   readonly leaves: readonly Leaves[];
-  /**
-   * The sums of this rank's `subtreesOf`, in order and of equal length. The last receives the result, and the others
-   * are overwritten.
-   */
+  /** The equally long sums of this rank's `subtreesOf`, in order. All are overwritten, the last with the result. */
   readonly localSums: readonly TensorList[];
 }
 
@@ -30,14 +27,10 @@ interface Piece {
  *
  * With eight ranks of one leaf each, a rank sends 1.6 times as much as in the ring.
  */
-export async function treeAllReduce(
-  context: RingContext,
-  { leaves, localSums }: TreeInput,
-  codec: Codec,
-): Promise<void> {
-  const result = localSums.at(-1) ?? new TensorList([]);
+export async function treeAllReduce(context: RingContext, input: TreeInput, codec: Codec): Promise<void> {
+  const result = input.localSums.at(-1) ?? new TensorList([]);
   const segments = evenSegments(result.length, context.size);
-  await treeReduceScatter(context, { leaves, localSums }, segments, codec);
+  await treeReduceScatter(context, input, segments, codec);
   await ringAllGather(context, result, segments, codec, context.size - 1);
 }
 
@@ -69,11 +62,8 @@ async function treeReduceScatter(
   for (const chunk of chunksAt(rank - 1)) send(0, chunk, localSumsAt(chunk));
   for (let step = 0; step < size - 1; step++) {
     // The frames of this step carry the leaves of the `step + 1` preceding ranks.
-    const predecessorLeaves = Array.from(
-      { length: step + 1 },
-      (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves,
-    );
-    const incoming = subtreesOf(numLeaves, predecessorLeaves);
+    const preceding = Array.from({ length: step + 1 }, (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves);
+    const incoming = subtreesOf(numLeaves, preceding);
     for (const chunk of chunksAt(rank - step - 2)) {
       const received: SubtreeSum<Piece>[] = [];
       for (const subtree of incoming) {

@@ -32,33 +32,23 @@ export function addUp<T>(
   const addWithin = (parent: Subtree, contained: readonly SubtreeSum<T>[]): SubtreeSum<T>[] => {
     if (contained.length === 0 || coversExactly(contained, parent)) return [...contained];
     const [left, right] = halvesOf(parent);
-    const inLeft = addWithin(
-      left,
-      contained.filter(({ subtree }) => subtree.begin < left.end),
-    );
-    const inRight = addWithin(
-      right,
-      contained.filter(({ subtree }) => subtree.begin >= left.end),
-    );
+    const leftSums = contained.filter(({ subtree }) => subtree.begin < left.end);
+    const rightSums = contained.filter(({ subtree }) => subtree.begin >= left.end);
+    const [inLeft, inRight] = [addWithin(left, leftSums), addWithin(right, rightSums)];
     if (!coversExactly(inLeft, left) || !coversExactly(inRight, right)) return [...inLeft, ...inRight];
     return [{ subtree: parent, sum: add(inLeft[0].sum, inRight[0].sum) }];
   };
   return addWithin({ begin: 0, end: numLeaves }, sums);
 }
 
-/**
- * Returns the largest complete subtrees of these leaves, in order. A rank holds their sums after it has added all that
- * it can.
- */
+/** Returns the largest complete subtrees of these leaves, in order. A rank can add up each of them by itself. */
 export function subtreesOf(numLeaves: number, runs: readonly Leaves[]): Subtree[] {
   const leaves = runs.flatMap(({ first, count }) => Array.from({ length: count }, (_, index) => first + index));
   const sums = leaves.map((leaf) => ({ subtree: { begin: leaf, end: leaf + 1 }, sum: null }));
   return addUp(numLeaves, sums, () => null).map(({ subtree }) => subtree);
 }
 
-/**
- * Splits a node. The left child gets the largest power of two below the number of leaves, which works for any number.
- */
+/** Splits a node of any size. The left child gets the largest power of two below the number of leaves. */
 function halvesOf({ begin, end }: Subtree): readonly [Subtree, Subtree] {
   const middle = begin + 2 ** (31 - Math.clz32(end - begin - 1));
   return [

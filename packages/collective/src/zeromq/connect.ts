@@ -34,13 +34,10 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
  */
 export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptions): Promise<Group> {
   assertOverrides(options);
-  const { sharedMemoryThreads } = options;
-  if (
-    sharedMemoryThreads !== undefined &&
-    !(Number.isInteger(sharedMemoryThreads) && sharedMemoryThreads >= 1 && sharedMemoryThreads <= MAX_THREADS)
-  ) {
+  const { sharedMemoryThreads: threads } = options;
+  if (threads !== undefined && !(Number.isInteger(threads) && threads >= 1 && threads <= MAX_THREADS)) {
     throw new CollectiveArgumentError(
-      `expected sharedMemoryThreads to be an integer from 1 to ${MAX_THREADS}, got ${sharedMemoryThreads}`,
+      `expected sharedMemoryThreads to be an integer from 1 to ${MAX_THREADS}, got ${threads}`,
     );
   }
   const { rank, endpoints, reducer = defaultReducer(), algorithm = 'auto' } = options;
@@ -55,7 +52,7 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
   const shared = { reducer, hosts, plan: () => plan, sharedMemory: () => memory };
   // The ops that form the group are not the caller's, so they have no listeners and no silence timeout.
   const setupGroup = ringGroup(transport, { generation: options.generation, ...shared });
-  const opened = await SharedMemory.open(local.indexOf(rank), regions, sharedMemoryThreads).catch(() => null);
+  const opened = await SharedMemory.open(local.indexOf(rank), regions, threads).catch(() => null);
   try {
     const threadCounts = await agree(setupGroup, options, opened?.numThreads ?? 0);
     const numThreads = Math.min(...local.map((member) => threadCounts[member] ?? 0));

@@ -27,10 +27,7 @@ export interface DirectLinksOptions {
   readonly onFailed: (error: Error) => void;
 }
 
-/**
- * The point-to-point connections of halving-doubling and the two-level all-reduce. Each lane has one in each direction
- * for each peer.
- */
+/** The point-to-point connections of halving-doubling and two-level: one for each lane, peer and direction. */
 export interface DirectLinks extends Disposable {
   /** Resolves when this rank and all its peers have exchanged HELLO messages. */
   readonly connected: Promise<void>;
@@ -53,8 +50,8 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     return link;
   };
 
-  async function connect(index: number, lane: Lane, peer: number): Promise<void> {
-    const endpointIndex = endpointIndexOf(index);
+  async function connect(lane: Lane, peer: number): Promise<void> {
+    const endpointIndex = endpointIndexOf(lane);
     const keys = bound.guard.pushOptions(endpoints[peer]?.[KEY_INDEX] ?? '');
     const push = pushLane({
       lingerMs: 0,
@@ -74,39 +71,35 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     }
   }
 
-  function read(lane: Lane, index: number): Promise<void> {
+  function read(lane: Lane): Promise<void> {
+    const endpointIndex = endpointIndexOf(lane);
+    const inspector = (peer: number) => seals.inspector(peer, endpointIndex);
+    const decryptor = (peer: number) => seals.decryptor(peer, endpointIndex);
+    const expected = { ranks: peers, job, generation, size, guard: bound.guard, inspector, decryptor };
     return new Promise((resolve, reject) => {
-      void readLane(
-        bound.direct[lane].pull,
-        {
-          ...{ ranks: peers, job, generation, size, guard: bound.guard },
-          inspector: (peer) => seals.inspector(peer, endpointIndexOf(index)),
-          decryptor: (peer) => seals.decryptor(peer, endpointIndexOf(index)),
+      void readLane(bound.direct[lane].pull, expected, {
+        decrypted: (peer) => liveness?.received(peer, endpointIndex),
+        greeted(peer) {
+          waitingFor.delete(`${lane} ${peer}`);
+          if (peers.every((other) => !waitingFor.has(`${lane} ${other}`))) resolve();
         },
-        {
-          decrypted: (peer) => liveness?.received(peer, endpointIndexOf(index)),
-          greeted(peer) {
-            waitingFor.delete(`${lane} ${peer}`);
-            if (peers.every((other) => !waitingFor.has(`${lane} ${other}`))) resolve();
-          },
-          frame: (frame) => find(lane, frame.header.rank).inbox.put(frame),
-          // ABORT messages travel only around the ring.
-          aborted: () => undefined,
-          failed(problem) {
-            const error =
-              problem instanceof Error
-                ? problem
-                : new ConnectError(rank, peers[0] ?? rank, `${problem.stranger} came instead`);
-            onFailed(error);
-            reject(error);
-          },
+        frame: (frame) => find(lane, frame.header.rank).inbox.put(frame),
+        // ABORT messages travel only around the ring.
+        aborted: () => undefined,
+        failed(problem) {
+          const error =
+            problem instanceof Error
+              ? problem
+              : new ConnectError(rank, peers[0] ?? rank, `${problem.stranger} came instead`);
+          onFailed(error);
+          reject(error);
         },
-      );
+      });
     });
   }
 
-  const pairs = LANES.flatMap((lane, index) => peers.map((peer) => connect(index, lane, peer)));
-  const greetings = peers.length === 0 ? [] : LANES.map((lane, index) => read(lane, index));
+  const pairs = LANES.flatMap((lane) => peers.map((peer) => connect(lane, peer)));
+  const greetings = peers.length === 0 ? [] : LANES.map(read);
   const connected = Promise.all([...pairs, ...greetings]).then(() => undefined);
   // The group may fail before this promise is awaited, so its rejection must not count as unhandled.
   connected.catch(() => undefined);
@@ -123,6 +116,6 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
 }
 
 /** Returns the index of a lane's direct socket in a rank's endpoints. */
-function endpointIndexOf(laneIndex: number): number {
-  return LANES.length + laneIndex;
+function endpointIndexOf(lane: Lane): number {
+  return LANES.length + LANES.indexOf(lane);
 }

@@ -1,4 +1,3 @@
-import { type FrameHeader, decodeFrame } from '@circlet/protocol';
 import {
   allowList,
   commonSecret,
@@ -12,7 +11,6 @@ import {
   type SealInspector,
   sealInspector,
   type SecurityMode,
-  unsealed,
 } from '@circlet/security';
 import { CollectiveArgumentError } from '../errors.ts';
 import { type DecryptFrame, frameDecryptor, frameEncryptor, type ProtectFrame } from './frame-cipher.ts';
@@ -45,19 +43,11 @@ export interface LaneGuard extends Disposable {
   pushOptions(peerKey: string): object;
   /** The same options for the CURVE sockets that prove liveness. This is null unless the mode is `encrypted`. */
   readonly curve: Pick<LaneGuard, 'pullOptions' | 'pushOptions'> | null;
-  /**
-   * Accepts connections from these ranks and no others. Connections that arrived earlier have been waiting for this
-   * call.
-   *
-   * @returns Null if the mode needs keys and a rank has none.
-   */
+  /** Admits only these ranks, whose connections wait until this call. Returns null if one lacks a required key. */
   admit(identity: GroupIdentity): GroupGuard | null;
 }
 
-/**
- * Authenticates or encrypts the frames between a group's ranks. `at` is a connection's index in the receiver's
- * endpoints.
- */
+/** Authenticates or encrypts a group's frames. `endpointIndex` is a connection's index in the receiver's endpoints. */
 export interface GroupGuard {
   /** Each connection may call this once, because a second sender would repeat its nonces. */
   sender(peer: number, endpointIndex: number): ProtectFrame;
@@ -74,8 +64,7 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
   const members = new Promise<ReadonlySet<string>>((resolve) => (admit = resolve));
   const isEncrypted = mode === 'encrypted';
   const onUnproven = (): void => onStranger('no-keys');
-  // Passwords travel unencrypted. In the mode `encrypted` each is valid for one connection, so an eavesdropper cannot
-  // reuse it.
+  // Passwords travel unencrypted, so in the mode `encrypted` each is single-use and worthless to an eavesdropper.
   const list = await passwordList({ keys: localKeys, admit: isMember, onUnproven, isSingleUse: isEncrypted });
   const curveList = isEncrypted ? await allowList(isMember) : null;
   let numConnections = 0;
@@ -131,10 +120,7 @@ function plainGuard(onStranger: OnStranger): LaneGuard {
   };
 }
 
-/**
- * Derives a key for each connection and direction, so that a frame is invalid on any other, and in any other generation
- * or job.
- */
+/** Derives a key for each job, generation, connection and direction, so that a frame is invalid in any other. */
 function groupGuard(localKeys: KeyPair, identity: GroupIdentity, isEncrypted: boolean, inUse: Set<string>): GroupGuard {
   const { job, generation, rank, keys } = identity;
   const label = isEncrypted ? 'circlet encrypted frame' : 'circlet frame';
@@ -156,9 +142,4 @@ function groupGuard(localKeys: KeyPair, identity: GroupIdentity, isEncrypted: bo
     inspector: (peer, endpointIndex) => (isEncrypted ? null : sealInspector(secret(peer, peer, rank, endpointIndex))),
     decryptor: (peer, endpointIndex) => (isEncrypted ? frameDecryptor(secret(peer, peer, rank, endpointIndex)) : null),
   };
-}
-
-/** @throws ProtocolMessageError, ProtocolVersionError */
-export function headerOf(head: Uint8Array, mode: SecurityMode): FrameHeader {
-  return decodeFrame(mode === 'authenticated' ? unsealed(head) : head);
 }

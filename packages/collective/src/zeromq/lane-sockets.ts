@@ -54,17 +54,13 @@ export const LIVENESS_INDEX: number = KEY_INDEX + 1;
 export const STREAMS_FROM: number = LIVENESS_INDEX + 1;
 
 export interface BindOptions {
-  /**
-   * The address of the network interface, for ranks on several hosts. Without it, only ranks of this host can connect.
-   */
+  /** The network interface's address, for ranks on several hosts. Without it, only this host's ranks can connect. */
   readonly host?: string;
   /** The size of the largest frame that is accepted. The default is 16 MiB. */
   readonly maxFrameBytes?: number;
   /** Whether ranks of one host reduce through shared memory where they can. Default true. */
   readonly sharedMemory?: boolean;
-  /**
-   * The maximum number of parallel connections of the bulk lane. The default is one for every four cores, from 1 to 4.
-   */
+  /** The maximum number of the bulk lane's parallel connections. The default is one per four cores, from 1 to 4. */
   readonly maxStreams?: number;
   /** All ranks must use the same mode. The default is `plain`, without counting rejected peers. */
   readonly security?: LaneSecurity;
@@ -83,8 +79,7 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
   const { host, maxFrameBytes = MAX_FRAME_BYTES, sharedMemory = true, peerTimeoutMs = PEER_TIMEOUT_MS } = options;
   const { maxStreams = Math.min(4, Math.max(1, Math.floor(availableParallelism() / 4))) } = options;
   keepFreedMemory();
-  // Each connection runs on one of these threads. The setting only takes effect before the process opens its first
-  // socket.
+  // Each connection runs on one of these threads. The setting has no effect once the process has opened a socket.
   if (context.ioThreads < maxStreams) context.ioThreads = maxStreams;
   const guard = await laneGuard(options.security ?? { mode: 'plain', onStranger: () => undefined });
   const open = async (lane: string, keys: object = guard.pullOptions): Promise<LaneSocket> => {
@@ -133,9 +128,7 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
 }
 
 function address(lane: string, host: string | undefined): string {
-  if (host !== undefined) {
-    return tcpAddress(host, '*');
-  }
+  if (host !== undefined) return tcpAddress(host, '*');
   // Linux's abstract socket names have no file, so nothing is left behind if the process dies.
   return process.platform === 'linux'
     ? `ipc://@circlet-${process.pid}-${randomBytes(8).toString('hex')}-${lane}`

@@ -89,8 +89,7 @@ export function watchLiveness(options: LivenessOptions): Liveness {
     }
   }
 
-  // Stalls are counted in timer ticks and not by the clock, so a blocked event loop, which reads no frames, blames no
-  // peer.
+  // Stalls are counted in timer ticks, not by the clock, so that a blocked event loop does not blame its peers.
   const timer = setInterval(() => {
     for (const peer of links.keys()) report(peer).catch(() => undefined);
     for (const each of incoming.values()) {

@@ -1,17 +1,13 @@
 import type { FrameHeader } from '@circlet/protocol';
 import type { PushLane } from './push-lane.ts';
 
-/**
- * Tracks a group's pending sends and rejects them when it fails. A send to a dead rank would otherwise wait forever.
- */
+/** Tracks a group's pending sends and rejects them when it fails, because a send to a dead rank waits forever. */
 export class PendingSends {
   readonly #rejects = new Set<(error: Error) => void>();
   #failure: Error | undefined;
 
   async send(push: PushLane, header: FrameHeader, payload: Uint8Array): Promise<void> {
-    if (this.#failure !== undefined) {
-      throw this.#failure;
-    }
+    if (this.#failure !== undefined) throw this.#failure;
     await new Promise<void>((resolve, reject) => {
       this.#rejects.add(reject);
       push

@@ -1,11 +1,11 @@
-import { FRAME, type FrameHeader, ProtocolMessageError } from '@circlet/protocol';
-import type { SealInspector } from '@circlet/security';
+import { decodeFrame, FRAME, type FrameHeader, ProtocolMessageError } from '@circlet/protocol';
+import { type SealInspector, unsealed } from '@circlet/security';
 import type { Pull } from 'zeromq';
 import type { Frame } from '../edge.ts';
 import { FramesLostError } from '../errors.ts';
 import { type DecryptFrame, senderOf } from './frame-cipher.ts';
 import { freePayload } from './frame-memory.ts';
-import { headerOf, type LaneGuard } from './lane-guard.ts';
+import type { LaneGuard } from './lane-guard.ts';
 
 /** The ranks that are expected to send to a socket, and how to verify their frames. */
 export interface Senders {
@@ -96,7 +96,7 @@ function acceptedHeader(
   let header: FrameHeader;
   try {
     if (parts.length !== 2) throw new ProtocolMessageError(`expected a frame of 2 parts, got ${parts.length}`);
-    header = headerOf(head, mode);
+    header = decodeFrame(mode === 'authenticated' ? unsealed(head) : head);
   } catch (error) {
     if (mode !== 'authenticated') throw error;
     onStranger('junk');

@@ -19,9 +19,7 @@ export interface ZeromqTransportOptions {
   readonly rank: number;
   /** The `endpoints` from every rank's `bindLanes`, in rank order. */
   readonly endpoints: readonly (readonly string[])[];
-  /**
-   * The ranks to connect to besides the ring's neighbors. Each of them must list this rank too. The default is none.
-   */
+  /** The ranks to connect to besides the ring's neighbors, by default none. Each must list this rank too. */
   readonly peers?: readonly number[];
   /** The neighbors must connect within this time. The default is 30 s. */
   readonly connectTimeoutMs?: number;
@@ -68,32 +66,27 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   const size = endpoints.length;
   const successor = wrap(rank + 1, size);
   const predecessor = wrap(rank - 1, size);
-  const maxStreams = Math.min(
-    ...endpoints.map((rankEndpoints) => 1 + Math.max(0, rankEndpoints.length - STREAMS_FROM)),
-  );
+  const maxStreams = Math.min(...endpoints.map(({ length }) => 1 + Math.max(0, length - STREAMS_FROM)));
   const keys = endpoints.map((rankEndpoints) => rankEndpoints[KEY_INDEX] ?? '');
   const groupGuard = admitMembers(bound, { job, generation, rank, keys });
-  const pushTo = (at: number, lingerMs = 0): PushLane =>
-    pushLane({
+  const connectionAt = (socket: LaneSocket, at: number, lingerMs = 0): RingConnection => {
+    const push = pushLane({
       lingerMs,
       peerTimeoutMs: bound.peerTimeoutMs,
       keys: bound.guard.pushOptions(keys[successor] ?? ''),
       protect: groupGuard.sender(successor, at),
       onQueued: () => liveness?.sent(successor, at),
     });
+    return { socket, push, inbox: new Inbox(), at };
+  };
   const sends = new PendingSends();
-  /** The ring has one connection for each lane, followed by the bulk lane's additional ones. */
-  const connections = [
-    { socket: bound.sockets.bulk, push: pushTo(0), inbox: new Inbox(), at: 0 },
-    { socket: bound.sockets.urgent, push: pushTo(1, ABORT_LINGER_MS), inbox: new Inbox(), at: 1 },
-    ...bound.streams.slice(0, maxStreams - 1).map((socket, index) => ({
-      socket,
-      push: pushTo(STREAMS_FROM + index),
-      inbox: new Inbox(),
-      at: STREAMS_FROM + index,
-    })),
-  ];
-  const [bulk, urgent, ...streams] = connections as [RingConnection, RingConnection, ...RingConnection[]];
+  const bulk = connectionAt(bound.sockets.bulk, 0);
+  const urgent = connectionAt(bound.sockets.urgent, 1, ABORT_LINGER_MS);
+  /** The bulk lane's additional parallel connections. */
+  const streams = bound.streams
+    .slice(0, maxStreams - 1)
+    .map((socket, index) => connectionAt(socket, STREAMS_FROM + index));
+  const connections = [bulk, urgent, ...streams];
   const failure = new AbortController();
   let isClosed = false;
   let onLost: (peer: number) => void = () => undefined;
@@ -111,9 +104,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
     urgent.push.send(header, EMPTY).catch(() => undefined);
   };
   const reportLost = (peer: number): void => {
-    if (!isClosed && !failure.signal.aborted) {
-      onLost(peer);
-    }
+    if (!isClosed && !failure.signal.aborted) onLost(peer);
   };
   const graceTimers: NodeJS.Timeout[] = [];
   const reportLostAfter = (peer: number, withinMs: number): void => {
@@ -217,9 +208,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
         frame: (frame) => inbox.put(frame),
         aborted: (origin, reason) => fail(new GroupAbortedError(origin, reason)),
         failed(problem) {
-          if (isClosed) {
-            return;
-          }
+          if (isClosed) return;
           const error =
             problem instanceof Error
               ? problem

@@ -31,9 +31,7 @@ export function formatFault({ planned, step, result, ...recovery }: FaultOutcome
 export function formatTrial(result: TrialResult, broken: readonly string[], style: Style): string {
   const { outcomes, audit, bits, growth, series, leftovers } = result;
   const recovered = outcomes.filter((outcome) => outcome.result.kind === 'recovered');
-  const impossible = outcomes.flatMap((outcome) =>
-    outcome.result.kind === 'impossible' ? [outcome.result.reason] : [],
-  );
+  const impossible = outcomes.flatMap(({ result }) => (result.kind === 'impossible' ? [result.reason] : []));
   return [
     style.bold(
       broken.length === 0

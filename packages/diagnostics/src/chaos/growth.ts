@@ -25,9 +25,7 @@ export interface Growth {
   readonly who: string;
   readonly name: string;
   readonly unit: '' | 'MiB';
-  /**
-   * The median of the second quarter of the samples, which skips the warm-up. `late` is the median of the last quarter.
-   */
+  /** The median of the samples' second quarter, which skips the warm-up. `late` is that of the last quarter. */
   readonly early: number;
   readonly late: number;
   readonly isGrown: boolean;

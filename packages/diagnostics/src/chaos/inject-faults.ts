@@ -32,10 +32,7 @@ export interface InjectionOptions {
 
 const NO_RECOVERY: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
 
-/**
- * Injects the planned faults into a running training, each at its step, and returns their outcomes. It ends with the
- * run at the latest.
- */
+/** Injects each planned fault at its step, and returns the outcomes. It ends with the run at the latest. */
 export async function injectFaults(options: InjectionOptions): Promise<FaultOutcome[]> {
   const { run, plan, scene, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
@@ -48,8 +45,7 @@ export async function injectFaults(options: InjectionOptions): Promise<FaultOutc
   for (const planned of plan) {
     const { step, fault, waitsForAll } = planned;
     if (waitsForAll) await Promise.all(outcomes);
-    // These faults need live connections between the ranks, so the run must first recover from faults that end its
-    // process group.
+    // These faults need live links between the ranks, so the run first recovers from those that end its group.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
     if (needsLinks) await Promise.all(groupFaults);
     if (fault.kind === 'coordinator') await Promise.all(coordinatorFaults);

@@ -1,10 +1,7 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 
-/**
- * This environment variable names the folder in which each process of a chaos trial listens on a socket named after its
- * PID.
- */
+/** This environment variable names the folder in which each process of a trial listens on a socket named by its PID. */
 export const INSIDE_FOLDER = 'CIRCLET_CHAOS_FOLDER';
 
 export type InsideRequest =
@@ -14,21 +11,13 @@ export type InsideRequest =
 
 export type InsideAnswer =
   /** The memory in bytes after a full garbage collection, and the number of Node's open handles and requests. */
-  | {
-      readonly kind: 'memory';
-      readonly heapUsed: number;
-      readonly external: number;
-      readonly resources: number;
-    }
+  | { readonly kind: 'memory'; readonly heapUsed: number; readonly external: number; readonly resources: number }
   | { readonly kind: 'done'; readonly what: string }
   | { readonly kind: 'failed'; readonly reason: string };
 
 const PATIENCE_MS = 20_000;
 
-/**
- * Sends a request to the agent inside a process (`inside.ts`). Returns null if the process has exited or does not
- * answer in time.
- */
+/** Sends a request to the agent in a process (`inside.ts`). Returns null if it has exited or times out. */
 export function askInside(folder: string, pid: number, request: InsideRequest): Promise<InsideAnswer | null> {
   return new Promise((resolve) => {
     let text = '';

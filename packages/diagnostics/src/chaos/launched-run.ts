@@ -13,10 +13,7 @@ export interface LaunchOptions {
   readonly args: readonly string[];
   /** The run's folder. */
   readonly runFolder: string;
-  /**
-   * The folder of the agents' sockets. Its name in a process's environment also identifies the process as part of this
-   * run.
-   */
+  /** The folder of the agents' sockets. A process belongs to this run if its environment contains this path. */
   readonly inside: string;
   /** The TMPDIR of the run's processes. */
   readonly temporary: string;
@@ -78,14 +75,8 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
       void ended.then(() => resolve(false));
     });
   };
-  let coordinator = start([
-    'launch',
-    '--standalone',
-    '--log-format=json',
-    '--skip-embeddings',
-    `--run-dir=${runFolder}`,
-    ...args,
-  ]);
+  const flags = ['--log-format=json', '--skip-embeddings'];
+  let coordinator = start(['launch', '--standalone', ...flags, `--run-dir=${runFolder}`, ...args]);
   return {
     get pid() {
       return coordinator.pid ?? -1;
@@ -103,7 +94,7 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
       before.removeListener('close', onClose);
       before.kill('SIGKILL');
       const replaced = exited.then(() => {
-        coordinator = start(['take-over', '--log-format=json', '--skip-embeddings', runFolder]);
+        coordinator = start(['take-over', ...flags, runFolder]);
         let stop: () => void = () => undefined;
         const firstEvent = new Promise<void>((resolve) => (stop = onEvent(() => resolve())));
         return Promise.race([firstEvent, ended.then(() => undefined)]).finally(stop);

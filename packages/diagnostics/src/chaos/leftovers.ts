@@ -2,9 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { processesWith } from './processes.ts';
 
-/**
- * A snapshot of Circlet's resources on this host that could outlive a process. It is compared before and after a run.
- */
+/** Circlet's resources on this host that could outlive a process. They are compared before and after a run. */
 export interface HostSnapshot {
   readonly sharedMemory: ReadonlySet<string>;
   /** The names of Unix sockets, including abstract ones. */

@@ -25,45 +25,33 @@ export type Injection =
   /** The worker has exited, or has nothing to inject the fault into. */
   | { readonly kind: 'failed'; readonly reason: string };
 
-/**
- * A slowed worker is stopped and continued within this period, which is below every timeout and above the timer's
- * resolution.
- */
+/** A slowed worker is stopped and continued in this period, which is below all timeouts and above a timer's tick. */
 const DUTY_CYCLE_MS = 50;
 
 /** Injects one fault now. */
 export async function performFault({ fault, draw }: PlannedFault, scene: FaultTarget): Promise<Injection> {
   if (fault.kind === 'fill') {
     if (scene.ownDisk === null) {
-      return {
-        kind: 'impossible',
-        reason: 'a separate file system needs a mount namespace (unshare --user --mount)',
-      };
+      return { kind: 'impossible', reason: 'a separate file system needs a mount namespace (unshare --user --mount)' };
     }
-    const full = fillDisk(scene.ownDisk);
-    return {
-      kind: 'done',
-      what: `no space is left beyond the ${full.bytes} bytes in use`,
-      over: sleep(fault.forMs).then(full.free),
-    };
+    const { bytes, free } = fillDisk(scene.ownDisk);
+    const over = sleep(fault.forMs).then(free);
+    return { kind: 'done', what: `no space is left beyond the ${bytes} bytes in use`, over };
   }
   if (fault.kind === 'coordinator') {
     const replacement = scene.replaceCoordinator();
     if (replacement === null) return { kind: 'failed', reason: 'the run has just ended' };
-    const { killed, replaced } = replacement;
-    return { kind: 'done', what: `SIGKILL to process ${killed}`, over: replaced };
+    return { kind: 'done', what: `SIGKILL to process ${replacement.killed}`, over: replacement.replaced };
   }
   const pid = scene.processOf(fault.victim as number);
   if (pid === null) return { kind: 'failed', reason: `worker ${fault.victim} has no process` };
   switch (fault.kind) {
     case 'kill':
-      return injectSignal(pid, 'SIGKILL', Promise.resolve());
+      return injectSignal(pid, 'SIGKILL');
     case 'continue':
-      return injectSignal(pid, 'SIGCONT', Promise.resolve());
-    case 'stop': {
-      const { forMs } = fault;
-      return injectSignal(pid, 'SIGSTOP', forMs === null ? Promise.resolve() : continueAfter(pid, forMs));
-    }
+      return injectSignal(pid, 'SIGCONT');
+    case 'stop':
+      return injectSignal(pid, 'SIGSTOP', fault.forMs === null ? undefined : continueAfter(pid, fault.forMs));
     case 'slow':
       return { kind: 'done', what: `process ${pid}`, over: slowDown(pid, fault.share, fault.forMs) };
     case 'corrupt':
@@ -76,7 +64,7 @@ export async function performFault({ fault, draw }: PlannedFault, scene: FaultTa
   }
 }
 
-function injectSignal(pid: number, signal: NodeJS.Signals, over: Promise<void>): Injection {
+function injectSignal(pid: number, signal: NodeJS.Signals, over = Promise.resolve()): Injection {
   return sendSignal(pid, signal)
     ? { kind: 'done', what: `${signal} to process ${pid}`, over }
     : { kind: 'failed', reason: `process ${pid} has just ended` };

@@ -13,9 +13,9 @@ export interface PlannedFault {
 }
 
 /** A random stop is long enough for the other ranks to notice it, and short enough that the worker is not replaced. */
-const STOP_MS = { least: 1_000, most: 5_000 };
-const SLOW_MS = { least: 500, most: 3_000 };
-const FILL_MS = { least: 500, most: 3_000 };
+const STOP_MS = { min: 1_000, max: 5_000 };
+const SLOW_MS = { min: 500, max: 3_000 };
+const FILL_MS = { min: 500, max: 3_000 };
 
 /** Expands a schedule into single faults, sorted by step. The same seed gives the same plan. */
 export function planFaults(
@@ -27,14 +27,13 @@ export function planFaults(
     'victim' in fault && fault.victim === 'any'
       ? { ...fault, victim: random.below(workers) }
       : (fault as PlannedFault['fault']);
-  const draw = (): number => random.below(2 ** 31);
   const planned = schedule.flatMap((entry): PlannedFault[] => {
     const waitsForAll = entry.when !== 'at';
     return stepsOf(entry, steps, random).map((step) => ({
       step,
       fault: chooseVictim(entry.when === 'random' ? drawFault(random.pick(entry.kinds), random) : entry.fault),
       waitsForAll,
-      draw: draw(),
+      draw: random.below(2 ** 31),
     }));
   });
   return planned.toSorted((a, b) => a.step - b.step);
@@ -54,8 +53,7 @@ function stepsOf(entry: Entry, steps: number, random: Random): number[] {
 }
 
 function drawFault(kind: FaultKind, random: Random): Fault {
-  const between = ({ least, most }: { least: number; most: number }): number =>
-    least + 100 * random.below((most - least) / 100);
+  const between = ({ min, max }: { min: number; max: number }): number => min + 100 * random.below((max - min) / 100);
   const victim = 'any';
   switch (kind) {
     case 'stop':

@@ -1,9 +1,6 @@
 import type { TrialResult } from './trial.ts';
 
-/**
- * Returns a sentence for each guarantee that the run violated during a chaos trial. An empty list means that the trial
- * passed.
- */
+/** Returns a sentence for each guarantee that the run violated in a chaos trial. An empty list means a pass. */
 export function brokenPromises({ outcomes, failure, audit, bits, growth, series, leftovers }: TrialResult): string[] {
   const unreached = outcomes.filter(({ result }) => result.kind === 'not reached').length;
   return [
@@ -32,9 +29,7 @@ export function brokenPromises({ outcomes, failure, audit, bits, growth, series,
   ];
 }
 
-/**
- * The metrics may gain this many series, because a label such as a failure's kind first appears when that event occurs.
- */
+/** /metrics may gain this many series, because a label such as a failure's kind appears only when that occurs. */
 const MAX_NEW_SERIES = 60;
 
 /** Formats an integer as it is, and any other number with one decimal. */

@@ -42,8 +42,7 @@ export function watchRecovery(fault: Fault, workers: number, generation: number,
     },
     event(event, view, nowMs) {
       const ms = nowMs - begunMs;
-      // The abandonment may never be logged, if another fault caused it first or killed the coordinator, so the
-      // generation is compared.
+      // Generations are compared, because another fault may have kept this abandonment from being logged.
       const isFormedAgain = view.generation > generation;
       if (event.event === 'generation abandoned') {
         // A resumption that was seen earlier belongs to the abandoned generation.
@@ -69,10 +68,6 @@ export function watchRecovery(fault: Fault, workers: number, generation: number,
 
 /** Returns whether a fault always ends the current process group. */
 export function breaksGeneration(fault: Fault): boolean {
-  return (
-    fault.kind === 'kill' ||
-    fault.kind === 'corrupt' ||
-    fault.kind === 'drop' ||
-    (fault.kind === 'stop' && fault.forMs === null)
-  );
+  if (fault.kind === 'stop') return fault.forMs === null;
+  return fault.kind === 'kill' || fault.kind === 'corrupt' || fault.kind === 'drop';
 }

@@ -78,10 +78,7 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
   }
 }
 
-/**
- * A coordinator saves a decision before it logs it, so a killed one's last decision may show only in its successor's
- * first event.
- */
+/** A coordinator saves a decision before logging it, so its last may show only in its successor's first event. */
 function afterTakeOver(view: RunView, { phase, generation = 0, workers = 0 }: RunEvent): RunView {
   if (phase === 'running') return generation > view.generation ? { ...view, generation, workers } : view;
   return view.workers > 0 && phase !== 'draining' ? afterEvent(view, { event: 'generation abandoned' }) : view;

@@ -140,9 +140,8 @@ const FIRST_SAMPLE_STEP = 10;
 
 /** Trains the reference run without faults and returns its folder. @throws Error if it fails. */
 async function trainUndisturbed({ folder, args, environment, progress, stop }: TrialOptions): Promise<string> {
-  const [inside, temporary, path] = ['inside-undisturbed', 'tmp-undisturbed', UNDISTURBED].map((name) =>
-    join(folder, name),
-  ) as [string, string, string];
+  const [inside, temporary] = [join(folder, 'inside-undisturbed'), join(folder, 'tmp-undisturbed')];
+  const path = join(folder, UNDISTURBED);
   [inside, temporary].forEach((made) => mkdirSync(made));
   progress.say('Training a reference run without faults first, to compare the weights bit for bit.');
   await using run = launchRun({ args, runFolder: path, inside, temporary, environment });
@@ -165,7 +164,6 @@ function killOnAbort(stop: AbortSignal, run: LaunchedRun): Disposable {
 
 function auditOf(run: string): Audit | null {
   const found = ledgerOf(run);
-  return found === null
-    ? null
-    : auditLedger(parseStoredRecipe(readFileSync(join(run, 'recipe.yaml'), 'utf8')), found.stored);
+  if (found === null) return null;
+  return auditLedger(parseStoredRecipe(readFileSync(join(run, 'recipe.yaml'), 'utf8')), found.stored);
 }

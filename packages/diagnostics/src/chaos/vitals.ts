@@ -52,11 +52,10 @@ export async function takeVitals(
 export async function countSeries(address: string): Promise<number> {
   try {
     // `fetch` is loaded on first use, which would take so long that a fast run passes its first faults.
-    const page = await text(
-      await new Promise<IncomingMessage>((resolve, reject) =>
-        get(address, { agent: false }, resolve).on('error', reject),
-      ),
+    const response = await new Promise<IncomingMessage>((resolve, reject) =>
+      get(address, { agent: false }, resolve).on('error', reject),
     );
+    const page = await text(response);
     return page.split('\n').filter((line) => line !== '' && !line.startsWith('#')).length;
   } catch {
     return NaN; // The run has just ended.

@@ -1,14 +1,11 @@
 import type { Style } from '@circlet/common';
 import { readable } from '@circlet/protocol';
-import { type Finding, hasError } from './finding.ts';
+import type { Finding } from './finding.ts';
 
 /** A finding is cut to this length, like other messages. */
 const MAX_CHARACTERS = 1_500;
 
-/**
- * Formats the verdict, then errors, warnings and passed checks. The text is sanitized, because it quotes other hosts
- * and programs.
- */
+/** Formats the verdict, then errors, warnings and passes. Text is sanitized, as it quotes other hosts and programs. */
 export function formatFindings(findings: readonly Finding[], style: Style): string {
   const withSeverity = (wanted: Finding['severity']): Finding[] =>
     findings.filter(({ severity }) => severity === wanted);
@@ -18,15 +15,15 @@ export function formatFindings(findings: readonly Finding[], style: Style): stri
   const row = (finding: Finding): string =>
     `  ${nameOf(finding).padEnd(width)}${readable(finding.text, MAX_CHARACTERS)}`;
   return [
-    style.bold(verdict(findings, errors.length, warnings.length)),
+    style.bold(verdict(errors.length, warnings.length)),
     ...errors.map((finding) => style.warning(`error  ${row(finding)}`)),
     ...warnings.map((finding) => style.warning(`warning${row(finding)}`)),
     ...passed.map((finding) => style.dim(`ok     ${row(finding)}`)),
   ].join('\n');
 }
 
-function verdict(findings: readonly Finding[], numErrors: number, numWarnings: number): string {
+function verdict(numErrors: number, numWarnings: number): string {
   const warnings = `${numWarnings} warning${numWarnings === 1 ? '' : 's'}`;
-  if (hasError(findings)) return `Not fit to train: ${numErrors} error${numErrors === 1 ? '' : 's'}, ${warnings}.`;
+  if (numErrors > 0) return `Not fit to train: ${numErrors} error${numErrors === 1 ? '' : 's'}, ${warnings}.`;
   return numWarnings === 0 ? 'Fit to train.' : `Fit to train, with ${warnings}.`;
 }

@@ -1,9 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { bearerCheck } from './bearer-token.ts';
 
-/**
- * A route that changes state. It takes a POST with a JSON body, and requires its own token and a same-origin request.
- */
+/** A route that changes state. It takes a same-origin POST with a JSON body, and requires its own token. */
 export interface PageAction {
   readonly token: string;
   /** Returns the HTTP status and a message for the user. An exception gives status 500. */
@@ -29,9 +27,7 @@ export function actionRefusal({ method, headers }: IncomingMessage, { token }: P
   if (headers.origin === undefined) return OTHER_ORIGIN;
   const crossOrigin = crossOriginRefusal(headers);
   if (crossOrigin !== null) return crossOrigin;
-  if (!bearerCheck(token)(headers.authorization)) {
-    return { status: 401, text: 'expected the token of this run' };
-  }
+  if (!bearerCheck(token)(headers.authorization)) return { status: 401, text: 'expected the token of this run' };
   if (headers['content-type'] !== 'application/json') return { status: 415, text: 'expected application/json' };
   if (!(Number(headers['content-length']) <= MAX_ACTION_BYTES)) {
     return { status: 413, text: `expected a body of at most ${MAX_ACTION_BYTES} bytes` };
@@ -55,11 +51,8 @@ const OTHER_ORIGIN: Refusal = {
 };
 
 /** Rejects cross-origin requests from browsers. Programs such as curl send neither of these headers, and pass. */
-export function crossOriginRefusal({
-  origin,
-  host,
-  'sec-fetch-site': site,
-}: IncomingMessage['headers']): Refusal | null {
+export function crossOriginRefusal(headers: IncomingMessage['headers']): Refusal | null {
+  const { origin, host, 'sec-fetch-site': site } = headers;
   if (origin !== undefined && (!URL.canParse(origin) || new URL(origin).host !== host)) return OTHER_ORIGIN;
   if (site === undefined || site === 'same-origin') return null;
   return { status: 403, text: 'expected a request from the page itself, got one of another site' };

@@ -11,10 +11,7 @@ export interface MetricsRegistry {
 /** A process has about 70 metrics, and formatting each takes 0.1 ms on a slow CPU. */
 const METRICS_PER_TURN = 8;
 
-/**
- * These gauges of prom-client have a suffix that is reserved for counters, so `promtool check metrics` would reject
- * them.
- */
+/** `promtool check metrics` would reject these gauges of prom-client, whose suffix is reserved for counters. */
 const MISNAMED = /^nodejs_active_(?:handles|requests|resources)_total$/;
 
 /** Serves all metrics to Prometheus. */

@@ -34,6 +34,7 @@ const DEFAULT_PAGE_LIMITS: PageLimits = {
   requestsPerSecond: 20,
   burst: 40,
 };
+
 /** Answers a request that has passed all checks: rate, host, token, method and size. */
 export type PageHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
@@ -94,7 +95,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     throw new PageOptionsError(`expected a token for a page on ${host}, which other hosts reach, got none`);
   }
   const hasToken = token === null ? null : bearerCheck(token);
-  const takeToken = rateLimiter(limits, () => performance.now());
+  const takeToken = rateLimiter(limits);
   const refuse = (
     response: ServerResponse,
     status: number,
@@ -111,8 +112,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     const { method = '', url = '', headers } = request;
     if (!takeToken()) return refuse(response, 429, 'too many requests', { 'retry-after': '1' });
     if (hasToken === null && !isLoopback(hostOf(headers.host))) {
-      // This prevents DNS rebinding: a website can point its own name at this host, but it cannot choose the Host
-      // header.
+      // This prevents DNS rebinding: a website can point its name at this host, but cannot choose the Host header.
       return refuse(response, 421, 'expected a Host header that names this host');
     }
     const path = url.split('?')[0] ?? '';
@@ -202,10 +202,8 @@ const STATUS_OF: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 };
 
-type RequestListener = (request: IncomingMessage, response: ServerResponse) => void;
-
 /** @throws PageOptionsError if the certificate and the key do not match */
-function newServer(tls: PageOptions['tls'], limits: PageLimits, handleRequest: RequestListener): Server {
+function newServer(tls: PageOptions['tls'], limits: PageLimits, handler: PageHandler): Server {
   const options = {
     maxHeaderSize: limits.headerBytes,
     headersTimeout: limits.headerMs,
@@ -219,11 +217,8 @@ function newServer(tls: PageOptions['tls'], limits: PageLimits, handleRequest: R
   try {
     server =
       tls === null
-        ? createServer(options, handleRequest)
-        : createTlsServer(
-            { ...options, ...tls, minVersion: 'TLSv1.2', handshakeTimeout: limits.headerMs },
-            handleRequest,
-          );
+        ? createServer(options, handler)
+        : createTlsServer({ ...options, ...tls, minVersion: 'TLSv1.2', handshakeTimeout: limits.headerMs }, handler);
   } catch (cause) {
     throw new PageOptionsError(`cannot use this certificate with this key: ${(cause as Error).message}`, { cause });
   }
@@ -242,18 +237,12 @@ function hostOf(header = ''): string {
   return header.replace(/:\d+$/, '');
 }
 
-/**
- * Returns a token bucket of size `burst` that refills at `requestsPerSecond`. Each call returns whether a request may
- * pass.
- */
-function rateLimiter(
-  { requestsPerSecond, burst }: { readonly requestsPerSecond: number; readonly burst: number },
-  nowMs: () => number,
-): () => boolean {
+/** Returns a token bucket of size `burst` that refills at `requestsPerSecond`. A call says if a request may pass. */
+function rateLimiter({ requestsPerSecond, burst }: PageLimits): () => boolean {
   let tokens = burst;
-  let atMs = nowMs();
+  let atMs = performance.now();
   return () => {
-    const now = nowMs();
+    const now = performance.now();
     tokens = Math.min(burst, tokens + ((now - atMs) / 1000) * requestsPerSecond);
     atMs = now;
     if (tokens < 1) return false;

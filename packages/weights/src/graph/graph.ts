@@ -77,10 +77,7 @@ export type GraphValue = Constant | Computed | { readonly kind: 'input'; readonl
 
 export interface Constant {
   readonly kind: 'constant';
-  /**
-   * The name of a parameter or buffer, or a generated one. Constants with one name are equal, as when a layer runs
-   * twice.
-   */
+  /** A parameter's or buffer's name, or a generated one. Constants of one name are equal, as when a layer is reused. */
   readonly name: string;
   readonly shape: readonly number[];
   readonly values: Float32Array;
@@ -104,35 +101,10 @@ export function operands(op: GraphOp): GraphValue[] {
       return [op.x, op.slope];
     case 'linear':
       return [op.x, op.weight, ...(op.bias === null ? [] : [op.bias])];
-    case 'relu':
-    case 'sigmoid':
-    case 'maxPool':
-    case 'averagePool':
-    case 'pad':
-    case 'rows':
-    case 'mean':
-    case 'sum':
-    case 'unary':
-    case 'unflatten':
-    case 'flatten':
-    case 'reshape':
-    case 'transpose':
-    case 'softmax':
-    case 'meanOfAxis1':
-    case 'padTokens':
-    case 'sliceTokens':
-      return [op.x];
     case 'concat':
       return [...op.xs];
-    case 'add':
-    case 'subtract':
-    case 'minimum':
-    case 'multiply':
-    case 'divide':
-    case 'maximum':
-    case 'power':
-    case 'batchMatMul':
-      return [op.a, op.b];
+    default:
+      return 'x' in op ? [op.x] : [op.a, op.b];
   }
 }
 

@@ -1,3 +1,4 @@
+import { numElements } from '@circlet/common';
 import type { Constant, Padding, Sides } from './graph.ts';
 
 export function isPerChannel(constant: Constant): boolean {
@@ -6,7 +7,7 @@ export function isPerChannel(constant: Constant): boolean {
 
 /** Counts by the shape, because a network that is recorded to match an ONNX graph has no values yet. */
 export function sizeOf({ shape }: Constant): number {
-  return shape.reduce((product, side) => product * side, 1);
+  return numElements(shape);
 }
 
 /** Returns the axes of an attribute in a form that can be compared: `1,2`. */
@@ -45,9 +46,9 @@ export function windowedShape(
   return [b, pixels(h + top + bottom, 0), pixels(w + left + right, 1), c];
 }
 
+/** Returns the size that the -1 in a reshape's `wanted` stands for. */
 export function missingSide(shape: readonly number[], wanted: readonly number[]): number {
-  const all = shape.reduce((product, side) => product * side, 1);
-  return all / wanted.reduce((product, side) => (side === -1 ? product : product * side), 1);
+  return numElements(shape) / numElements(wanted.filter((side) => side !== -1));
 }
 
 export function withoutOnes(shape: readonly number[]): string {

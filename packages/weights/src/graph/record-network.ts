@@ -5,9 +5,7 @@ import { UnsupportedOpError } from '../errors.ts';
 import type { Computed } from './graph.ts';
 import { recording } from './recorder-backend.ts';
 
-/**
- * Traces a network's forward pass in evaluation mode into a graph, like `torch.jit.trace`. @throws UnsupportedOpError
- */
+/** Traces a network in evaluation mode into a graph, like `torch.jit.trace`. @throws UnsupportedOpError */
 export async function recordNetwork(network: Network, tensors: TensorMap): Promise<Computed> {
   using _methods = chainedOps();
   return await recording(({ input, constant, valueOf }) => {

@@ -40,26 +40,18 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   kernel('PadV2', ({ map, attrs, only }) => {
     const x = map('x');
     const [batch, [top, bottom], [left, right], channels] = attrs?.['paddings'] as unknown as Padding4D;
-    only(
-      [...batch, ...channels, attrs?.['constantValue']].every((value) => value === 0),
-      'other than zeros around height and width',
-    );
+    const isSpatialZeros = [...batch, ...channels, attrs?.['constantValue']].every((value) => value === 0);
+    only(isSpatialZeros, 'other than zeros around height and width');
     const [b = 0, h = 0, w = 0, c = 0] = x.shape;
     const padded = recorder.tensorOf(x, [b, h + top + bottom, w + left + right, c]);
     pads.set(padded.dataId, [top, bottom, left, right]);
     return padded;
   });
-  const convolution = (
-    { map, inputs, only }: Recording,
-    filter: Constant,
-    stride: number,
-    pad: unknown,
-    groups = 1,
-  ): tf.TensorInfo => {
-    only(pad === 'same' || pad === 'valid' || typeof pad === 'number', 'with a list of paddings');
-    const given = inputOf({ inputs }, 'x');
+  const convolution = (call: Recording, filter: Constant, stride: number, pad: unknown, groups = 1): tf.TensorInfo => {
+    call.only(pad === 'same' || pad === 'valid' || typeof pad === 'number', 'with a list of paddings');
+    const given = inputOf(call, 'x');
     const before = pads.get(given.dataId);
-    const x = before === undefined ? map('x') : recorder.valueFor(given);
+    const x = before === undefined ? call.map('x') : recorder.valueFor(given);
     const [height = 0, width = 0, , numOut = 0] = filter.shape;
     const declared =
       pad === 'same'
@@ -67,22 +59,15 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
         : allSides(pad === 'valid' ? 0 : (pad as number));
     const padding = declared.map((pixels, side) => pixels + (before?.[side] ?? 0)) as unknown as Padding;
     const shape = windowedShape(x.shape, [height, width], [stride, stride], padding).with(3, numOut);
-    return computed(
-      { kind: 'convolution', x, filter, bias: null, stride, padding, ...(groups === 1 ? {} : { groups }) },
-      shape,
-    );
+    const grouping = groups === 1 ? {} : { groups };
+    return computed({ kind: 'convolution', x, filter, bias: null, stride, padding, ...grouping }, shape);
   };
   const strideOf = ({ attrs, only }: Recording): number => {
     const [stride, other] = sidesOf(attrs?.['strides']);
     only(stride === other, 'with two different strides');
-    only(
-      sidesOf(attrs?.['dilations'] ?? 1).every((rate) => rate === 1),
-      'with dilation',
-    );
-    only(
-      attrs?.['dataFormat'] === 'NHWC' && (attrs['dimRoundingMode'] ?? 'floor') === 'floor',
-      'in NCHW, or with rounding up',
-    );
+    const isDilated = sidesOf(attrs?.['dilations'] ?? 1).some((rate) => rate !== 1);
+    only(!isDilated, 'with dilation');
+    only(attrs?.['dataFormat'] === 'NHWC' && roundsDown(attrs), 'in NCHW, or with rounding up');
     return stride;
   };
   kernel('CircletConv2d', (call) =>
@@ -97,28 +82,15 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   kernel('DepthwiseConv2dNative', (call) => {
     const filter = call.constant('filter');
     const [height = 0, width = 0, numIn = 0, multiplier = 0] = filter.shape;
-    return convolution(
-      call,
-      { ...filter, shape: [height, width, 1, numIn * multiplier] },
-      strideOf(call),
-      call.attrs?.['pad'],
-      numIn,
-    );
+    const shape = [height, width, 1, numIn * multiplier];
+    return convolution(call, { ...filter, shape }, strideOf(call), call.attrs?.['pad'], numIn);
   });
   kernel('CircletBatchNormInference', ({ value, constant, inputs, attrs }) => {
     const x = value('x');
-    const [scale, offset, mean, variance] = [
-      constant('scale'),
-      constant('offset'),
-      constant('mean'),
-      constant('variance'),
-    ];
-    const epsilon = attrs?.['epsilon'] as number;
-    return computed(
-      { kind: 'batchNorm', x, scale, offset, mean, variance, epsilon },
-      x.shape,
-      inputOf({ inputs }, 'x').shape,
-    );
+    const affine = { scale: constant('scale'), offset: constant('offset') };
+    const statistics = { mean: constant('mean'), variance: constant('variance') };
+    const op: GraphOp = { kind: 'batchNorm', x, ...affine, ...statistics, epsilon: attrs?.['epsilon'] as number };
+    return computed(op, x.shape, inputOf({ inputs }, 'x').shape);
   });
   const pointwise = (name: string, opOf: (x: GraphValue, call: Recording) => GraphOp): void =>
     kernel(name, (call) => {
@@ -158,32 +130,21 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   const windowOf = ({ map, attrs, only }: Recording): { x: GraphValue; size: Sides; stride: Sides; sides: Padding } => {
     const x = map('x');
     const [size, stride, pad] = [sidesOf(attrs?.['filterSize']), sidesOf(attrs?.['strides']), attrs?.['pad']];
-    only(
-      !Array.isArray(pad) && (attrs?.['dimRoundingMode'] ?? 'floor') === 'floor',
-      'with a list of paddings, or with rounding up',
-    );
-    return {
-      x,
-      size,
-      stride,
-      sides: pad === 'same' ? samePadding(x.shape, size, stride) : allSides(pad === 'valid' ? 0 : (pad as number)),
-    };
+    only(!Array.isArray(pad) && roundsDown(attrs), 'with a list of paddings, or with rounding up');
+    const sides = pad === 'same' ? samePadding(x.shape, size, stride) : allSides(pad === 'valid' ? 0 : (pad as number));
+    return { x, size, stride, sides };
   };
   kernel('MaxPool', (call) => {
     const { x, size, stride, sides } = windowOf(call);
     const [padding] = sides;
     const uneven = sides.every((pixels) => pixels === padding) ? {} : { sides };
-    return computed(
-      { kind: 'maxPool', x, size, stride, padding, ...uneven },
-      windowedShape(x.shape, size, stride, sides),
-    );
+    const shape = windowedShape(x.shape, size, stride, sides);
+    return computed({ kind: 'maxPool', x, size, stride, padding, ...uneven }, shape);
   });
   kernel('AvgPool', (call) => {
     const { x, size, stride, sides } = windowOf(call);
-    call.only(
-      sides.every((pixels) => pixels === 0),
-      'with padding',
-    );
+    const isUnpadded = sides.every((pixels) => pixels === 0);
+    call.only(isUnpadded, 'with padding');
     return computed({ kind: 'averagePool', x, size, stride }, windowedShape(x.shape, size, stride, sides));
   });
   for (const name of ['Identity', 'Cast']) {
@@ -199,10 +160,8 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
       attrs?.['begin'] as number[],
       attrs?.['size'] as number[],
     ) as [number[], number[]];
-    only(
-      size.every((side, axis) => axis === 1 || side === x.shape[axis]),
-      'along another axis than the height',
-    );
+    const slicesRows = size.every((side, axis) => axis === 1 || side === x.shape[axis]);
+    only(slicesRows, 'along another axis than the height');
     return computed({ kind: 'rows', x, first: begin[1] ?? 0, count: size[1] ?? 0 }, size);
   });
   kernel('Concat', ({ value, map, inputs, attrs, only }) => {
@@ -210,20 +169,16 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
     const rank = tensors[0]?.shape.length ?? 0;
     only(axesOf(attrs?.['axis'], rank) === String(rank - 1), 'along another axis than the last');
     const xs = tensors.map((_, index) => (rank === 4 ? map : value)(String(index)));
-    only(
-      xs.every((x) => x.kind !== 'constant' && x.shape.length === rank),
-      'of something other than maps or features',
-    );
+    const areActivations = xs.every((x) => x.kind !== 'constant' && x.shape.length === rank);
+    only(areActivations, 'of something other than maps or features');
     const width = xs.reduce((sum, { shape }) => sum + (shape.at(-1) ?? 0), 0);
     return computed({ kind: 'concat', xs }, [...(xs[0]?.shape.slice(0, -1) ?? []), width]);
   });
   const globalPool = (name: string, opOf: (x: GraphValue) => GraphOp): void =>
     kernel(name, ({ map, attrs, only }) => {
       const x = map('x');
-      only(
-        axesOf(attrs?.['axis'] ?? attrs?.['reductionIndices'], 4) === '1,2',
-        'over other axes than height and width',
-      );
+      const axes = axesOf(attrs?.['axis'] ?? attrs?.['reductionIndices'], 4);
+      only(axes === '1,2', 'over other axes than height and width');
       const [b = 1, , , c = 1] = x.shape;
       return computed(opOf(x), [b, c], attrs?.['keepDims'] === true ? [b, 1, 1, c] : [b, c]);
     });
@@ -247,11 +202,8 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   };
   kernel('Reshape', (call) => {
     const wanted = call.attrs?.['shape'] as unknown as number[];
-    return reshaped(
-      call,
-      'x',
-      wanted.map((side) => (side === -1 ? missingSide(inputOf(call, 'x').shape, wanted) : side)),
-    );
+    const shape = wanted.map((side) => (side === -1 ? missingSide(inputOf(call, 'x').shape, wanted) : side));
+    return reshaped(call, 'x', shape);
   });
   kernel('ExpandDims', (call) => {
     const [{ shape }, dim] = [inputOf(call, 'input'), call.attrs?.['dim'] as number];
@@ -266,33 +218,24 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
     only(isFeatureVector, 'other than features [batch, F] times a weight [F, D]');
     // Reshaping a 1×1 feature map recorded no op, so the flattening is added here.
     const x = given.shape.length === 2 ? given : node({ kind: 'flatten', x: given }, [1, numIn]);
-    return computed(
-      { kind: 'linear', x, weight, bias: null },
-      [1, numOut],
-      inputOf({ inputs }, 'a').shape.with(-1, numOut),
-    );
+    const seenAs = inputOf({ inputs }, 'a').shape.with(-1, numOut);
+    return computed({ kind: 'linear', x, weight, bias: null }, [1, numOut], seenAs);
   });
   const elementwise = (name: string, kind: Elementwise): void =>
     kernel(name, ({ value, map, inputs, only }) => {
-      const shape = tf.backend_util.assertAndGetBroadcastShape(
-        inputOf({ inputs }, 'a').shape,
-        inputOf({ inputs }, 'b').shape,
-      );
+      const shapeOf = (input: string): number[] => inputOf({ inputs }, input).shape;
+      const shape = tf.backend_util.assertAndGetBroadcastShape(shapeOf('a'), shapeOf('b'));
       const operand = (input: string): GraphValue => {
-        const [x, declared] = [value(input), inputOf({ inputs }, input).shape];
+        const [x, declared] = [value(input), shapeOf(input)];
         if (x.shape.length <= 1 && tf.util.sizeFromShape([...x.shape]) === 1) return x;
         if (x.kind === 'constant') {
-          only(
-            isPerChannel({ ...x, shape: declared }) && shape[0] === 1,
-            'with a constant that is not one number for each channel',
-          );
+          const isChannelVector = isPerChannel({ ...x, shape: declared }) && shape[0] === 1;
+          only(isChannelVector, 'with a constant that is not one number for each channel');
           return { ...x, shape: [sizeOf(x)] };
         }
         if (shape.length === 4) return map(input);
-        only(
-          shape.length === 2 && declared.join() === x.shape.join(),
-          `on [${declared.join(', ')}], which is neither a map nor features`,
-        );
+        const isFeatureVector = shape.length === 2 && declared.join() === x.shape.join();
+        only(isFeatureVector, `on [${declared.join(', ')}], which is neither a map nor features`);
         return x;
       };
       const [a, b] = [operand('a'), operand('b')];
@@ -313,4 +256,9 @@ export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.Kern
   elementwise('Minimum', 'minimum');
   elementwise('Pow', 'power');
   return kernels;
+}
+
+/** Whether a convolution or pooling has PyTorch's `ceil_mode=False`. */
+function roundsDown(attrs: Recording['attrs']): boolean {
+  return (attrs?.['dimRoundingMode'] ?? 'floor') === 'floor';
 }

@@ -20,9 +20,7 @@ export async function recording<T>(
   const backend = new RecorderBackend();
   tf.registerBackend(BACKEND, () => backend);
   const kernels = recordedKernels(backend);
-  for (const [kernelName, kernelFunc] of kernels) {
-    tf.registerKernel({ kernelName, backendName: BACKEND, kernelFunc });
-  }
+  for (const [kernelName, kernelFunc] of kernels) tf.registerKernel({ kernelName, backendName: BACKEND, kernelFunc });
   try {
     await tf.setBackend(BACKEND);
     const symbolic = (value: GraphValue): tf.Tensor => {

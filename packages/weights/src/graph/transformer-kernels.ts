@@ -19,25 +19,18 @@ export function transformerKernels({ kernel, computed, number }: KernelTable): v
   kernel('CircletGelu', ({ value }) => {
     const x = value('x');
     const erf = node({ kind: 'unary', name: 'Erf', x: binary('divide', x, number(Math.SQRT2)) }, x.shape);
-    return computed(
-      { kind: 'multiply', a: binary('multiply', x, binary('add', erf, number(1))), b: number(0.5) },
-      x.shape,
-    );
+    const gated = binary('multiply', x, binary('add', erf, number(1)));
+    return computed({ kind: 'multiply', a: gated, b: number(0.5) }, x.shape);
   });
 
   kernel('CircletLayerNorm', ({ value, constant, attrs }) => {
     const x = value('x');
     const centred = binary('subtract', x, meanOfAxis1(x));
-    const variance = binary(
-      'add',
-      meanOfAxis1(binary('power', centred, number(2))),
-      number(attrs?.['epsilon'] as number),
-    );
+    const meanSquare = meanOfAxis1(binary('power', centred, number(2)));
+    const variance = binary('add', meanSquare, number(attrs?.['epsilon'] as number));
     const normalised = binary('divide', centred, node({ kind: 'unary', name: 'Sqrt', x: variance }, variance.shape));
-    return computed(
-      { kind: 'add', a: binary('multiply', normalised, constant('scale')), b: constant('offset') },
-      x.shape,
-    );
+    const scaled = binary('multiply', normalised, constant('scale'));
+    return computed({ kind: 'add', a: scaled, b: constant('offset') }, x.shape);
   });
 
   kernel('CircletAttention', ({ value, attrs, inputs }) => {
@@ -49,20 +42,16 @@ export function transformerKernels({ kernel, computed, number }: KernelTable): v
     };
     const scores = product(byHead('queries', [0, 2, 1, 3]), byHead('keys', [0, 2, 3, 1]));
     const attended = product(node({ kind: 'softmax', x: scores }, scores.shape), byHead('values', [0, 2, 1, 3]));
-    return computed({ kind: 'reshape', x: transpose(attended, [0, 2, 1, 3]), sides: [dimension] }, [
-      numQueries,
-      dimension,
-    ]);
+    const byToken = transpose(attended, [0, 2, 1, 3]);
+    return computed({ kind: 'reshape', x: byToken, sides: [dimension] }, [numQueries, dimension]);
   });
 
   kernel('CircletMeanOfTokens', ({ value, attrs }) => {
     const x = value('x');
     const [first, count, dimension] = [attrs?.['first'], attrs?.['count'], x.shape[1]] as [number, number, number];
     const taken = node({ kind: 'sliceTokens', x: reshape(x, [1, ...x.shape]), first, count }, [1, count, dimension]);
-    return computed({ kind: 'reshape', x: count === 1 ? taken : meanOfAxis1(taken), sides: [dimension] }, [
-      1,
-      dimension,
-    ]);
+    const mean = count === 1 ? taken : meanOfAxis1(taken);
+    return computed({ kind: 'reshape', x: mean, sides: [dimension] }, [1, dimension]);
   });
 
   kernel('CircletEmbedTokens', (call): tf.TensorInfo => {
@@ -71,10 +60,8 @@ export function transformerKernels({ kernel, computed, number }: KernelTable): v
     const table = tokenTable(call, height, width, dimension);
     const flat = node({ kind: 'flatten', x: patches }, [1, height * width * dimension]);
     const x = reshape(flat, [1, height * width, dimension]);
-    const padded = node({ kind: 'padTokens', x, count: (table.shape[0] as number) - height * width }, [
-      1,
-      ...table.shape,
-    ]);
+    const numPrefixTokens = (table.shape[0] as number) - height * width;
+    const padded = node({ kind: 'padTokens', x, count: numPrefixTokens }, [1, ...table.shape]);
     return computed({ kind: 'reshape', x: binary('add', padded, table), sides: [dimension] }, table.shape);
   });
 }
@@ -119,10 +106,8 @@ function reshape(x: GraphValue, shape: readonly number[]): GraphValue {
 }
 
 function transpose(x: GraphValue, order: readonly number[]): GraphValue {
-  return node(
-    { kind: 'transpose', x, order },
-    order.map((axis) => x.shape[axis] as number),
-  );
+  const shape = order.map((axis) => x.shape[axis] as number);
+  return node({ kind: 'transpose', x, order }, shape);
 }
 
 function product(a: GraphValue, b: GraphValue): GraphValue {

@@ -1,6 +1,6 @@
 import { open, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { numElements, readable } from '@circlet/common';
+import { isCount, numElements, readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
 import { shapeOf } from './tensor-proto.ts';
 
@@ -44,5 +44,3 @@ export async function externalBytes(path: string, tensor: onnx.TensorProto.$Prop
   }
   return bytes;
 }
-
-const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;

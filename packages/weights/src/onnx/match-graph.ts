@@ -9,10 +9,7 @@ import { embeddingsOf, isAlike, isSameOp, producerOf, unflattened } from './same
 
 type Norm = Extract<GraphOp, { kind: 'batchNorm' }>;
 
-/**
- * A value of the network's graph, the ONNX node that should compute it, and the batch norm that the exporter folded
- * into that node.
- */
+/** A value of the network's graph, the ONNX node that should compute it, and the batch norm folded into that node. */
 interface Pair {
   readonly ours: GraphValue;
   readonly theirs: OnnxNode | undefined;
@@ -91,8 +88,7 @@ export async function matchGraph(
         break;
       case 'batchNorm': {
         [op.scale, op.offset, op.mean, op.variance].forEach((part, index) => take(part, node, index + 1));
-        // MXNet's epsilon is 2e-5 and Circlet's 1e-5, so the difference goes into the variance, unless it is mere
-        // rounding.
+        // MXNet's epsilon is 2e-5 and Circlet's 1e-5. A difference beyond rounding goes into the variance.
         const epsilonDifference = (node.numbers.get('epsilon') ?? op.epsilon) - op.epsilon;
         const { shape, values } = tensors.get(op.variance.name) as NamedTensor;
         if (Math.abs(epsilonDifference) > 1e-9)

@@ -71,9 +71,7 @@ export function embeddingsOf(graph: OnnxGraph, output: GraphValue): OnnxNode | u
   return node;
 }
 
-/**
- * Tells whether the ops that lead to a value match those that lead to an ONNX node, where batch norms may be folded.
- */
+/** Tells whether the ops that lead to a value match those that lead to an ONNX node. Batch norms may be folded. */
 export function isAlike(
   graph: OnnxGraph,
   value: GraphValue,

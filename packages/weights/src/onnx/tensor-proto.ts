@@ -54,10 +54,7 @@ export function decodeTensor(tensor: onnx.TensorProto.$Properties): NamedTensor 
   }
 }
 
-/**
- * Returns a tensor's shape. protobufjs decodes int64 as objects if the package `long` is installed, so they are
- * converted.
- */
+/** Returns a tensor's shape as numbers. protobufjs decodes int64 as objects if the package `long` is installed. */
 export function shapeOf({ dims }: onnx.TensorProto.$Properties): number[] {
   return Array.from(dims ?? [], Number);
 }

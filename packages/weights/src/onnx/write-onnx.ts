@@ -85,26 +85,15 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
     const { op } = value;
     if (op.kind === 'flatten' && isTransposed(value)) {
       const transposed = `${name}_transposed`;
-      node.push({
-        opType: 'Transpose',
-        input: [nameOf(op.x)],
-        attribute: [integers('perm', [0, 2, 3, 1])],
-        output: [transposed],
-        name: transposed,
-      });
+      const attribute = [integers('perm', [0, 2, 3, 1])];
+      node.push({ opType: 'Transpose', input: [nameOf(op.x)], attribute, output: [transposed], name: transposed });
       node.push({ ...onnxNode(op, () => transposed, constant, int64Input, 0), output: [name], name });
       continue;
     }
     const channels = op.kind === 'linear' && !isTransposed(op.x) ? channelsBeforeFlatten(op.x) : 0;
     node.push({ ...onnxNode(op, nameOf, constant, int64Input, channels), output: [name], name });
   }
-  return {
-    node,
-    name: 'circlet',
-    initializer,
-    input,
-    output: [valueInfo('embeddings', output.shape.slice(1))],
-  };
+  return { node, name: 'circlet', initializer, input, output: [valueInfo('embeddings', output.shape.slice(1))] };
 }
 
 /** Adds an int64 initializer for an op's input, and returns its name. */
@@ -185,15 +174,10 @@ function onnxNode(
       return { opType: 'Pad', input: [nameOf(op.x), int64Input('pads', [0, 0, top, left, 0, 0, bottom, right])] };
     }
     case 'rows':
-      return {
-        opType: 'Slice',
-        input: [
-          nameOf(op.x),
-          int64Input('starts', [op.first]),
-          int64Input('ends', [op.first + op.count]),
-          int64Input('axes', [2]),
-        ],
-      };
+    case 'sliceTokens': {
+      const bounds = [int64Input('starts', [op.first]), int64Input('ends', [op.first + op.count])];
+      return { opType: 'Slice', input: [nameOf(op.x), ...bounds, int64Input('axes', [op.kind === 'rows' ? 2 : 1])] };
+    }
     case 'concat':
       return { opType: 'Concat', input: op.xs.map(nameOf), attribute: [integer('axis', 1)] };
     case 'mean':
@@ -218,16 +202,6 @@ function onnxNode(
       return { opType: 'ReduceMean', input: [nameOf(op.x)], attribute: [integers('axes', [1 - op.x.shape.length])] };
     case 'padTokens':
       return { opType: 'Pad', input: [nameOf(op.x), int64Input('pads', [0, op.count, 0, 0, 0, 0])] };
-    case 'sliceTokens':
-      return {
-        opType: 'Slice',
-        input: [
-          nameOf(op.x),
-          int64Input('starts', [op.first]),
-          int64Input('ends', [op.first + op.count]),
-          int64Input('axes', [1]),
-        ],
-      };
     case 'batchMatMul':
       return { opType: 'MatMul', input: [nameOf(op.a), nameOf(op.b)] };
     case 'linear': {
@@ -235,21 +209,12 @@ function onnxNode(
       const bias = op.bias === null ? [] : [constant(op.bias)];
       return { opType: 'Gemm', input: [nameOf(op.x), weight, ...bias], attribute: [integer('transB', 1)] };
     }
-    case 'add':
-    case 'subtract':
-    case 'multiply':
-    case 'divide':
-    case 'maximum':
-    case 'minimum':
-    case 'power': {
+    default: {
       // In ONNX the channels are axis 1 of a feature map, so a per-channel constant becomes [C, 1, 1].
       const hasFeatureMap = op.a.shape.length === 4 || op.b.shape.length === 4;
       const operand = (value: GraphValue): string =>
         hasFeatureMap && value.kind === 'constant' && value.values.length > 1
-          ? constant(
-              { ...value, name: `${value.name}.map` },
-              { shape: [value.values.length, 1, 1], values: value.values },
-            )
+          ? constant({ ...value, name: `${value.name}.map`, shape: [value.values.length, 1, 1] })
           : nameOf(value);
       return { opType: ELEMENTWISE[op.kind], input: [operand(op.a), operand(op.b)] };
     }

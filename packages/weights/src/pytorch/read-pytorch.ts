@@ -26,11 +26,13 @@ export async function readPytorch(
     const { key, dtype, bytesPerValue, numValues } = tensor.storage;
     if (last?.key !== key) {
       const found = file.sizeOf(key);
-      if (found !== numValues * bytesPerValue) {
+      const expected = numValues * bytesPerValue;
+      if (found !== expected) {
+        const actual = found === null ? 'is missing' : `has ${found}`;
         throw new WeightsFormatError(
           path,
           FORMAT,
-          `${name} needs ${numValues * bytesPerValue} bytes in storage ${key}, which ${found === null ? 'is missing' : `has ${found}`}`,
+          `${name} needs ${expected} bytes in storage ${key}, which ${actual}`,
         );
       }
       last = { key, values: decodeValues(dtype as string, await file.read(key)) };

@@ -185,10 +185,7 @@ export const TORCH_NAMES: PickleNames = new Map<string, PickleFunction>([
   ...[...STORAGES].map(([storage, [, , name]]): [string, PickleFunction] => [`torch.${name}`, storage]),
 ]);
 
-/**
- * Implements `persistent_load`. An id is `('storage', class, key, device, numel)`, and old files add the view of
- * another storage.
- */
+/** Implements `persistent_load`. An id is `('storage', class, key, device, numel)`, to which old files add a view. */
 export function loadStorage(id: PickleValue): StorageReference | OpaqueObject {
   const [tag, storageClass, key, , numValues, part = null] = isArray(id) ? id : [];
   // Before version 1.6, the class of a pickled module is written as ('module', class, file name, source code).

@@ -40,7 +40,7 @@ export async function openTorchPickles(path: string): Promise<TorchFile> {
     const [, , machine, value, keys] = [next(), next(), next(), next(), next()];
     assertLittleEndian(path, machine instanceof Map && machine.get('little_endian') === true ? 'little' : 'big');
     const stored = isArray(keys) ? keys.map((key) => storages.get(key as string)) : [];
-    const ranges = await locateStorages(path, file, { offset: end, size, stored });
+    const ranges = await locateStorages(path, file, size, end, stored);
     return {
       value,
       sizeOf: (key) => ranges.get(key)?.bytes ?? null,
@@ -53,19 +53,13 @@ export async function openTorchPickles(path: string): Promise<TorchFile> {
   }
 }
 
-interface Stored {
-  /** The file offset of the first storage. */
-  readonly offset: number;
-  /** The file's size in bytes. */
-  readonly size: number;
-  /** The storages in file order. */
-  readonly stored: readonly (TorchStorage | undefined)[];
-}
-
+/** Finds the byte range of each storage. `stored` lists them in file order, and the first begins at `offset`. */
 async function locateStorages(
   path: string,
   file: FileHandle,
-  { offset, size, stored }: Stored,
+  size: number,
+  offset: number,
+  stored: readonly (TorchStorage | undefined)[],
 ): Promise<Map<string, ByteRange>> {
   const maxStorages = 2 * MAX_WEIGHTS_TENSORS;
   if (stored.length > maxStorages) {

@@ -1,5 +1,5 @@
 import { numElements } from '@circlet/common';
-import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder } from '../graph/graph.ts';
+import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder, type Sides } from '../graph/graph.ts';
 
 /** An op of a TensorFlow graph, as the JSON form of its protobuf messages has it. */
 export interface TensorflowNode {
@@ -28,17 +28,22 @@ const text = (value: string) => ({ s: Buffer.from(value).toString('base64') });
 const numbers = (...values: number[]) => ({ list: { i: values.map(String) } });
 const FLOAT = { type: 'DT_FLOAT' };
 const NHWC = text('NHWC');
+const ELEMENTWISE = {
+  add: 'AddV2',
+  subtract: 'Sub',
+  minimum: 'Minimum',
+  multiply: 'Mul',
+  divide: 'RealDiv',
+  maximum: 'Maximum',
+  power: 'Pow',
+} as const;
 
-/**
- * The target runtime. tfjs has PReLU and explicit padding. TensorFlow has no PReLU, and is fast only with SAME or VALID
- * padding.
- */
+type Convolution = Extract<GraphOp, { kind: 'convolution' }>;
+
+/** The target runtime. tfjs has PReLU and explicit padding. TensorFlow lacks PReLU, and is slow with such padding. */
 export type Dialect = 'tfjs' | 'tensorflow';
 
-/**
- * Converts a graph to TensorFlow nodes, from `images` [N, H, W, C] to `embeddings` [N, D]. The weights keep their
- * layouts.
- */
+/** Converts a graph to TensorFlow nodes, from `images` [N, H, W, C] to `embeddings` [N, D], in the same layouts. */
 export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowGraph {
   const nodes: TensorflowNode[] = [];
   const constants: TensorflowConstant[] = [];
@@ -70,7 +75,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
   /** Returns a convolution's input and padding attributes, and adds a Pad node if the runtime needs one. */
   function paddedInput(
     name: string,
-    { x, filter, stride, padding }: Extract<GraphOp, { kind: 'convolution' }>,
+    { x, filter, stride, padding }: Convolution,
   ): { readonly x: string; readonly padding: TensorflowNode['attr'] } {
     if (padding.every((pixels) => pixels === 0)) return { x: nameOf(x), padding: { padding: text('VALID') } };
     if (dialect === 'tfjs') {
@@ -86,18 +91,9 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
   }
 
   /** tfjs has no grouped convolution, so this writes a depthwise one and sums over the input channels of each group. */
-  function groupedConvolution(
-    name: string,
-    {
-      x: input,
-      filter,
-      stride,
-      padding: [top, bottom, left, right],
-      groups = 1,
-    }: Extract<GraphOp, { kind: 'convolution' }>,
-    x: string,
-    attr: TensorflowNode['attr'],
-  ): string {
+  function groupedConvolution(name: string, op: Convolution, x: string, attr: TensorflowNode['attr']): string {
+    const { filter, stride, groups = 1 } = op;
+    const [top, bottom, left, right] = op.padding;
     const [height = 0, width = 0, inputsPerGroup = 1, numOut = 0] = filter.shape;
     const outputsPerGroup = numOut / groups;
     // [cell, input, group, output] becomes [cell, group, input, output].
@@ -114,14 +110,9 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     const integers = (part: string, ...list: number[]): string =>
       constant(`${name}/${part}`, [list.length], Int32Array.from(list));
     const side = (pixels: number, size: number): number => Math.floor((pixels - size) / stride) + 1;
-    const [, inHeight = 0, inWidth = 0] = input.shape;
-    const shape = integers(
-      'shape',
-      -1,
-      side(inHeight + top + bottom, height),
-      side(inWidth + left + right, width),
-      numOut,
-    );
+    const [, inHeight = 0, inWidth = 0] = op.x.shape;
+    const [outHeight, outWidth] = [side(inHeight + top + bottom, height), side(inWidth + left + right, width)];
+    const shape = integers('shape', -1, outHeight, outWidth, numOut);
     const grouped = add(`${name}/grouped`, 'Reshape', [terms, integers('groups', -1, inputsPerGroup, outputsPerGroup)]);
     const summed = add(`${name}/summed`, 'Sum', [grouped, integers('axis', 1)], { keep_dims: { b: false } });
     return add(name, 'Reshape', [summed, shape]);
@@ -147,12 +138,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const { scale, offset, mean, variance, epsilon } = op;
         if (op.x.shape.length === 4) {
           const attr = { U: FLOAT, epsilon: { f: epsilon }, is_training: { b: false }, data_format: NHWC };
-          return add(
-            name,
-            'FusedBatchNormV3',
-            [nameOf(op.x), nameOf(scale), nameOf(offset), nameOf(mean), nameOf(variance)],
-            attr,
-          );
+          return add(name, 'FusedBatchNormV3', [op.x, scale, offset, mean, variance].map(nameOf), attr);
         }
         // The fused op takes only 4D inputs.
         const factor = scale.values.map((s, c) => s / Math.sqrt((variance.values[c] as number) + epsilon));
@@ -181,50 +167,32 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const padded = sides.every((pixels) => pixels === 0)
           ? nameOf(op.x)
           : add(inner('padded'), 'PadV2', [nameOf(op.x), paddings, lowest]);
-        return add(name, 'MaxPool', [padded], {
-          ksize: numbers(1, ...size, 1),
-          strides: numbers(1, ...stride, 1),
-          padding: text('VALID'),
-          data_format: NHWC,
-        });
+        return add(name, 'MaxPool', [padded], poolAttributes(size, stride));
       }
       case 'averagePool':
-        return add(name, 'AvgPool', [nameOf(op.x)], {
-          ksize: numbers(1, ...op.size, 1),
-          strides: numbers(1, ...op.stride, 1),
-          padding: text('VALID'),
-          data_format: NHWC,
-        });
+        return add(name, 'AvgPool', [nameOf(op.x)], poolAttributes(op.size, op.stride));
       case 'pad': {
         const sides = constant(inner('sides'), [4, 2], Int32Array.of(0, 0, ...op.padding, 0, 0));
         return add(name, 'Pad', [nameOf(op.x), sides]);
       }
       case 'rows': {
-        const begin = constant(inner('begin'), [4], Int32Array.of(0, op.first, 0, 0));
-        const size = constant(inner('size'), [4], Int32Array.of(-1, op.count, -1, -1));
-        return add(name, 'Slice', [nameOf(op.x), begin, size], { Index: { type: 'DT_INT32' } });
+        const input = [integers('begin', 0, op.first, 0, 0), integers('size', -1, op.count, -1, -1)];
+        return add(name, 'Slice', [nameOf(op.x), ...input], { Index: { type: 'DT_INT32' } });
       }
       case 'concat': {
         const axis = constant(inner('axis'), [], Int32Array.of((op.xs[0]?.shape.length ?? 1) - 1));
         return add(name, 'ConcatV2', [...op.xs.map(nameOf), axis], { N: { i: String(op.xs.length) } });
       }
       case 'mean': {
-        const axes = constant(inner('axes'), [2], Int32Array.of(1, 2));
+        const axes = integers('axes', 1, 2);
         return add(name, 'Mean', [nameOf(op.x), axes], { keep_dims: { b: false } });
       }
       case 'sum':
-        return add(name, 'Sum', [nameOf(op.x), constant(inner('axes'), [1], Int32Array.of(1))], {
-          keep_dims: { b: true },
-        });
-      case 'flatten': {
-        const numFeatures = numElements(op.x.shape.slice(1));
-        return add(name, 'Reshape', [nameOf(op.x), constant(inner('shape'), [2], Int32Array.of(-1, numFeatures))]);
-      }
+        return add(name, 'Sum', [nameOf(op.x), integers('axes', 1)], { keep_dims: { b: true } });
+      case 'flatten':
+        return add(name, 'Reshape', [nameOf(op.x), integers('shape', -1, numElements(op.x.shape.slice(1)))]);
       case 'unflatten':
-        return add(name, 'Reshape', [
-          nameOf(op.x),
-          constant(inner('shape'), [4], Int32Array.of(-1, 1, 1, op.x.shape[1] ?? 1)),
-        ]);
+        return add(name, 'Reshape', [nameOf(op.x), integers('shape', -1, 1, 1, op.x.shape[1] ?? 1)]);
       case 'reshape':
         return add(name, 'Reshape', [nameOf(op.x), integers('shape', -1, ...op.sides)]);
       case 'transpose':
@@ -249,31 +217,15 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const input = [nameOf(op.x), nameOf(op.weight)];
         return withBias(name, add(op.bias === null ? name : inner('product'), 'MatMul', input, attr), op.bias);
       }
-      case 'add':
-        return add(name, 'AddV2', [nameOf(op.a), nameOf(op.b)]);
-      case 'subtract':
-        return add(name, 'Sub', [nameOf(op.a), nameOf(op.b)]);
-      case 'minimum':
-        return add(name, 'Minimum', [nameOf(op.a), nameOf(op.b)]);
-      case 'multiply':
-        return add(name, 'Mul', [nameOf(op.a), nameOf(op.b)]);
-      case 'divide':
-        return add(name, 'RealDiv', [nameOf(op.a), nameOf(op.b)]);
-      case 'maximum':
-        return add(name, 'Maximum', [nameOf(op.a), nameOf(op.b)]);
-      case 'power':
-        return add(name, 'Pow', [nameOf(op.a), nameOf(op.b)]);
+      default:
+        return add(name, ELEMENTWISE[op.kind], [nameOf(op.a), nameOf(op.b)]);
     }
   }
 
   inOrder(output).forEach((value, index) => {
     if (value.kind === 'input') {
-      nodes.push({
-        name: 'images',
-        op: 'Placeholder',
-        input: [],
-        attr: { dtype: FLOAT, shape: { shape: anyBatch(value) } },
-      });
+      const attr = { dtype: FLOAT, shape: { shape: anyBatch(value) } };
+      nodes.push({ name: 'images', op: 'Placeholder', input: [], attr });
       names.set(value, 'images');
     } else if (value.kind === 'computed') {
       names.set(value, write(value === output ? 'embeddings' : `${value.op.kind}_${index}`, value.op));
@@ -282,7 +234,25 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
   return { nodes, constants };
 }
 
+function poolAttributes(size: Sides, stride: Sides): TensorflowNode['attr'] {
+  return {
+    ksize: numbers(1, ...size, 1),
+    strides: numbers(1, ...stride, 1),
+    padding: text('VALID'),
+    data_format: NHWC,
+  };
+}
+
+/** Returns the names, types and shapes of a model's input and output. */
+export function signatureOf(output: Computed): { readonly inputs: object; readonly outputs: object } {
+  const images = inOrder(output).find(({ kind }) => kind === 'input') as GraphValue;
+  const described = (name: string, value: GraphValue) => ({
+    [name]: { name: `${name}:0`, dtype: 'DT_FLOAT', tensorShape: anyBatch(value) },
+  });
+  return { inputs: described('images', images), outputs: described('embeddings', output) };
+}
+
 /** Returns a value's shape with a dynamic batch size. */
-export function anyBatch({ shape }: Pick<GraphValue, 'shape'>): { readonly dim: readonly { readonly size: string }[] } {
+function anyBatch({ shape }: GraphValue): object {
   return { dim: ['-1', ...shape.slice(1).map(String)].map((size) => ({ size })) };
 }

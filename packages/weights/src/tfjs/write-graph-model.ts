@@ -1,10 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Computed, GraphValue } from '../graph/graph.ts';
-import { inOrder } from '../graph/graph.ts';
+import type { Computed } from '../graph/graph.ts';
 import type { OnnxOptions } from '../onnx/write-onnx.ts';
 import { WeightsWriteError } from '../errors.ts';
-import { anyBatch, tensorflowNodes } from './tensorflow-nodes.ts';
+import { signatureOf, tensorflowNodes } from './tensorflow-nodes.ts';
 
 /** The tfjs converter writes weight files of this size, because browsers cache them. */
 const SHARD_BYTES = 4 * 2 ** 20;
@@ -21,15 +20,11 @@ export async function writeGraphModel(folder: string, output: Computed, options:
   );
   const numShards = Math.max(1, Math.ceil(weights.length / SHARD_BYTES));
   const paths = Array.from({ length: numShards }, (_, shard) => `group1-shard${shard + 1}of${numShards}.bin`);
-  const images = inOrder(output).find(({ kind }) => kind === 'input') as GraphValue;
-  const described = (name: string, value: GraphValue) => ({
-    [name]: { name: `${name}:0`, dtype: 'DT_FLOAT', tensorShape: anyBatch(value) },
-  });
   const model = {
     format: 'graph-model',
     generatedBy: `circlet ${options.version}`,
     convertedBy: null,
-    signature: { inputs: described('images', images), outputs: described('embeddings', output) },
+    signature: signatureOf(output),
     userDefinedMetadata: options.metadata,
     modelTopology: { node: nodes, library: {}, versions: { producer: 1 } },
     weightsManifest: [

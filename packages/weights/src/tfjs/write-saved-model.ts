@@ -2,11 +2,11 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tensorflow } from '../../generated/saved_model.js';
 import { WeightsWriteError } from '../errors.ts';
-import { type Computed, type GraphValue, inOrder } from '../graph/graph.ts';
+import type { Computed } from '../graph/graph.ts';
 import { MAX_PROTOBUF_BYTES } from '../limits.ts';
 import type { OnnxOptions } from '../onnx/write-onnx.ts';
 import { writeAtomically } from '../write-weights.ts';
-import { anyBatch, type TensorflowGraph, tensorflowNodes } from './tensorflow-nodes.ts';
+import { signatureOf, type TensorflowGraph, tensorflowNodes } from './tensorflow-nodes.ts';
 
 /** This is the GraphDef version of TensorFlow 1.15, which has all the ops used here. Later versions read it. */
 const PRODUCER = 134;
@@ -38,23 +38,13 @@ export async function writeSavedModel(folder: string, output: Computed, { metada
 
 function encodeSavedModel(output: Computed, { nodes, constants }: TensorflowGraph): Uint8Array {
   const values = new Map(constants.map((constant) => [constant.name, constant.values]));
-  const images = inOrder(output).find(({ kind }) => kind === 'input') as GraphValue;
-  const described = (name: string, value: GraphValue) => ({
-    [name]: { name: `${name}:0`, dtype: 'DT_FLOAT', tensorShape: anyBatch(value) },
-  });
   const model = tensorflow.SavedModel.fromObject({
     savedModelSchemaVersion: 1,
     metaGraphs: [
       {
         metaInfoDef: { tags: ['serve'] },
         graphDef: { node: nodes, versions: { producer: PRODUCER } },
-        signatureDef: {
-          serving_default: {
-            inputs: described('images', images),
-            outputs: described('embeddings', output),
-            methodName: 'tensorflow/serving/predict',
-          },
-        },
+        signatureDef: { serving_default: { ...signatureOf(output), methodName: 'tensorflow/serving/predict' } },
       },
     ],
   });

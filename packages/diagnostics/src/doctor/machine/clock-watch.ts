@@ -14,11 +14,8 @@ export function watchClock(): () => ClockDrift {
   const begin = { wallMs: Date.now(), monotonicMs: performance.now() };
   return () => {
     const elapsedMs = performance.now() - begin.monotonicMs;
-    return {
-      seconds: elapsedMs / 1000,
-      aheadMs: Date.now() - begin.wallMs - elapsedMs,
-      isSynchronised: isSynchronised(),
-    };
+    const aheadMs = Date.now() - begin.wallMs - elapsedMs;
+    return { seconds: elapsedMs / 1000, aheadMs, isSynchronised: isSynchronised() };
   };
 }
 

@@ -22,10 +22,7 @@ export interface Examination {
   readonly card: Pick<HostCard, 'circlet' | 'node' | 'tensorflow' | 'cudnn' | 'processor' | 'gpus'>;
 }
 
-/**
- * Runs `circlet doctor`'s checks of this machine. It reads its resources, and tries TensorFlow, shared memory and
- * sockets.
- */
+/** Runs `circlet doctor`'s checks of this machine: it reads its resources and tries TensorFlow, memory and sockets. */
 export async function examineMachine(environment: NodeJS.ProcessEnv, runs: string): Promise<Examination> {
   const readClock = watchClock();
   const { gpus, failure } = await gpuFacts(environment);
@@ -51,7 +48,6 @@ export async function examineMachine(environment: NodeJS.ProcessEnv, runs: strin
     memoryFinding(memory, sizeOf('/dev/shm')),
     loopback,
   ];
-  const level = `${info.arch} ${levelOf(info.processorFlags)}`;
   return {
     findings,
     card: {
@@ -59,7 +55,7 @@ export async function examineMachine(environment: NodeJS.ProcessEnv, runs: strin
       node: info.node,
       tensorflow: version,
       cudnn: found?.cuda?.cudnn,
-      processor: level,
+      processor: `${info.arch} ${levelOf(info.processorFlags)}`,
       gpus: selection.gpus.map(({ uuid }) => uuid),
     },
   };

@@ -49,12 +49,8 @@ function findingOf({ index, name, driver, memoryBytes, freeBytes, capability, pr
 function duplicates(gpus: readonly GpuFacts[]): Finding[] {
   return gpus.flatMap(({ uuid, index }, at) => {
     const first = gpus.findIndex((other) => other.uuid === uuid);
-    return first === at
-      ? []
-      : [
-          gpu.error(
-            `GPU ${gpus[first]?.index} and GPU ${index} are the same device (${uuid}); name each once in CUDA_VISIBLE_DEVICES`,
-          ),
-        ];
+    if (first === at) return [];
+    const pair = `GPU ${gpus[first]?.index} and GPU ${index}`;
+    return [gpu.error(`${pair} are the same device (${uuid}); name each once in CUDA_VISIBLE_DEVICES`)];
   });
 }

@@ -119,11 +119,11 @@ function filesFinding({ openFiles }: MachineInfo): Finding {
     : finding.ok(text);
 }
 
-function cacheFinding({ path, freeBytes, writeError: obstacle }: FolderInfo, isTensorflowInstalled: boolean): Finding {
+function cacheFinding({ path, freeBytes, writeError }: FolderInfo, isTensorflowInstalled: boolean): Finding {
   const finding = check('cache');
   const remedy = 'or name another folder with XDG_CACHE_HOME';
-  if (obstacle !== null) {
-    const text = `${path} cannot be written (${obstacle})`;
+  if (writeError !== null) {
+    const text = `${path} cannot be written (${writeError})`;
     return isTensorflowInstalled
       ? finding.warning(`${text}, and the quick start keeps its images there; make it writable, ${remedy}`)
       : finding.error(`${text}; make it writable, ${remedy}`);
@@ -136,10 +136,11 @@ function cacheFinding({ path, freeBytes, writeError: obstacle }: FolderInfo, isT
     : finding.ok(text);
 }
 
-function runsFinding({ path, freeBytes, writeError: obstacle }: FolderInfo): Finding {
+function runsFinding({ path, freeBytes, writeError }: FolderInfo): Finding {
   const finding = check('runs');
   const remedy = 'or name another folder with --runs';
-  if (obstacle !== null) return finding.error(`${path} cannot be written (${obstacle}); make it writable, ${remedy}`);
+  if (writeError !== null)
+    return finding.error(`${path} cannot be written (${writeError}); make it writable, ${remedy}`);
   const text = `${describeFree(freeBytes)} in ${path}`;
   if (freeBytes === null || freeBytes >= ENOUGH_RUN_BYTES) return finding.ok(text);
   return freeBytes < MIN_RUN_BYTES

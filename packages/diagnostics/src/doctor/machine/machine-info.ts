@@ -5,10 +5,7 @@ import { capability, version } from 'zeromq';
 import type { ClockDrift } from './clock-watch.ts';
 import { type FolderInfo, folderInfo } from './folder.ts';
 
-/**
- * The properties of this machine that can be read without running a test. A value is null if the system does not report
- * it.
- */
+/** The properties of this machine that can be read without a test. A value is null if the system does not report it. */
 export interface MachineInfo {
   readonly node: string;
   readonly platform: NodeJS.Platform;
@@ -30,13 +27,7 @@ export interface MachineInfo {
   readonly clock: ClockDrift;
 }
 
-export interface MachineInfoOptions {
-  readonly cache: string;
-  readonly runs: string;
-  readonly clock: ClockDrift;
-}
-
-export function machineInfo({ cache, runs, clock }: MachineInfoOptions): MachineInfo {
+export function machineInfo({ cache, runs, clock }: { cache: string; runs: string; clock: ClockDrift }): MachineInfo {
   return {
     node: process.version,
     platform: process.platform,

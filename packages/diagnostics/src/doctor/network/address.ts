@@ -27,9 +27,7 @@ export function ownAddress(address: string): OwnAddress {
   };
 }
 
-/**
- * Reads an interface's MTU. /proc is tried first, because /sys may show another network namespace, but it needs IPv6.
- */
+/** Reads an interface's MTU. /proc needs IPv6 but comes first, because /sys may show another network namespace. */
 function mtuOf(interfaceName: string): number | null {
   if (interfaceName === '') return null;
   for (const path of [`/proc/sys/net/ipv6/conf/${interfaceName}/mtu`, `/sys/class/net/${interfaceName}/mtu`]) {

@@ -7,10 +7,7 @@ import { MAX_ECHO_BYTES } from '../limits.ts';
 export const ASK = 'ask';
 export const DATA = 'data';
 
-/**
- * A server against which other hosts measure latency, bandwidth and clock offset. It answers each request with this
- * host's time.
- */
+/** A server that answers with this host's time, so that others can measure latency, bandwidth and clock offset. */
 export interface Echo extends Disposable {
   readonly port: number;
 }

@@ -41,14 +41,9 @@ export async function beGuest({ peer, host, patienceMs, card }: GuestOptions): P
   try {
     await waitForHandshake(socket, peer, end);
     const gone = new Promise<never>((_, reject) => {
+      const remedy = 'read its output, and restart the doctor on all hosts';
       socket.events.on('disconnect', () =>
-        reject(
-          new PeerUnreachableError(
-            peer,
-            'it exited before the checks were done',
-            'read its output, and restart the doctor on all hosts',
-          ),
-        ),
+        reject(new PeerUnreachableError(peer, 'it exited before the checks were done', remedy)),
       );
     });
     gone.catch(() => undefined);

@@ -66,10 +66,8 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
       const id = (identity as Buffer).toString('hex');
       const message = decodeMessage(bytes);
       if (message?.kind === 'hello' && !guests.has(id) && guests.size < numHosts - 1) {
-        guests.set(
-          id,
-          guestOf(id, message, (address) => send(id, { kind: 'try', address })),
-        );
+        const guest = guestOf(id, message, (address) => send(id, { kind: 'try', address }));
+        guests.set(id, guest);
         const who = readable(`${message.card.name} (${message.card.address})`, 300);
         say(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
         arrived();
@@ -92,11 +90,8 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     // Sorting makes the output independent of the order of arrival.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));
     const hosts: Host[] = [self, ...inOrder];
-    const findings = networkFindings(
-      hosts.map((member) => member.card),
-      await tryAll(hosts),
-      numHosts,
-    );
+    const cards = hosts.map((member) => member.card);
+    const findings = networkFindings(cards, await tryAll(hosts), numHosts);
     for (const id of guests.keys()) void send(id, { kind: 'verdict', findings });
     const heard = Promise.all([...guests.values()].map((guest) => guest.heard));
     await within(heard, ACKNOWLEDGE_MS, undefined);

@@ -18,10 +18,7 @@ interface MeasuredEdge extends Measured {
   readonly target: string;
 }
 
-/**
- * Judges the bandwidth, latency and clock offset of the working connections. Similar problems of one host become one
- * finding.
- */
+/** Judges the working connections' bandwidth, latency and clock offset. One host's similar problems are merged. */
 export function measuredFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
   const measured = edges.flatMap(({ from, to, attempt }) =>
     attempt?.outcome === 'measured' ? [{ source: names[from] as string, target: names[to] as string, ...attempt }] : [],
@@ -29,14 +26,14 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
   const rates = measured.map(({ bytesPerSecond }) => bytesPerSecond);
   const [slowest, fastest] = [Math.min(...rates), Math.max(...rates)];
   if (measured.length === 0) return [];
-  const round = Math.max(...measured.map(({ roundTripMs }) => roundTripMs));
+  const maxRoundTripMs = Math.max(...measured.map(({ roundTripMs }) => roundTripMs));
   const slow = measured.filter(({ bytesPerSecond }) => bytesPerSecond < MIN_BANDWIDTH_FRACTION * fastest);
   const far = measured.filter(({ roundTripMs }) => roundTripMs > MAX_ROUND_TRIP_MS);
-  const link = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((round / 2) * 1000))}us`;
+  const link = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((maxRoundTripMs / 2) * 1000))}us`;
   return [
-    ...groupBySource(slow).map(({ way, those }) =>
+    ...groupBySource(slow).map(({ label, links }) =>
       check('bandwidth').warning(
-        `${way} carries ${formatRateRange(those)} where others carry ${formatBytes(fastest)}/s, ` +
+        `${label} carries ${formatRateRange(links)} where others carry ${formatBytes(fastest)}/s, ` +
           "and the slowest link limits the all-reduce; check that link's speed, cable and other traffic",
       ),
     ),
@@ -48,24 +45,22 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
       : check('bandwidth').ok(
           `the links carry ${formatRateRange(measured)}; estimate the training speed with ${commandLine('predict')} ${link}`,
         ),
-    ...groupBySource(far).map(({ way, those }) =>
+    ...groupBySource(far).map(({ label, links }) =>
       check('latency').warning(
-        `a round trip from ${way} takes ${milliseconds(Math.max(...those.map(({ roundTripMs }) => roundTripMs)))}, ` +
+        `a round trip from ${label} takes ${milliseconds(Math.max(...links.map(({ roundTripMs }) => roundTripMs)))}, ` +
           'and every step waits for it; move the hosts closer together, or make steps longer',
       ),
     ),
-    ...(far.length === 0 ? [check('latency').ok(`the longest round trip takes ${milliseconds(round)}`)] : []),
+    ...(far.length === 0 ? [check('latency').ok(`the longest round trip takes ${milliseconds(maxRoundTripMs)}`)] : []),
     ...skewFindings(measured),
   ];
 }
 
 /** Groups connections by their source host, with a label for each group. */
-function groupBySource(
-  edges: readonly MeasuredEdge[],
-): { readonly way: string; readonly those: readonly MeasuredEdge[] }[] {
-  return [...grouped(edges.map((edge) => [edge.source, edge]))].map(([source, those]) => ({
-    way: `${source} to ${listSome(those.map(({ target }) => target))}`,
-    those,
+function groupBySource(edges: readonly MeasuredEdge[]): { label: string; links: readonly MeasuredEdge[] }[] {
+  return [...grouped(edges.map((edge) => [edge.source, edge]))].map(([source, links]) => ({
+    label: `${source} to ${listSome(links.map(({ target }) => target))}`,
+    links,
   }));
 }
 
@@ -73,9 +68,9 @@ function skewFindings(measured: readonly MeasuredEdge[]): Finding[] {
   const off = measured.filter(({ aheadMs, uncertaintyMs }) => aheadMs - uncertaintyMs > MAX_SKEW_MS);
   const maxOffsetMs = Math.max(...measured.map(({ aheadMs, uncertaintyMs }) => Math.abs(aheadMs) + uncertaintyMs));
   if (off.length === 0) return [check('clock').ok(`wall clocks agree within ${milliseconds(maxOffsetMs)}`)];
-  return [...grouped(off.map((edge) => [edge.target, edge]))].map(([ahead, those]) => {
-    const { aheadMs, uncertaintyMs } = those.reduce((a, b) => (b.aheadMs > a.aheadMs ? b : a));
-    const behind = listSome(those.map(({ source }) => source));
+  return [...grouped(off.map((edge) => [edge.target, edge]))].map(([ahead, links]) => {
+    const { aheadMs, uncertaintyMs } = links.reduce((a, b) => (b.aheadMs > a.aheadMs ? b : a));
+    const behind = listSome(links.map(({ source }) => source));
     return check('clock').warning(
       `the clock of ${ahead} is ${milliseconds(aheadMs)} ± ${milliseconds(uncertaintyMs)} ahead of that of ${behind}, ` +
         'so their logs will not line up; synchronize both with NTP',

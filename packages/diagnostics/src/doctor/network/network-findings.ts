@@ -7,21 +7,14 @@ import { measuredFindings } from './measured-findings.ts';
 import type { HostCard } from './messages.ts';
 import type { Edge } from './try-edge.ts';
 
-/**
- * Returns the findings for a cluster, from each host's description and the connection tests (`edges`) of every ordered
- * pair.
- */
+/** Returns a cluster's findings, from each host's description and the connection test (edge) of each ordered pair. */
 export function networkFindings(cards: readonly HostCard[], edges: readonly Edge[], numExpected: number): Finding[] {
   const names = cards.map(({ name, address }) => `${name} (${address})`);
   return [
     attendanceFinding(names, numExpected),
     ...cards.flatMap((card, index) => [
       addressFinding(card, names[index] as string),
-      ...card.findings.map(({ check: of, severity, text }): Finding => ({
-        check: of,
-        severity,
-        text: `${names[index]}: ${text}`,
-      })),
+      ...card.findings.map(({ check, severity, text }) => ({ check, severity, text: `${names[index]}: ${text}` })),
     ]),
     ...versionFindings(cards, names),
     ...sharedGpuFindings(cards, names),
@@ -60,50 +53,39 @@ function versionFindings(cards: readonly HostCard[], names: readonly string[]): 
   const versions = check('versions');
   const describeDifference = (what: string, value: (card: HostCard) => string | null): string | null => {
     const groups = groupsOf(cards, names, value);
-    return groups.size < 2
-      ? null
-      : [...groups].map(([version, of]) => `${what}${version} on ${listSome(of)}`).join('; ');
+    if (groups.size < 2) return null;
+    return [...groups].map(([version, hosts]) => `${what}${version} on ${listSome(hosts)}`).join('; ');
   };
   const circlet = describeDifference('circlet ', (card) => card.circlet);
   const tensorflow = describeDifference('TensorFlow ', (card) => card.tensorflow);
   const cudnn = describeDifference('cuDNN ', (card) => card.cudnn ?? null);
   const node = describeDifference('Node ', (card) => card.node.replace(/\..*/, ''));
   const processors = describeDifference('', (card) => card.processor);
-  return [
-    ...(circlet === null ? [] : [versions.error(`${circlet}: install the same release on all hosts`)]),
-    ...(tensorflow === null
-      ? []
-      : [
-          versions.error(
-            `${tensorflow}: the compiled graphs would differ; run ${commandLine('install')} of the same release on all hosts`,
-          ),
-        ]),
-    ...(cudnn === null
-      ? []
-      : [
-          versions.warning(
-            `${cudnn}: results and speed differ between them; delete TensorFlow from Circlet's cache on the hosts that differ and install it again`,
-          ),
-        ]),
-    ...(node === null
-      ? []
-      : [versions.warning(`${node}: it works, but use one release of Node on all hosts to rule it out`)]),
-    ...(processors === null
-      ? []
-      : [
-          check('processor').warning(
-            `the CPUs differ: ${processors}. The slowest limits the speed, results depend on which host computes them, ` +
-              'and bf16 is refused unless all or none support it; use identical hosts for reproducible results',
-          ),
-        ]),
-    ...(circlet === null && tensorflow === null && cudnn === null && node === null
-      ? [
-          versions.ok(
-            `circlet ${cards[0]?.circlet}, TensorFlow ${cards[0]?.tensorflow ?? 'nowhere'}, Node ${cards[0]?.node.replace(/\..*/, '')} on all hosts`,
-          ),
-        ]
-      : []),
-  ];
+  const findings: Finding[] = [];
+  if (circlet !== null) findings.push(versions.error(`${circlet}: install the same release on all hosts`));
+  if (tensorflow !== null) {
+    const remedy = `run ${commandLine('install')} of the same release on all hosts`;
+    findings.push(versions.error(`${tensorflow}: the compiled graphs would differ; ${remedy}`));
+  }
+  if (cudnn !== null) {
+    const remedy = "delete TensorFlow from Circlet's cache on the hosts that differ and install it again";
+    findings.push(versions.warning(`${cudnn}: results and speed differ between them; ${remedy}`));
+  }
+  if (node !== null) {
+    findings.push(versions.warning(`${node}: it works, but use one release of Node on all hosts to rule it out`));
+  }
+  if (processors !== null) {
+    const text =
+      `the CPUs differ: ${processors}. The slowest limits the speed, results depend on which host computes them, ` +
+      'and bf16 is refused unless all or none support it; use identical hosts for reproducible results';
+    findings.push(check('processor').warning(text));
+  }
+  if (circlet === null && tensorflow === null && cudnn === null && node === null) {
+    const [first] = cards;
+    const text = `circlet ${first?.circlet}, TensorFlow ${first?.tensorflow ?? 'nowhere'}, Node ${first?.node.replace(/\..*/, '')} on all hosts`;
+    findings.push(versions.ok(text));
+  }
+  return findings;
 }
 
 /** Groups the host names by a property, and skips the hosts for which it is null. */

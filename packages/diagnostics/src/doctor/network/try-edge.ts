@@ -52,9 +52,7 @@ export async function tryEdge(address: string): Promise<Attempt> {
   try {
     const connected = new Promise<true>((resolve) => socket.events.on('handshake', () => resolve(true)));
     socket.connect(address);
-    if (!(await within(connected, CONNECT_MS, false))) {
-      return { outcome: 'unreachable', why: await reasonOf(address) };
-    }
+    if (!(await within(connected, CONNECT_MS, false))) return { outcome: 'unreachable', why: await reasonOf(address) };
     return await measure(socket);
   } catch (error) {
     // A send times out if the connection has closed again.
