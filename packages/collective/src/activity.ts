@@ -4,8 +4,9 @@
  */
 export interface CollectiveActivity {
   readonly name: string;
-  /** The ordered stream that the op runs on. */
+  /** The queue that the op runs on. `bulk` carries gradient buckets, and `urgent` small ops that must not wait. */
   readonly lane: 'bulk' | 'urgent';
+  /** The number of the process group, which increases whenever workers join or leave. */
   readonly generation: number;
   /** The op's number on its lane, which is the same on all ranks. */
   readonly sequence: number;

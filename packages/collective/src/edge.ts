@@ -1,5 +1,6 @@
 import type { FrameHeader } from '@circlet/protocol';
 
+/** One message between two ranks, which carries a chunk of a tensor. */
 export interface Frame {
   readonly header: FrameHeader;
   /** The payload is aligned to 4 bytes. The receiver may keep it and forward it. */

@@ -3,7 +3,7 @@ import type { Edge, Frame } from './edge.ts';
 import { CollectiveMismatchError } from './errors.ts';
 import { type Segment, wrap } from './segments.ts';
 
-/** The state that an algorithm needs to run one collective op on this rank. */
+/** The state that an algorithm needs to run one collective op on this rank. A frame is one message between ranks. */
 export interface RingContext {
   /** Sends to the successor on the ring, and receives from the predecessor. */
   readonly edge: Edge;
@@ -14,6 +14,7 @@ export interface RingContext {
   readonly self: number;
   /** Returns the two-way connection to one of this rank's `directPeers`. */
   readonly direct: (peer: number) => Edge;
+  /** The number of the process group, which increases whenever workers join or leave. `sequence` numbers its ops. */
   readonly generation: number;
   readonly sequence: number;
   readonly operation: number;

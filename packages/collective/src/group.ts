@@ -2,8 +2,8 @@ import type { CollectivePlan } from './plan/plan.ts';
 import type { Leaves } from './tree/subtree.ts';
 
 /**
- * A process group, like `torch.distributed`'s. It has the ranks of one generation (one membership of an elastic run),
- * and does not survive the loss of a member.
+ * A process group, like `torch.distributed`'s. When a worker joins or leaves, a new group is formed with a higher
+ * `generation`, like a rendezvous round of torchelastic.
  *
  * A lane is an ordered stream of collective ops. All ranks must call the same ops in the same order on each lane, and
  * ops on different lanes may overlap. Every rank ends with the same bits. When an op's promise settles, the caller may

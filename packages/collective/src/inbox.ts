@@ -1,6 +1,6 @@
 import type { Frame } from './edge.ts';
 
-/** An asynchronous queue of received frames, with one consumer. */
+/** An asynchronous queue of the messages (frames) received from another rank, with one consumer. */
 export class Inbox {
   readonly #frames: Frame[] = [];
   #waiting: { resolve(frame: Frame): void; reject(error: Error): void } | undefined;

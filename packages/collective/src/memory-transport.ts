@@ -5,6 +5,7 @@ import { Inbox } from './inbox.ts';
 import { ringGroup, type RingGroupOptions } from './ring-group.ts';
 import { wrap } from './segments.ts';
 
+/** Each rank has two independent queues of collective ops, so that small ops need not wait behind large ones. */
 type Lane = 'bulk' | 'urgent';
 
 /** Returns process groups for tests, whose ranks all live in this process and are connected by queues. */

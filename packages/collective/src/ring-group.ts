@@ -17,6 +17,7 @@ import { treeAllReduce } from './tree/all-reduce.ts';
 import { defaultReducer } from './wasm-reducer.ts';
 
 export interface RingGroupOptions extends PlanOverrides {
+  /** The number of the process group, which increases whenever workers join or leave. */
   readonly generation: number;
   /** The ranks of each host. By default all ranks are on one. */
   readonly hosts?: Hosts;
@@ -42,7 +43,10 @@ export interface RingGroupOptions extends PlanOverrides {
 
 const SHARED_MEMORY_FROM_BYTES = 65_536;
 
-/** Implements the collective ops over a transport. A group of one rank only checks its arguments. */
+/**
+ * Implements the collective ops over a transport, which carries frames (messages) between ranks. Each op is queued on a
+ * lane, an ordered stream like CUDA's. A group of one rank only checks its arguments.
+ */
 export function ringGroup(transport: Transport, options: RingGroupOptions): Group {
   const { rank, size } = transport;
   const { generation, reducer = defaultReducer(), silenceMs, onCollective, onWait, onBegin } = options;

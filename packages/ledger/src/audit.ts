@@ -9,7 +9,11 @@ import type { PositionPlan, Range, RecordOf } from './record.ts';
 import { type GenerationHistory, type History, replay } from './replay.ts';
 import type { BatchSpan } from './batch-spans.ts';
 
-/** The result of checking that a job trained each planned sample (a position in the global order) exactly once. */
+/**
+ * The result of checking the ledger, a job's log of trained samples, that each planned sample was trained exactly once.
+ * A position is a sample's index in the sampler's stream, counted across epochs. A run is one start or resume of the
+ * job, and a generation is one set of workers within it, like a rendezvous round of torchelastic.
+ */
 export interface Audit {
   /** Whether each planned position, apart from skipped batches, was trained exactly once. It implies no findings. */
   readonly isProven: boolean;

@@ -1,12 +1,17 @@
 import type { Range, RecordOf } from './record.ts';
 
-/** Consecutive batches of one generation that were all trained or all skipped. */
+// The ledger logs which samples a job has trained, and these functions keep that log as ranges of batches. A position
+// is a sample's index in the sampler's stream, counted across epochs. A run is one start or resume of the job. A
+// generation is one set of workers within a run, like a rendezvous round of torchelastic. When training resumes from an
+// older checkpoint, the batches after it are rolled back and must be trained again.
+
+/** Consecutive batches of one generation that were all trained, or all skipped (`refused`) for a NaN or infinity. */
 export interface BatchSpan {
   readonly kind: 'trained' | 'refused';
   readonly run: number;
   readonly generation: number;
   readonly positions: Range;
-  /** For skipped batches this is the empty range at the step that was tried. */
+  /** The optimizer steps of these batches. Skipped batches take no step, so their range is empty. */
   readonly steps: Range;
 }
 
@@ -45,7 +50,7 @@ export function withoutPositions(
   return { remaining: select(false), removed: select(true) };
 }
 
-/** Returns the record of the steps that resuming from a position rolls back, or null if there are none. */
+/** Returns the record of the steps that are rolled back by resuming at `from`, or null if there are none. */
 export function abandonedBy(
   spans: readonly BatchSpan[],
   from: { readonly run: number; readonly generation: number; readonly step: number; readonly position: number },

@@ -1,6 +1,9 @@
 import type { Range } from './record.ts';
 
-/** The positions that are not covered exactly once. Each list is sorted, and adjacent ranges are merged. */
+/**
+ * The positions (indices in the sampler's stream of samples) that were not trained exactly once. Each list is sorted,
+ * and adjacent ranges are merged.
+ */
 export interface Coverage {
   /** These planned positions are not covered. */
   readonly gaps: readonly Range[];

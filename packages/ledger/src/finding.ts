@@ -1,6 +1,10 @@
 import type { PositionPlan, Range } from './record.ts';
 
-/** One problem that the audit of a ledger found. A position is a sample's index in the global training order. */
+/**
+ * One problem that the audit found in the ledger, the log of which samples a job has trained. A position is a sample's
+ * index in the sampler's stream. A step survives unless resuming from an older checkpoint rolled it back. A generation
+ * is one set of workers, which lasts until one joins or leaves.
+ */
 export interface Finding {
   readonly kind:
     /** The file's bytes differ from those that were written. */

@@ -3,7 +3,7 @@ import { LedgerVersionError } from './errors.ts';
 import { MAX_RECORD_BYTES } from './limits.ts';
 import { checkRecord, LEDGER_FORMAT, type LedgerRecord } from './record.ts';
 
-/** The parsed contents of a ledger file, which is a hash chain of JSON lines. */
+/** The parsed contents of a ledger, the log of which samples a job has trained. It is a hash chain of JSON lines. */
 export interface StoredLedger {
   readonly records: readonly LedgerRecord[];
   /** The checksum of the last record, which the next record's checksum includes. */

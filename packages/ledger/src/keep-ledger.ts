@@ -12,11 +12,14 @@ import {
 import { type GenerationHistory, type History, replay } from './replay.ts';
 import { abandonedBy, appendSpan, mergeSpans, type BatchSpan, withoutPositions } from './batch-spans.ts';
 
-/** Writes the ledger, the log of a job's trained samples, from workers' reports. Consecutive steps share a record. */
+/**
+ * Writes the ledger, the log of a job's trained samples, from the workers' reports. Consecutive steps share a record. A
+ * position is a sample's index in the sampler's stream, counted across epochs.
+ */
 export interface LedgerKeeper {
   /**
-   * Records that a generation (one membership of the process group) starts to train. Later reports belong to it.
-   * Repeats are ignored.
+   * Records that a generation (one set of workers, until one joins or leaves) starts to train. Later reports belong to
+   * it. Repeats are ignored.
    */
   begin(beginning: Beginning): void;
   /** Records a step that a rank has applied. Further reports of the same step are ignored. */

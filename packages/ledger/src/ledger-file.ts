@@ -4,7 +4,7 @@ import { syncFolder, UsageError } from '@circlet/common';
 import { readLedger, type StoredLedger } from './format.ts';
 import { MAX_LEDGER_BYTES } from './limits.ts';
 
-/** The ledger's file name in a run's folder. */
+/** The file in a run's folder that holds the ledger, the log of which samples the job has trained. */
 export const LEDGER_FILE = 'ledger.jsonl';
 
 /** Stores a ledger's lines. It never throws, so that training goes on. A failed write is retried with the next one. */

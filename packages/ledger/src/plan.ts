@@ -4,7 +4,7 @@ import type { PositionPlan } from './record.ts';
 /** The part of a plan that comes from the data set. The rest comes from the recipe. */
 type DatasetInfo = Pick<PositionPlan, 'dataFingerprint' | 'numImages' | 'stepsPerEpoch'>;
 
-/** Returns a recipe's plan: the sample order that the seed, sampler and data determine, up to `totalSteps`. */
+/** Returns the settings that fix a run's order of samples and its length, against which its log is audited. */
 export function planOf(recipe: Recipe, { dataFingerprint, numImages, stepsPerEpoch }: DatasetInfo): PositionPlan {
   return {
     seed: recipe.seed,

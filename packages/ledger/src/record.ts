@@ -43,7 +43,7 @@ export function notFiniteOf(refused: { readonly loss: number; readonly gradientN
 
 /**
  * The run and generation that wrote a record. Runs count from 1, and each resume starts a new one. A generation is one
- * membership of a run's process group. Generations that failed to form have no records.
+ * set of workers, like a rendezvous round of torchelastic. Generations that failed to form have no records.
  */
 interface RecordOrigin {
   readonly run: number;

@@ -2,7 +2,10 @@ import type { Finding } from './finding.ts';
 import type { LedgerRecord, PositionPlan, Range, RecordOf } from './record.ts';
 import { appendSpan, type BatchSpan, withoutPositions } from './batch-spans.ts';
 
-/** What the ledger records about one generation, which is one membership of a run's process group. */
+/**
+ * What the ledger, the log of trained samples, records about one generation. A generation is one set of workers, like a
+ * rendezvous round of torchelastic. A position is a sample's index in the sampler's stream, counted across epochs.
+ */
 export interface GenerationHistory {
   readonly run: number;
   readonly generation: number;
@@ -35,7 +38,7 @@ export interface History {
 
 type MutableHistory = { -readonly [K in keyof History]: History[K] extends readonly (infer E)[] ? E[] : never };
 
-/** Replays a ledger's records in order, and returns which batches survive in the final weights. */
+/** Replays a ledger's records, and returns the batches that no resume from an older checkpoint has rolled back. */
 export function replay(records: readonly LedgerRecord[]): History {
   const history: MutableHistory = { generations: [], surviving: [], replaced: [], refused: [], findings: [] };
   records.forEach((record, index) => {

@@ -1,6 +1,9 @@
 import type { ControlBodies } from './control.ts';
 
-/** The workers' latest activity, like PyTorch's flight recorder. docs/troubleshooting.md says when it is written. */
+/**
+ * A dump of what each worker did last, for diagnosing hangs, like that of PyTorch's NCCL flight recorder.
+ * docs/troubleshooting.md says when a run writes this file.
+ */
 export interface FlightRecordFile {
   readonly format: 1;
   /** The time of writing, in ISO 8601. */

@@ -10,6 +10,7 @@ export const FRAME_VERSION = 2;
 /** The header of a frame between two ranks. The payload is a separate ZeroMQ part, because protobuf would copy it. */
 export interface FrameHeader {
   readonly kind: number;
+  /** The number of the process group, which increases whenever workers join or leave. */
   readonly generation: number;
   /** The sender's rank. */
   readonly rank: number;

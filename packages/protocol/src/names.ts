@@ -14,7 +14,10 @@ export type StepPhase = (typeof STEP_PHASES)[number];
 /** The retrieval metrics on held-out classes, as @circlet/evaluation computes them. */
 export const SCORE_NAMES = ['recallAt1', 'recallAt2', 'recallAt4', 'recallAt8', 'map', 'mapAtR', 'rPrecision'] as const;
 
-/** An evaluation has a convention of this name if some of its classes were also trained. Its scores are then not held-out scores. */
+/**
+ * An evaluation lists its conventions, which are notes of the form `name: value`. It has one of this name if some of
+ * its classes were also trained, so that its scores are not held-out scores.
+ */
 export const TRAINED_CLASSES = 'trainedClasses';
 
 export function hasTrainedClasses(conventions: readonly string[]): boolean {

@@ -24,7 +24,7 @@ export interface SealInspector {
 /**
  * Returns a sealer that uses GMAC with AES-256 (NIST SP 800-38D), by far the fastest MAC in Node
  * (docs/design-notes.md). The frame's number is the nonce, so a key must serve only one direction of one connection.
- * Derive it with `commonSecret` from key pairs that are new in every generation.
+ * Derive it with `commonSecret` from key pairs that are new for every process group.
  */
 export function frameSealer(key: Uint8Array): FrameSealer {
   let counter = 0n;

@@ -8,7 +8,7 @@
  * - `junk`: the bytes are neither a frame nor a control message.
  * - `forged`: the frame's tag is not valid for its sender, job and generation.
  * - `replayed`: the frame was received before.
- * - `old-generation`: the frame belongs to an earlier generation.
+ * - `old-generation`: the frame is from an earlier process group, before a worker joined or left.
  * - `not-a-member`: a control message came from a connection that has not joined.
  * - `http`: an HTTP request had the wrong token or exceeded a limit.
  */

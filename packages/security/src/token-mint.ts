@@ -30,7 +30,7 @@ export interface MintedToken {
   readonly expiresAtMs: number;
 }
 
-/** Issues a job's join tokens, and recognizes them by their public keys. */
+/** Issues join tokens, the secrets with which workers join a job, and recognizes them by their public keys. */
 export interface TokenMint {
   /** Returns a token that is valid for at least half of `validMs`. It reuses the previous one if it can. */
   current(): string;

@@ -27,7 +27,10 @@ export interface DirectLinksOptions {
   readonly onFailed: (error: Error) => void;
 }
 
-/** The point-to-point connections of halving-doubling and two-level: one for each lane, peer and direction. */
+/**
+ * The point-to-point connections that the halving-doubling and two-level all-reduces need besides the ring. Each peer
+ * has one in each direction for each lane, which is an ordered stream of collective ops.
+ */
 export interface DirectLinks extends Disposable {
   /** Resolves when this rank and all its peers have exchanged HELLO messages. */
   readonly connected: Promise<void>;

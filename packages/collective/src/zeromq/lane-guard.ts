@@ -31,7 +31,10 @@ export interface GroupIdentity {
   readonly keys: readonly string[];
 }
 
-/** Holds one rank's keys, which are new for every generation, and derives its socket options from them. */
+/**
+ * Holds one rank's keys, and derives its socket options from them. The keys are new in each generation, that is,
+ * whenever the process group is formed again because a worker joined or left.
+ */
 export interface LaneGuard extends Disposable {
   readonly mode: SecurityMode;
   /** The public key to publish in this rank's endpoints. It is empty in the mode `plain`. */

@@ -31,7 +31,10 @@ export interface PullListeners {
   failed(error: Error | { readonly stranger: string }): void;
 }
 
-/** Reads the receiving end of one lane until the socket is closed. */
+/**
+ * Reads the frames (messages between ranks) of one lane, an ordered stream of collective ops, until the socket closes.
+ * A sender first identifies itself with a HELLO. `generation` numbers the process groups of an elastic run.
+ */
 export async function readLane(socket: Pull, expected: Senders, listeners: PullListeners): Promise<void> {
   const greeted = new Set<number>();
   const inspectors = new Map(expected.ranks.map((rank) => [rank, expected.inspector(rank)]));

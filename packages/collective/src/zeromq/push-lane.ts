@@ -4,7 +4,7 @@ import type { ProtectFrame } from './frame-cipher.ts';
 import { SEND_QUEUE_FRAMES } from './frame-memory.ts';
 import { HEARTBEAT_MS } from './lane-sockets.ts';
 
-/** The sending end of one connection, which is a ZeroMQ PUSH socket. */
+/** The sending end of one connection between two ranks: a ZeroMQ PUSH socket, whose messages are called frames. */
 export interface PushLane extends Disposable {
   connect(endpoint: string): void;
   onDisconnect(listener: () => void): void;

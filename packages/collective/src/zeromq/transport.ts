@@ -15,6 +15,7 @@ import { type PushLane, pushLane } from './push-lane.ts';
 
 export interface ZeromqTransportOptions {
   readonly job: string;
+  /** The number of the process group, which increases whenever workers join or leave. */
   readonly generation: number;
   readonly rank: number;
   /** The `endpoints` from every rank's `bindLanes`, in rank order. */
@@ -55,8 +56,8 @@ export interface ZeromqTransport extends Transport {
 }
 
 /**
- * Forms the ring. It connects a PUSH socket for each lane to the successor, and waits for the predecessor's HELLO on
- * each lane. The transport takes ownership of the bound sockets.
+ * Forms the ring. For each lane (an ordered stream of collective ops) it connects a PUSH socket to the next rank, and
+ * waits for the previous rank's HELLO message. The transport takes ownership of the bound sockets.
  *
  * @throws ConnectError if a neighbor does not connect in time or belongs to another job or generation, or
  * CollectiveArgumentError if the ranks were bound with different security modes

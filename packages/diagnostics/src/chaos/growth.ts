@@ -20,7 +20,7 @@ const QUANTITIES = [
 /** These are compared without the pipes to running workers. A pipe that outlives its worker still counts. */
 const INCLUDING_PIPES: readonly (keyof Vitals)[] = ['descriptors', 'sockets', 'resources'];
 
-/** The change of one resource of the coordinator or a worker slot over a trial, across restarts of its process. */
+/** The change of one resource of the coordinator or a worker during a fault-injection test, across its restarts. */
 export interface Growth {
   readonly who: string;
   readonly name: string;

@@ -21,7 +21,10 @@ export interface LaunchOptions {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** A training run in a child process, observed through its JSON log. */
+/**
+ * A training run for `circlet chaos` to inject faults into. Its coordinator, the process that starts and supervises the
+ * workers, runs as a child process and is observed through its JSON log.
+ */
 export interface LaunchedRun extends AsyncDisposable {
   /** The process ID of the current coordinator. */
   readonly pid: number;

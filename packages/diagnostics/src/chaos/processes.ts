@@ -32,7 +32,7 @@ export function parentOf(pid: number): number | null {
   return parent === undefined ? null : Number(parent);
 }
 
-/** Returns a worker process's slot, or null if the process is no worker or has exited. */
+/** Returns a worker's slot, the local index that it keeps across restarts, or null if the process is no live worker. */
 export function slotOf(pid: number): number | null {
   const slot = /worker\/dist\/main\.js\0join\0.*--slot\0(\d+)/s.exec(readOrEmpty(`/proc/${pid}/cmdline`))?.[1];
   return slot === undefined ? null : Number(slot);

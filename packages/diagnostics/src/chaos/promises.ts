@@ -1,6 +1,9 @@
 import type { TrialResult } from './trial.ts';
 
-/** Returns a sentence for each guarantee that the run violated in a chaos trial. An empty list means a pass. */
+/**
+ * Returns a sentence for each guarantee that a run broke while `circlet chaos` injected faults into it. An empty list
+ * means that it passed. The ledger is the run's log of trained samples, which the audit checks for gaps and repeats.
+ */
 export function brokenPromises({ outcomes, failure, audit, bits, growth, series, leftovers }: TrialResult): string[] {
   const unreached = outcomes.filter(({ result }) => result.kind === 'not reached').length;
   return [

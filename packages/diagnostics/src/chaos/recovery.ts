@@ -22,7 +22,8 @@ export interface RecoveryWatch {
 }
 
 /**
- * Starts to measure the recovery from a fault.
+ * Starts to measure how a run recovers from an injected fault. When a worker fails, the others abandon their process
+ * group and form a new one. Each such group is a generation, like a rendezvous round of torchelastic.
  *
  * @param workers - The run's full number of workers.
  * @param generation - The number of the last process group that formed before the fault.

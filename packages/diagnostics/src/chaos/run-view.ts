@@ -11,7 +11,10 @@ export interface RunEvent {
   readonly reason?: string;
 }
 
-/** The state of a run as its log shows it. The pure function `afterEvent` updates it. */
+/**
+ * The state of a run under fault injection, as its log shows it. The pure function `afterEvent` updates it. A
+ * generation is one process group, which is formed again whenever a worker joins or leaves.
+ */
 export interface RunView {
   /** The size of the current process group, or 0 while there is none. */
   readonly workers: number;
@@ -78,7 +81,10 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
   }
 }
 
-/** A coordinator saves a decision before logging it, so its last may show only in its successor's first event. */
+/**
+ * Updates the view when a new coordinator replaces a killed one. The killed one may have saved a decision without
+ * logging it, which then shows only in its successor's first event.
+ */
 function afterTakeOver(view: RunView, { phase, generation = 0, workers = 0 }: RunEvent): RunView {
   if (phase === 'running') return generation > view.generation ? { ...view, generation, workers } : view;
   return view.workers > 0 && phase !== 'draining' ? afterEvent(view, { event: 'generation abandoned' }) : view;

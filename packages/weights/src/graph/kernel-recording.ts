@@ -40,6 +40,7 @@ export interface KernelTable {
   readonly number: (value: number) => Constant;
 }
 
+/** Creates an empty table of tracing kernels. A kernel is tfjs's implementation of one op, like an ATen kernel. */
 export function kernelTable(recorder: Recorder): KernelTable {
   const pads = new Map<object, Padding>();
   const kernels = new Map<string, tf.KernelFunc>();

@@ -1,6 +1,9 @@
 import { numElements } from '@circlet/common';
 import type { Constant, Padding, Sides } from './graph.ts';
 
+// Shape arithmetic for tracing a network into a graph for export. Feature maps are BHWC, and a side is the size of one
+// axis.
+
 export function isPerChannel(constant: Constant): boolean {
   return sizeOf(constant) === (constant.shape.at(-1) ?? 1);
 }

@@ -9,6 +9,9 @@ import {
 } from '@circlet/data/pickle';
 import { MAX_TENSOR_RANK } from '../limits.ts';
 
+// A PyTorch file is a pickle that names Python classes and functions. These stand-ins describe its tensors without
+// running any code. `build` is pickle's BUILD opcode, which Python answers with `__setstate__`.
+
 /** Describes a `torch.Storage`: the raw values that the file keeps outside the pickle. */
 export interface TorchStorage {
   /** Its name in the file. */

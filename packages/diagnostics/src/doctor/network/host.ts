@@ -6,7 +6,7 @@ import { within } from './within.ts';
 /** A host that does not finish a connection test within this time is lost. The longest test takes 28 s. */
 const TRY_MS = 30_000;
 
-/** A host in the network checks, as the leader sees it: the leader's own, or a guest. */
+/** A host in `circlet doctor`'s network checks, as the first host (the leader) sees it. The others are its guests. */
 export interface Host {
   readonly card: HostCard;
   /** Returns the address at which the host `from` reaches this host's echo server. */

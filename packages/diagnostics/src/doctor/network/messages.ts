@@ -27,6 +27,7 @@ export interface HostCard extends OwnAddress {
   readonly findings: readonly Finding[];
 }
 
+/** The messages of `circlet doctor`'s network checks, between the first host (the leader) and the others (guests). */
 export type DoctorMessage =
   /** A guest introduces itself, with its echo port and the name by which it reached the first host. */
   | { readonly kind: 'hello'; readonly card: HostCard; readonly echoPort: number; readonly dialled: string }
