@@ -1,10 +1,7 @@
 // Exports the membership and the ledger without processes, sockets or files, for the simulator in tools/campaign.
 export { driveMembership, type MembershipDriver } from './job/membership-driver.ts';
 export { tellLedger } from './job/run-ledger.ts';
-export { auditLedger } from '@circlet/ledger';
-export { readLedger } from '@circlet/ledger';
-export { keepLedger } from '@circlet/ledger';
-export { replay } from '@circlet/ledger';
+export { auditLedger, keepLedger, readLedger, replay } from '@circlet/ledger';
 export { ALL_CUT_MS } from './membership/disconnected.ts';
 export {
   hasCommitted,

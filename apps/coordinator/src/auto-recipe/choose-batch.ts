@@ -49,10 +49,7 @@ function batchOfAbout(size: number, numClasses: number, classSize: number, numWo
 /** Among the factors of the size, takes the K that is nearest to the usual one. @throws UsageError if no P×K has that size */
 function batchOfExactly(size: number, numClasses: number, classSize: number, minK: number): Batch {
   const usual = batchOfAbout(size, numClasses, classSize, 1, minK);
-  const [best] = Array.from({ length: Math.min(numClasses, size) }, (_, index) => ({
-    P: index + 1,
-    K: size / (index + 1),
-  }))
+  const [best] = Array.from({ length: Math.min(numClasses, size) }, (_, at) => ({ P: at + 1, K: size / (at + 1) }))
     .filter(({ P, K }) => P >= 2 && K >= 2 && Number.isInteger(K))
     .sort((a, b) => Math.abs(a.K - usual.K) - Math.abs(b.K - usual.K));
   if (best !== undefined) return best;

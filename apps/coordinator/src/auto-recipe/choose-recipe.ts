@@ -1,6 +1,7 @@
+import type { OptimizerRecipe } from '@circlet/recipe';
 import { chooseBatch } from './choose-batch.ts';
 import { chooseLength } from './choose-length.ts';
-import { chooseRates } from './choose-rates.ts';
+import { vitDepth } from './choose-resolution.ts';
 import { chooseValidation, countImages } from './choose-split.ts';
 import type { Mode, Situation } from './situation.ts';
 
@@ -75,20 +76,14 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
   };
 }
 
-function chooseMode(
-  { fixed, numGpus }: Situation,
-  numImages: number,
-): { readonly mode: Mode; readonly reason: string } {
+function chooseMode({ fixed, numGpus }: Situation, numImages: number): { mode: Mode; reason: string } {
   const fineTuning = 'The whole network is fine-tuned, with random crops and flips';
   const descriptions = {
     probe: 'A linear layer is trained on the frozen backbone, whose features are computed once',
     quick: `${fineTuning}, for as long as a CPU's time allows`,
     'fine-tune': fineTuning,
   };
-  const chosen = (mode: Mode, why: string): { mode: Mode; reason: string } => ({
-    mode,
-    reason: descriptions[mode] + why,
-  });
+  const chosen = (mode: Mode, why: string) => ({ mode, reason: descriptions[mode] + why });
   if (fixed.mode !== undefined) return chosen(fixed.mode, '.');
   if (numImages < MIN_IMAGES_TO_FINE_TUNE) {
     return chosen('probe', `, because ${numImages} training images are few. --mode=quick trains the whole network.`);
@@ -96,4 +91,28 @@ function chooseMode(
   return numGpus > 0
     ? chosen('fine-tune', `, because there are ${numImages} training images and a GPU.`)
     : chosen('quick', ', because there is no GPU. --mode=fine-tune trains longer and on larger images.');
+}
+
+/** The learning rate falls by this factor from each of a ViT's 12 blocks to the one before. */
+const LAYER_DECAY = 0.85;
+
+/** Chooses AdamW's rates. A quick run needs a high one, so a ViT's early layers are protected by layer-wise decay. */
+function chooseRates(
+  mode: Mode,
+  { backbone, vit }: Situation['pretrained']['model'],
+): Pick<OptimizerRecipe, 'learningRate' | 'rateFactors'> {
+  if (mode === 'probe') return { learningRate: 5e-4, rateFactors: [] };
+  if (backbone !== 'vit') return { learningRate: 1e-4, rateFactors: [] };
+  if (mode === 'fine-tune') return { learningRate: 1e-5, rateFactors: [] };
+  const depth = vitDepth(vit);
+  const factorOf = (block: number): number => Number((LAYER_DECAY ** ((12 * (depth - 1 - block)) / depth)).toFixed(2));
+  const registers = (vit?.registers ?? 0) > 0 ? ['register_tokens'] : [];
+  const embeddings = ['patch_embed', 'cls_token', 'pos_embed', ...registers];
+  return {
+    learningRate: 5e-5,
+    rateFactors: [
+      ...embeddings.map((layer) => ({ layer, factor: factorOf(-1) })),
+      ...Array.from({ length: depth }, (_, block) => ({ layer: `blocks.${block}`, factor: factorOf(block) })),
+    ],
+  };
 }

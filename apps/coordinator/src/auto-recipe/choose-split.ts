@@ -46,13 +46,9 @@ export interface ValidationChoice {
 export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> = {}): SplitChoice {
   const givenSplit = splitByParts(dataset);
   if (givenSplit !== null) {
-    const reason = `The data has its own split, with ${describe(givenSplit.unseen)} for evaluation.`;
-    return {
-      rule: {},
-      trainSizes: trainableSizes(givenSplit.train),
-      numHeldOut: givenSplit.unseen?.items.length ?? 0,
-      reason,
-    };
+    const { train, unseen } = givenSplit;
+    const reason = `The data has its own split, with ${describe(unseen)} for evaluation.`;
+    return { rule: {}, trainSizes: trainableSizes(train), numHeldOut: unseen?.items.length ?? 0, reason };
   }
   if (fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined) {
     return splitAsGiven(dataset, { unseenEvery: 4, unseenBy: 'class', ...fixed });

@@ -58,13 +58,10 @@ export function parseOptions<Options>(
   args: readonly string[],
   given: object = {},
 ): Options {
+  const names = flags.map((flag) => flag.name);
   for (const [key, value] of Object.entries(given) as [string, unknown][]) {
     if (value === undefined || value === false) continue;
-    const name = flagName(
-      key,
-      flags.map((flag) => flag.name),
-    );
-    const flag = flags.find((candidate) => candidate.name === name);
+    const flag = flags.find(({ name }) => name === flagName(key, names));
     if (flag === undefined) {
       const meant = flags.find((candidate) => optionKey(candidate) === nearest(key, flags.map(optionKey)));
       const hint = meant === undefined ? '' : ` Did you mean '${optionKey(meant)}' (--${meant.name})?`;

@@ -16,9 +16,7 @@ const BYTES_PER_SECOND: Readonly<Record<string, number>> = {
 
 const SECONDS: Readonly<Record<string, number>> = { us: 1e-6, µs: 1e-6, ms: 1e-3, s: 1 };
 
-/**
- * Parses a line rate such as `25Gbps`, of which 94 % is payload, or a payload rate such as `3GB/s`. @throws UsageError
- */
+/** Parses a line rate such as `25Gbps` (94 % is payload), or a payload rate such as `3GB/s`. @throws UsageError */
 export function rate(flag: string, text: string): number {
   return quantity(flag, text, BYTES_PER_SECOND, 'a rate such as 25Gbps or 3GB/s');
 }
@@ -34,8 +32,7 @@ export function link(flag: string, text: string, latencySeconds: number): Link {
       `${flag}: expected at most a latency after the rate, as in 25Gbps,latency=30us, got '${text}'`,
     );
   }
-  const given = quantity(flag, value, SECONDS, 'a latency such as 30us or 0.1ms', 0);
-  return { bytesPerSecond, latencySeconds: given };
+  return { bytesPerSecond, latencySeconds: quantity(flag, value, SECONDS, 'a latency such as 30us or 0.1ms', 0) };
 }
 
 /** Parses a fraction such as `3%` or `0.03`. @throws UsageError */

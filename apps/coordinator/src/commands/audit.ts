@@ -25,12 +25,8 @@ export const command: Command<AuditFlags> = {
 
 const DEFAULT_RUN = 'runs/latest';
 
-/**
- * Checks whether a run's ledger proves that every planned sample was trained exactly once. Returns the exit code, which
- * is 0 if it does.
- * @throws UsageError if there is no ledger, LedgerVersionError
- */
-export function audit(flags: AuditFlags, run: string = DEFAULT_RUN): Promise<number> {
+/** Prints the audit of a run's ledger, and exits with 0 if it is proven. @throws UsageError, LedgerVersionError */
+function audit(flags: AuditFlags, run: string): number {
   const folder = resolve(run);
   const recipe = join(folder, 'recipe.yaml');
   const found = ledgerOf(folder);
@@ -47,5 +43,5 @@ export function audit(flags: AuditFlags, run: string = DEFAULT_RUN): Promise<num
       ? `${JSON.stringify({ run: folder, ...result })}\n`
       : `${formatAudit(result, styleFor(process.stdout, process.env))}\n`,
   );
-  return Promise.resolve(result.isProven ? EXIT.OK : EXIT.FAILURE);
+  return result.isProven ? EXIT.OK : EXIT.FAILURE;
 }

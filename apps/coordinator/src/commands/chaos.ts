@@ -86,11 +86,7 @@ const REPLACEMENT_MS = 150_000;
 /** The time between two progress lines. */
 const PROGRESS_MS = 10_000;
 
-/**
- * Trains while injecting a schedule's faults, and checks that the result equals that of an undisturbed run. Returns the
- * exit code, which is 1 if a guarantee is broken.
- * @throws UsageError
- */
+/** Trains under a schedule's faults. Returns the exit code, which is 1 if a guarantee is broken. @throws UsageError */
 export async function chaos(flags: ChaosFlags): Promise<number> {
   const asked = parseSettings(flags);
   const ownDisk = process.env[OWN_DISK] ?? null;
@@ -168,10 +164,7 @@ async function tryOut(flags: ChaosFlags, asked: Settings, folder: string, ownDis
   return broken.length === 0 ? EXIT.OK : EXIT.FAILURE;
 }
 
-/**
- * Returns whether a recipe guarantees the same bits for any set of workers, with a trial's thread count. @throws
- * RecipeInvalidError
- */
+/** Returns whether a recipe gives the same bits with any workers, on one thread each. @throws RecipeInvalidError */
 export function keepsBits(recipe: string, set: readonly string[] = []): boolean {
   return overriddenRecipe(readRecipe(recipe), { threads: '1', set }, 'fp32').deterministic;
 }
@@ -191,8 +184,7 @@ function launchArguments(
     `--device=${deviceChoice(device)}`,
     ...(data === undefined ? [] : [`--data=${data}`]),
     ...set.map((pair) => `--set=${pair}`),
-    // Authenticated frames reveal a bit flipped in transit. The workers fail repeatedly by design, so none is
-    // quarantined.
+    // Authenticated frames reveal a bit flipped in transit. Workers fail often by design, so none is quarantined.
     ...['--threads=1', '--min-dwell=0', '--max-failures=0', '--worker-wait=300', '--security=authenticated'],
   ];
 }

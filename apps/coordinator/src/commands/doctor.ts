@@ -145,17 +145,11 @@ function networkOf({ bind, hosts, peer, host, patience }: DoctorFlags): Network 
   }
   if (bind !== undefined) return { bind: listenAddress('--bind', bind), numHosts, patienceMs };
   if (peer === undefined) return null;
-  return { peer: peerAddress(peer), host, patienceMs };
-}
-
-function peerAddress(text: string): string {
-  const [, port = ''] = /^tcp:\/\/.+:(\d+)$/.exec(text) ?? [];
-  if (!(Number(port) >= 1 && Number(port) <= 65_535)) {
-    throw new UsageError(
-      `--peer: expected the address that the first doctor prints, as tcp://10.0.0.1:7000, got '${text}'`,
-    );
-  }
-  return text;
+  const port = Number(/^tcp:\/\/.+:(\d+)$/.exec(peer)?.[1]);
+  if (port >= 1 && port <= 65_535) return { peer, host, patienceMs };
+  throw new UsageError(
+    `--peer: expected the address that the first doctor prints, as tcp://10.0.0.1:7000, got '${peer}'`,
+  );
 }
 
 /** Returns this machine's passed checks, and the failed checks of all machines. */

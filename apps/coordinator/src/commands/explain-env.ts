@@ -38,10 +38,6 @@ export const command: Command<ExplainEnvFlags> = {
   run: explainEnv,
 };
 
-/**
- * Prints where the rank, world size, addresses and devices of a run started here would come from. Returns the exit
- * code.
- */
 export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
   const resume = flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs);
   const device = deviceChoice(flags.device);

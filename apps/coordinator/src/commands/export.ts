@@ -10,7 +10,7 @@ import type { Command } from '../cli/command.ts';
 import { preprocessingMetadata } from '../cli/model-metadata.ts';
 import { MODEL, PLUGIN } from '../cli/shared-flags.ts';
 import { storedModel } from '../settings/stored-model.ts';
-import { namesOf } from '../cli/weight-names.ts';
+import { oneOf } from '../settings/parse-values.ts';
 import { localModel } from '../storage/download-run.ts';
 
 /** Flags of `export`, as text. */
@@ -52,10 +52,7 @@ export const command: Command<ExportFlags> = {
   run: exportModel,
 };
 
-/**
- * Writes a model for other programs. Returns the exit code.
- * @throws UsageError, RecipeInvalidError, WeightsError, CheckpointError, EmbedderError
- */
+/** Exports a model. @throws UsageError, RecipeInvalidError, WeightsError, CheckpointError, EmbedderError */
 export async function exportModel({ model, format, out, fold, page, names, plugin }: ExportFlags): Promise<number> {
   if (format !== 'onnx' && format !== 'tfjs' && format !== 'savedmodel' && format !== 'safetensors') {
     throw new UsageError(`--format: expected onnx, tfjs, savedmodel or safetensors, got '${format}'`);
@@ -75,7 +72,7 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       ? isBuiltIn('backbone', recipe.model.backbone)
         ? usualNames(network.name)
         : 'circlet'
-      : namesOf(names, WEIGHT_NAMES);
+      : oneOf('--names', names, WEIGHT_NAMES);
   const { tensors } = await matchWeights(await readWeights(file), network, 'circlet');
   const threshold = readModelThreshold(file);
   const path = resolve(out);

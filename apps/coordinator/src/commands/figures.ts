@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { applyOverrides } from '@circlet/recipe';
@@ -15,7 +15,7 @@ import { runTask } from '../operations/use-model.ts';
 import { figureFacts } from '../figures/figure-data.ts';
 import { GRADIENTS_FILE, readGradients } from '../figures/gradients-file.ts';
 import { type FigurePlan, type Level, planFigures } from '../figures/plan.ts';
-import { clear, type Standing, standingOf } from '../figures/run-status.ts';
+import { type Standing, standingOf } from '../figures/run-status.ts';
 import { trainRun } from '../figures/train-run.ts';
 import { figureProgress, type FigureProgress } from '../figures/figure-progress.ts';
 import { readRun } from '../report/read-run.ts';
@@ -84,11 +84,7 @@ interface Settings {
 /** A sweep has at most this many values of γ or of the margin. */
 const MAX_SWEEP_VALUES = 24;
 
-/**
- * Draws the paper's figures from the losses and from runs, and trains the runs that are missing. Returns the exit code,
- * which is 1 if a run failed.
- * @throws UsageError, or RecipeInvalidError if the recipe does not fit one of the losses
- */
+/** Trains the missing runs and draws the figures. A failed run gives 1. @throws UsageError, RecipeInvalidError */
 export async function figures(flags: FigureFlags): Promise<number> {
   const asked = await parseSettings(flags);
   const { out, plan } = asked;
@@ -126,8 +122,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const { value: numWorkers } = numWorkersOf(workers, null, gpus);
   const { value: auto } = autoPrecision(null, gpus.slice(0, numWorkers));
   const asked = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
-  // The micro-batch size is fixed, so that the compared runs have the same BatchNorm statistics with any number of
-  // workers.
+  // A fixed micro-batch size gives the compared runs the same BatchNorm statistics with any number of workers.
   const recipe = applyOverrides(asked, { 'batch.shardSize': asked.batch.global / shardsFor(asked, numWorkers) });
   const plan = planFigures({ recipe, level, gammas, margins });
   const out = resolve(flags.out);
@@ -143,9 +138,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   return { out, numWorkers, device, plan, standings };
 }
 
-/**
- * Trains the runs one at a time, so that each has the whole machine. A failed run is reported, and the others continue.
- */
+/** Trains one run at a time, so that each has the whole machine. A failed run is reported, and the rest continue. */
 async function trainAll(
   { out, numWorkers, device, plan, standings }: Settings,
   progress: FigureProgress,
@@ -157,13 +150,9 @@ async function trainAll(
       progress.kept(run, readRun(folder));
       continue;
     }
-    clear(folder);
-    const end = await trainRun(run, {
-      out,
-      numWorkers,
-      device,
-      onStep: (done, total) => progress.step(run, done, total),
-    });
+    rmSync(folder, { recursive: true, force: true });
+    const onStep = (done: number, total: number): void => progress.step(run, done, total);
+    const end = await trainRun(run, { out, numWorkers, device, onStep });
     if (end.kind === 'stopped') return { isStopped: true, hasFailed };
     if (end.kind === 'trained') progress.trained(run, readRun(folder));
     else progress.failed(run, end.reason);

@@ -16,7 +16,7 @@ import {
 import { importedThreshold } from '../cli/model-metadata.ts';
 import { withPlugins } from '../settings/recipe-plugins.ts';
 import { PLUGIN, SET } from '../cli/shared-flags.ts';
-import { namesOf } from '../cli/weight-names.ts';
+import { oneOf } from '../settings/parse-values.ts';
 import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
 import { isDescribed, pretrainedSections } from '../pretrained/pretrained-model.ts';
 
@@ -65,7 +65,7 @@ export const command: Command<ImportFlags> = {
 };
 
 /**
- * Converts another framework's weights into a Circlet model, to evaluate, export or fine-tune. Returns the exit code.
+ * Converts another framework's weights into a Circlet model, and returns the exit code.
  * @throws UsageError, RecipeInvalidError, RecipeNotFoundError, BackboneOptionsError, WeightsError
  */
 export async function importWeights(flags: ImportFlags): Promise<number> {
@@ -77,7 +77,7 @@ export async function importWeights(flags: ImportFlags): Promise<number> {
   // The weight readers are imported here, so that other commands start without them.
   const { describeMatch, matchWeights, readWeights, WEIGHT_NAMES, writeWeights } = await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');
-  const names = namesOf(flags.names, ['auto', ...WEIGHT_NAMES]);
+  const names = oneOf('--names', flags.names, ['auto', ...WEIGHT_NAMES]);
   const network = buildNetwork(recipe.model, recipe.seed);
   const file = await readWeights(
     source === null ? resolve(flags.weights) : await new HubModel(source, { log }).fetchWeights(),
@@ -132,10 +132,7 @@ function describeChoices(model: ModelRecipe): string {
   );
 }
 
-/**
- * Warns if the embedding layer is randomly initialized, as it is with ImageNet weights.
- * @param initial - The tensors that the file lacked.
- */
+/** Warns if the embedding layer is new, as with ImageNet weights. `initial` lists the tensors that the file lacked. */
 function warnOfNewLayer({ backbone, width, embeddingDimension }: ModelRecipe, initial: readonly string[]): string {
   // A new neck changes no cosine: it multiplies by 1.
   if (!initial.some((name) => /^(fc|b\d+_head)\b.*\.weight$/.test(name))) return '';

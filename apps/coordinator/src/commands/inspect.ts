@@ -17,7 +17,7 @@ import {
 } from '@circlet/data';
 import { DATA_KINDS } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { wholeNumber } from '../settings/parse-values.ts';
+import { oneOf, wholeNumber } from '../settings/parse-values.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
 import { type Inspection, inspectionLines } from '../output/inspect-text.ts';
 
@@ -59,9 +59,8 @@ export const command: Command<InspectFlags> = {
 /** @throws UsageError, and DataError for whatever is wrong with the data */
 async function inspect(flags: InspectFlags, [source = flags.data]: readonly string[]): Promise<number> {
   if (source === undefined) throw new UsageError('Name the data set to inspect, as in: circlet inspect photos');
-  const kind = DATA_KINDS.find((name) => name === flags.kind);
-  if (kind === undefined) throw new UsageError(`--kind: expected ${DATA_KINDS.join(', ')}, got '${flags.kind}'`);
-  const unseenEvery = wholeNumber('--unseen-every', flags.unseenEvery, 0, Number.MAX_SAFE_INTEGER);
+  const kind = oneOf('--kind', flags.kind, DATA_KINDS);
+  const unseenEvery = wholeNumber('--unseen-every', flags.unseenEvery, 0);
   const outsideLinks = flags.outsideLinks === true;
   await using dataset = await openDataset(source, { ...labelOptionsOf(flags), kind, outsideLinks });
   const { splitOf, trainedClasses } = splitsOf(dataset, unseenEvery);
@@ -87,10 +86,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
 }
 
 /** Splits the data as training would, and counts the evaluated classes that are also trained. */
-function splitsOf(
-  dataset: ImageDataset,
-  every: number,
-): { readonly splitOf: SplitOf; readonly trainedClasses: number } {
+function splitsOf(dataset: ImageDataset, every: number): { splitOf: SplitOf; trainedClasses: number } {
   const parts = new Set(dataset.items.map(({ part }) => part));
   if (!parts.has(undefined)) {
     const split = parts.has('train') ? splitByParts(dataset) : null;

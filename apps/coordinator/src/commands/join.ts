@@ -1,3 +1,4 @@
+import type { StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { EXIT, STOP_SIGNALS } from '@circlet/common';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
@@ -39,11 +40,8 @@ async function join({ workers, ...flags }: JoinOptions): Promise<number> {
   const children = Array.from({ length: count }, (_, index) => {
     const own = { threads: flags.threads ?? sharedThreads, metricsPort: firstPort && firstPort + index };
     // In a process group of its own, a worker gets the terminal's Ctrl-C only once. The IPC channel ends it when this process is killed.
-    return startWorker(
-      'join',
-      { ...flags, ...own },
-      { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], detached: true },
-    );
+    const stdio: StdioOptions = ['ignore', 'inherit', 'inherit', 'ipc'];
+    return startWorker('join', { ...flags, ...own }, { stdio, detached: true });
   });
   STOP_SIGNALS.forEach((signal) => process.on(signal, () => children.forEach((child) => child.kill(signal))));
   const codes = await Promise.all(children.map(async (child) => (await once(child, 'exit'))[0] as number | null));

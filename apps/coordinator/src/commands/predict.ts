@@ -2,7 +2,6 @@ import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { commandLine, readTextFile, styleFor, UsageError } from '@circlet/common';
 import {
-  type Algorithm,
   ALGORITHMS,
   canCompress,
   type Cluster,
@@ -13,7 +12,7 @@ import {
   type StepProfile,
 } from '@circlet/prediction';
 import type { Command } from '../cli/command.ts';
-import { wholeNumber } from '../settings/parse-values.ts';
+import { oneOf, wholeNumber } from '../settings/parse-values.ts';
 import { link, rate, share } from '../cli/quantity.ts';
 import { formatPredictions } from '../output/prediction-table.ts';
 
@@ -97,22 +96,19 @@ export function predict(flags: PredictFlags): Promise<number> {
   const predictions = scenarios.map(predictStep);
   process.stdout.write(
     flags.json === true
-      ? `${JSON.stringify({ profile: { name: profile.name, measured: profile.measured }, cluster: scenarios[0]?.cluster, strategy: scenarios[0]?.strategy, predictions }, finite)}\n`
+      ? `${JSON.stringify({ profile: { name: profile.name, measured: profile.measured }, cluster: scenarios[0]?.cluster, strategy: scenarios[0]?.strategy, predictions })}\n`
       : `${formatPredictions(scenarios, predictions, styleFor(process.stdout, process.env))}\n`,
   );
   return Promise.resolve(0);
 }
 
 /** @throws UsageError, ProfileInvalidError */
-export function scenariosOf(flags: PredictFlags): {
-  readonly scenarios: readonly Scenario[];
-  readonly profile: StepProfile;
-} {
+export function scenariosOf(flags: PredictFlags): { scenarios: readonly Scenario[]; profile: StepProfile } {
   const hosts: Omit<Cluster, 'workers'> = {
     workersPerHost: wholeNumber('--workers-per-host', flags.workersPerHost, 1, MAX_PREDICTED_WORKERS),
     link: link('--link', flags.link, LATENCY_SECONDS),
     localLink: link('--local-link', flags.localLink, 0),
-    laneBytesPerSecond: laneRateOf(flags.laneRate),
+    laneBytesPerSecond: flags.laneRate === 'none' ? Infinity : rate('--lane-rate', flags.laneRate),
     addBytesPerSecond: rate('--add-rate', flags.addRate),
   };
   // The profile is read last, so that a mistake on the command line is reported first.
@@ -120,7 +116,7 @@ export function scenariosOf(flags: PredictFlags): {
   const wire = flags.wire ?? profile.wire;
   if (wire !== 'fp32' && wire !== 'bf16') throw new UsageError(`--wire: expected fp32 or bf16, got '${wire}'`);
   const strategy = {
-    algorithm: algorithmOf(flags.algorithm),
+    algorithm: oneOf('--algorithm', flags.algorithm, ALGORITHMS),
     wire,
     lanes: wholeNumber('--lanes', flags.lanes, 1, 64),
     accumulation: wholeNumber('--accumulate', flags.accumulate, 1, 1024),
@@ -135,14 +131,6 @@ export function scenariosOf(flags: PredictFlags): {
   return { scenarios, profile };
 }
 
-function algorithmOf(text: string): Algorithm {
-  const algorithm = ALGORITHMS.find((name) => name === text);
-  if (algorithm === undefined) {
-    throw new UsageError(`--algorithm: expected ${ALGORITHMS.join(', ')}, got '${text}'`);
-  }
-  return algorithm;
-}
-
 /** Parses the rank of PowerSGD. @throws UsageError if the profile does not show what PowerSGD would send */
 function powerSGDRankOf(text: string, profile: StepProfile): number {
   const rank = wholeNumber('--power-sgd', text, 1, 32);
@@ -152,10 +140,6 @@ function powerSGDRankOf(text: string, profile: StepProfile): number {
       ? `--power-sgd: the profile does not list the gradients' shapes. Measure a new one: ${commandLine('launch')} --steps=30`
       : '--power-sgd: the profile was measured with PowerSGD, so its predictions include it. Leave out the flag.',
   );
-}
-
-function laneRateOf(text: string): number {
-  return text === 'none' ? Infinity : rate('--lane-rate', text);
 }
 
 /** @throws UsageError where there is no profile */
@@ -170,9 +154,4 @@ function profileOf({ run, profile }: PredictFlags): StepProfile {
     );
   }
   return parseProfile(readTextFile('a step profile', file, MAX_PROFILE_BYTES), file);
-}
-
-/** JSON has no infinity. */
-function finite(_key: string, value: unknown): unknown {
-  return value === Infinity ? null : value;
 }

@@ -56,11 +56,7 @@ export const command: Command<PrepareFlags> = {
   run: prepare,
 };
 
-/**
- * Converts any data set into a prepared one. Ctrl-C stops it after the current images, and the same command resumes.
- * Returns the exit code.
- * @throws UsageError, DataError
- */
+/** Packs a data set into shards. Ctrl-C stops it after the current images. @throws UsageError, DataError */
 export async function prepare(flags: PrepareFlags): Promise<number> {
   const options = optionsOf(flags, await usePlugins(flags.plugin));
   // The image decoders are imported here, so that other commands start without them.
@@ -75,7 +71,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   [...dataset.notes, ...dataset.caveats].forEach((note) => process.stdout.write(`${note}\n`));
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
-  const manifest = await prepareTold(dataset, { ...options, folder: flags.out, signal: stop.signal });
+  const manifest = await prepareWithProgress(dataset, { ...options, folder: flags.out, signal: stop.signal });
   if (manifest === null) {
     process.stdout.write('The command was interrupted. Run it again to resume from here.\n');
     return EXIT.INTERRUPTED;
@@ -86,7 +82,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   return EXIT.OK;
 }
 
-async function prepareTold(dataset: ImageDataset, options: PrepareOptions): Promise<PreparedManifest | null> {
+async function prepareWithProgress(dataset: ImageDataset, options: PrepareOptions): Promise<PreparedManifest | null> {
   const { prepareDataset } = await import('@circlet/data');
   using reporter = prepareReporter(process.stderr, () => performance.now());
   return await prepareDataset(dataset, { ...options, onProgress: reporter.update });
@@ -95,30 +91,19 @@ async function prepareTold(dataset: ImageDataset, options: PrepareOptions): Prom
 function summaryOf(manifest: PreparedManifest, fingerprint: string): Readonly<Record<string, unknown>> {
   const { name, classes, images, broken, duplicates, duplicatesAcrossClasses, shards } = manifest;
   const bytes = shards.reduce((sum, shard) => sum + shard.bytes, 0);
-  return {
-    name,
-    classes,
-    images,
-    broken,
-    duplicates,
-    duplicatesAcrossClasses,
-    shards: shards.length,
-    bytes,
-    fingerprint,
-  };
+  const counts = { classes, images, broken, duplicates, duplicatesAcrossClasses, shards: shards.length, bytes };
+  return { name, ...counts, fingerprint };
 }
 
 function optionsOf({ kind, pixels, kernel, fit, shardMegabytes }: PrepareFlags, { definitions }: Plugins) {
   const problems: string[] = [];
-  const mustBeOne = (flag: string, value: string, values: readonly string[]): void => {
+  const checkChoice = (flag: string, value: string, values: readonly string[]): void => {
     if (!values.includes(value)) problems.push(`--${flag}: expected ${values.join(', ')}, got '${value}'`);
   };
-  mustBeOne('kind', kind, [
-    ...DATA_KINDS,
-    ...definitions.filter(({ defines }) => defines === 'dataset').map(({ name }) => name),
-  ]);
-  mustBeOne('kernel', kernel, RESIZE_KERNELS);
-  mustBeOne('fit', fit, ['fill', 'cover']);
+  const pluginKinds = definitions.filter(({ defines }) => defines === 'dataset').map(({ name }) => name);
+  checkChoice('kind', kind, [...DATA_KINDS, ...pluginKinds]);
+  checkChoice('kernel', kernel, RESIZE_KERNELS);
+  checkChoice('fit', fit, ['fill', 'cover']);
   const megabytes = Number(shardMegabytes);
   if (!(Number.isInteger(megabytes) && megabytes >= 1 && megabytes <= 2 ** 20)) {
     problems.push(`--shard-megabytes: expected an integer from 1 to 1048576, got '${shardMegabytes}'`);

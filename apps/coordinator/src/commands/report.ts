@@ -49,10 +49,7 @@ export const command: Command<ReportFlags> = {
 
 const DEFAULT_RUN = 'runs/latest';
 
-/**
- * Writes the report of a run, or of several side by side, and prints its path. Returns the exit code.
- * @throws UsageError if a folder is not a run, has no steps or is damaged
- */
+/** Writes the report of one run or several. @throws UsageError if a folder is no run, has no steps or is damaged */
 export async function report(flags: ReportFlags, named: readonly string[]): Promise<number> {
   const hourlyPrice = flags.hourlyPrice === undefined ? null : priceOf(flags.hourlyPrice);
   const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1, 4096);
@@ -74,7 +71,7 @@ export async function report(flags: ReportFlags, named: readonly string[]): Prom
     );
   }
   const [first = DEFAULT_RUN] = folders;
-  if (flags.skipEmbeddings !== true && (await summarise(folders, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
+  if (withModel && (await summarise(folders, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
     return EXIT.INTERRUPTED;
   const summarisedRuns = folders.map(readRun);
   const folder = resolve(flags.out ?? join(first, runs.length === 1 ? 'report' : 'comparison'));

@@ -42,10 +42,7 @@ const DATA_SETS: readonly (readonly [names: RegExp, kind: SyntheticKind])[] = [
   [/-sop-/, 'sop'],
 ];
 
-/**
- * Writes synthetic images in the layout that one of the paper's recipes expects. Returns the exit code. @throws
- * UsageError
- */
+/** Writes synthetic images in the layout that one of the paper's recipes expects. @throws UsageError */
 export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promise<number> {
   const kind = paperNames().includes(name) ? DATA_SETS.find(([names]) => names.test(name))?.[1] : undefined;
   if (kind === undefined) {

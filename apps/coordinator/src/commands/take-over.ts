@@ -41,11 +41,7 @@ export const command: Command<TakeOverFlags> = {
 
 const DEFAULT_RUN = 'runs/latest';
 
-/**
- * Replaces a run's killed coordinator while its workers keep training. Returns the exit code.
- * @throws UsageError if there is nothing to take over or the old coordinator is alive; StateVersionError,
- * StateDamagedError
- */
+/** Replaces a killed coordinator as its workers train. @throws UsageError, StateVersionError, StateDamagedError */
 export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN): Promise<number> {
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
   if (predecessor.state.job.local?.numOwn !== undefined) {
@@ -96,15 +92,8 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
   const { job, membership } = state;
   const { settings } = membership;
   const { numWorkers, numShards, resumePath, circletVersion } = settings;
-  const {
-    minWorkers,
-    maxWorkers,
-    dwellMs,
-    waitMs,
-    coordinatorWaitMs,
-    mostFailures = DEFAULT_MAX_FAILURES,
-    isFixed,
-  } = settings;
+  const { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, isFixed } = settings;
+  const { mostFailures = DEFAULT_MAX_FAILURES } = settings;
   return {
     recipe: parseStoredRecipe(settings.recipe),
     ...{ numWorkers, numShards, resumePath, circletVersion },

@@ -21,9 +21,7 @@ export interface ActionDependencies {
 
 const REASON = 'a dashboard user asked for it';
 
-/**
- * Returns the routes of the dashboard's buttons. They dispatch the same events as signals and workers' own requests.
- */
+/** Returns the routes of the dashboard's buttons, which dispatch the same events as signals and workers do. */
 export function actionRoutes({ token, state, dispatch, send, log, nowMs }: ActionDependencies): PageRoutes {
   const action = (act: PageAction['act']): PageAction => ({ token, act });
   const refused = (text: string): ReturnType<PageAction['act']> => ({ status: 409, text });
@@ -55,12 +53,8 @@ export function actionRoutes({ token, state, dispatch, send, log, nowMs }: Actio
         return refused(`the run needs ${workers(settings.minWorkers)}; stop it instead`);
       }
       log('asked on the page', { what: 'drain', rank: member.rank, host: member.join.host, pid: member.join.pid });
-      dispatch({
-        kind: 'message',
-        id: member.id,
-        nowMs: nowMs(),
-        message: { kind: 'leaving', body: { reason: REASON } },
-      });
+      const message = { kind: 'leaving', body: { reason: REASON } } as const;
+      dispatch({ kind: 'message', id: member.id, nowMs: nowMs(), message });
       return { status: 200, text: `rank ${member.rank} leaves after this step; nothing is lost` };
     }),
   };

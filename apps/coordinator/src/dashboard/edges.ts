@@ -3,9 +3,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { bytesOnEdge, edgeName } from '../health/stragglers/find-straggler.ts';
 import { addTimings, type Member, NO_STRAGGLER } from '../health/stragglers/watch.ts';
 
-/**
- * Tracks each link (edge) of the all-reduce ring for the dashboard: its throughput, its waits and whether it is slow.
- */
+/** Tracks the throughput and waits of each link (edge) of the all-reduce ring, and whether it is slow. */
 export interface RingWatch {
   /** Adds a rank's step timings. `ring` lists the generation's members. */
   pace(ring: readonly Member[], rank: number, pace: ControlBodies['pace']): void;
@@ -16,9 +14,7 @@ export interface RingWatch {
   edges(numRanks: number): readonly EdgeFacts[];
 }
 
-/**
- * The weight of the newest sample in the moving averages. Ranks report once a second, so they span about ten seconds.
- */
+/** The newest sample's weight in the moving averages. Ranks report each second, so they span about ten seconds. */
 const EMA_WEIGHT = 0.2;
 
 export function ringWatch(): RingWatch {

@@ -81,8 +81,7 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
   const flush = (): void => {
     if (timer !== null) clearTimeout(timer);
     timer = null;
-    // The large state message goes first. It arrives in pieces, and earlier messages would be drawn in a separate
-    // frame.
+    // The large state message goes first. It arrives in pieces, so earlier messages would be drawn a frame apart.
     if (dirtyParts.size > 0) broadcast(stateDelta());
     if (pendingSteps.length > 0) broadcast({ type: 'steps', rows: pendingSteps });
     if (pendingEvents.length > 0) broadcast({ type: 'events', events: pendingEvents });

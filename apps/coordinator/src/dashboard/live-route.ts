@@ -8,9 +8,7 @@ const MAX_BEHIND_BYTES = 4 * 2 ** 20;
 /** A keep-alive at this interval shows that the run is alive, and stops the connection from being closed as idle. */
 const KEEP_ALIVE_MS = 2_000;
 
-/**
- * Streams the feed as server-sent events, each a `FeedMessage` in JSON. `getFeed` returns null while the run starts.
- */
+/** Streams each `FeedMessage` as a server-sent event in JSON. `getFeed` returns null while the run starts. */
 export function liveRoute(getFeed: () => LiveFeed | null): PageHandler {
   return ({ method }, response) => {
     const feed = getFeed();
@@ -24,15 +22,9 @@ export function liveRoute(getFeed: () => LiveFeed | null): PageHandler {
       'cache-control': 'no-store',
       'x-content-type-options': 'nosniff',
     });
-    if (method === 'HEAD') {
-      response.end();
-      return;
-    }
+    if (method === 'HEAD') return void response.end();
     const write = (text: string): void => {
-      if (response.writableLength > MAX_BEHIND_BYTES) {
-        response.destroy();
-        return;
-      }
+      if (response.writableLength > MAX_BEHIND_BYTES) return void response.destroy();
       // Corking sends the messages of one flush together, so that the browser draws them in one frame.
       if (response.writableCorked === 0) {
         response.cork();

@@ -207,13 +207,11 @@ export function liveRun(options: LiveRunOptions): LiveRun {
         case 'heartbeat':
           workers.receive(from, body);
           return feed.touch('workers');
-        case 'pace':
-          ring.pace(
-            generation().map((member) => ({ id: member.id, rank: member.rank, host: member.join.host })),
-            rank,
-            body,
-          );
+        case 'pace': {
+          const members = generation().map(({ id, rank, join: { host } }) => ({ id, rank, host }));
+          ring.pace(members, rank, body);
           return feed.touch('edges');
+        }
         case 'whereabouts':
           return ring.whereabouts(worldSize(), rank, body);
         case 'density': {
@@ -247,9 +245,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       if (hasChanged || before.members.length !== after.members.length) feed.touch('status', 'workers', 'edges');
     },
     event: (event, fields) => onEvent(event, fields, state().step, nowMs()),
-    tick() {
-      timelines.tick();
-    },
+    tick: () => timelines.tick(),
     ended(outcome) {
       const text = outcome.kind === 'failed' ? outcome.message : '';
       ending = { phase: outcome.kind === 'cancelled' ? 'stopped' : outcome.kind, text };

@@ -20,10 +20,7 @@ export interface PlotSaverOptions {
   readonly warn: (text: string) => void;
 }
 
-/**
- * Histograms come every 2 s and losing a few is harmless, so they are saved at this interval. A gallery is saved at
- * once.
- */
+/** Histograms come every 2 s and losing a few is harmless, so they wait this long. A gallery is saved at once. */
 const SAVE_MS = 10_000;
 
 export function plotSaver({ folder, pictures, nowMs, warn }: PlotSaverOptions): PlotSaver {

@@ -29,7 +29,7 @@ const MAX_WAIT_MS = 60_000;
 /** This many readings of a worker's clock cover two minutes. */
 const MAX_CLOCK_READINGS = 64;
 
-/** It requests the step after the next, so that the request reaches all ranks in time. */
+/** Traces are requested for the step after the next, so that the request reaches all ranks in time. */
 export function stepTimelines(dependencies: StepTimelinesDependencies): StepTimelines {
   const { state, nowMs, wantTimeline, isTraced, isWatched, onStep } = dependencies;
   const readings = new Map<number, ClockReading[]>();
@@ -96,20 +96,13 @@ function buildTimeline(
     .map(({ rank, uncertaintyMs, spans }) => ({
       rank,
       uncertaintyMs: Math.round(1_000 * uncertaintyMs) / 1_000,
-      spans: spans.map(({ kind, name, beginMs, endMs }) => ({
-        kind,
-        name,
-        beginMs: since(beginMs),
-        endMs: since(endMs),
-      })),
+      spans: spans.map((span) => ({ ...span, beginMs: since(span.beginMs), endMs: since(span.endMs) })),
     }));
   const lengthMs = shifted.reduce((max, { spans }) => Math.max(max, ...spans.map(({ endMs }) => endMs)), 0);
   return { step: step + 1, lengthMs, rows: shifted };
 }
 
-/**
- * Classifies a span. Returns null for those that are not drawn, such as the whole step or waits inside collective ops.
- */
+/** Classifies a span, or returns null if it is not drawn, like the whole step or a wait inside a collective op. */
 function kindOf(track: string, name: string): TimelineSpan['kind'] | null {
   if (track === 'ports') return name.startsWith('bucket') ? 'bucket' : 'other';
   return track === 'step' ? (KINDS[name] ?? null) : null;

@@ -5,6 +5,7 @@ import { isPublicKey, type JobKeys, type MintedToken } from '@circlet/security';
 import * as z from 'zod';
 import { StateDamagedError } from '../errors.ts';
 import { KEYS_FILE } from '../run-folder/file-names.ts';
+import { tryParseJson } from '../run-folder/json-file.ts';
 
 export interface KeptKeys {
   readonly keys: JobKeys;
@@ -37,11 +38,3 @@ const keptKeys: z.ZodType<KeptKeys> = z.strictObject({
   keys: z.strictObject({ coordinator: keyPair, member: keyPair }),
   minted: z.array(z.strictObject({ publicKey, expiresAtMs: z.number() })),
 });
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}

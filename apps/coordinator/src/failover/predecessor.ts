@@ -17,11 +17,3 @@ export function readPredecessor(folder: string, circlet: string): Predecessor {
   const isPlain = state.job.access.mode === 'plain';
   return { incarnation, state, kept: isPlain ? null : readKeys(folder) };
 }
-
-/** Returns the slots whose local worker processes still run. */
-export function aliveSlots(
-  { state }: Predecessor,
-  isAlive: (process: DurableState['processes'][number]) => boolean,
-): number[] {
-  return state.processes.filter(isAlive).map(({ slot }) => slot);
-}

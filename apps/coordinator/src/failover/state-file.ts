@@ -11,11 +11,7 @@ import { decodeState, encodeState } from './state-format.ts';
 export interface StateFile {
   /** How many coordinators the run has had, this one included. */
   readonly incarnation: number;
-  /**
-   * Saves the state. If that fails, it warns and returns false, and training continues without failover.
-   *
-   * @throws SupersededError
-   */
+  /** Saves the state, or warns and returns false: training then continues without failover. @throws SupersededError */
   write(state: DurableState): boolean;
   /** Removes the state files of a run that has ended. */
   remove(): void;
@@ -63,14 +59,8 @@ export function stateFile(
   };
 }
 
-/**
- * Reads the state of a run's last coordinator. @throws UsageError when there is none; StateVersionError,
- * StateDamagedError
- */
-export function readState(
-  folder: string,
-  circletVersion: string,
-): { readonly incarnation: number; readonly state: DurableState } {
+/** Reads the last coordinator's state. @throws UsageError if there is none; StateVersionError, StateDamagedError */
+export function readState(folder: string, circletVersion: string): { incarnation: number; state: DurableState } {
   const incarnation = Math.max(0, ...incarnationsIn(folder));
   if (incarnation === 0) {
     throw new UsageError(
@@ -87,14 +77,9 @@ export function readState(
 }
 
 /** Atomically makes this process the run's next coordinator. @throws UsageError when another was faster */
-export function claimIncarnation(
-  folder: string,
-  incarnation: number,
-  state: DurableState,
-  circletVersion: string,
-): void {
+export function claimIncarnation(folder: string, incarnation: number, state: DurableState, version: string): void {
   const path = pathOf(folder, incarnation);
-  const partial = writePartial(path, encodeState(state, circletVersion));
+  const partial = writePartial(path, encodeState(state, version));
   try {
     // Unlike a rename, a link fails when the name exists.
     linkSync(partial, path);

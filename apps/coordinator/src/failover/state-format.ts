@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readable } from '@circlet/protocol';
 import { StateDamagedError, StateVersionError } from '../errors.ts';
+import { tryParseJson } from '../run-folder/json-file.ts';
 import type { DurableState } from './durable-state.ts';
 
 /** The version of the header line. The state itself may change with every release, which the header names. */
@@ -13,16 +14,10 @@ export function encodeState(state: DurableState, circlet: string): Buffer {
   return Buffer.concat([Buffer.from(`${header}\n`), body, Buffer.from('\n')]);
 }
 
-/**
- * Checks and decodes a state file.
- *
- * @param path - The file's path, for error messages.
- * @param circlet - The version of this release.
- * @throws StateVersionError, StateDamagedError
- */
+/** Checks and decodes a state file for the release `circlet`. @throws StateVersionError, StateDamagedError */
 export function decodeState(path: string, bytes: Buffer, circlet: string): DurableState {
   const end = bytes.indexOf(0x0a);
-  const header = tryParseJson(bytes.subarray(0, Math.max(0, end)));
+  const header = tryParseJson(bytes.subarray(0, Math.max(0, end)).toString('utf8'));
   if (typeof header !== 'object' || header === null || !('format' in header)) {
     throw new StateDamagedError(path, 'expected a first line of JSON with its format');
   }
@@ -54,14 +49,6 @@ function encodeNotFinite(_key: string, value: unknown): unknown {
 function decodeNotFinite(_key: string, value: unknown): unknown {
   const isEncoded = typeof value === 'object' && value !== null && NOT_FINITE in value;
   return isEncoded ? Number(value[NOT_FINITE]) : value;
-}
-
-function tryParseJson(bytes: Buffer): unknown {
-  try {
-    return JSON.parse(bytes.toString('utf8'));
-  } catch {
-    return undefined;
-  }
 }
 
 function sha256(bytes: Buffer): string {

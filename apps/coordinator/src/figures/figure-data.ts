@@ -4,11 +4,7 @@ import type { FigurePlan, PlannedRun, PlannedSweep } from './plan.ts';
 /** These settings differ between the runs, so the figures' common summary omits them. */
 const PER_RUN_SETTINGS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Corrupt images']);
 
-/**
- * Collects the data that the paper's figures are drawn from.
- *
- * @param runs - The finished runs, by their planned names.
- */
+/** Collects the data that the paper's figures are drawn from. `runs` holds the finished runs by their planned names. */
 export function figureFacts(
   plan: FigurePlan,
   gradients: GradientFacts,

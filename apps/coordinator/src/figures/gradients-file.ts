@@ -3,19 +3,13 @@ import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_GRADIENTS_BYTES } from './limits.ts';
 
-/**
- * Holds the losses' gradients in the figures' folder. A worker writes it, because the coordinator has no TensorFlow.
- */
+/** Holds the losses' gradients in the figures' folder. A worker writes it, as the coordinator has no TensorFlow. */
 export const GRADIENTS_FILE = 'gradients.json';
 
 /** Reads and validates that file. @throws UsageError */
 export function readGradients(path: string): GradientFacts {
-  return readJsonFile(path, {
-    what: "the losses' gradients",
-    maxBytes: MAX_GRADIENTS_BYTES,
-    schema,
-    remedy: 'delete the file to regenerate it',
-  });
+  const remedy = 'delete the file to regenerate it';
+  return readJsonFile(path, { what: "the losses' gradients", maxBytes: MAX_GRADIENTS_BYTES, schema, remedy });
 }
 
 const number = z.number();

@@ -64,23 +64,16 @@ const BASELINE: Readonly<Record<Level, LossVariant>> = {
 
 const TRIPLET: LossVariant = { kind: 'triplet', title: 'Triplet', numbers: { margin: 0.3 } };
 
-/**
- * Plans the figures' runs. Each uses the recipe with a single loss in place of its losses.
- *
- * @throws RecipeInvalidError when the recipe does not suit one of these losses
- */
+/** Plans the runs, each with one loss in place of the recipe's. @throws RecipeInvalidError if one does not fit */
 export function planFigures({ recipe, level, gammas, margins }: PlanOptions): FigurePlan {
   const runs = new Map<string, PlannedRun>();
   /** Adds a run and returns its name. The recipe's other options for that loss are kept. */
-  const runOf = ({ kind, title, numbers }: LossVariant): string => {
+  const runOf = ({ kind, title: lossTitle, numbers }: LossVariant): string => {
     const name = [kind, ...Object.entries(numbers).map(([key, value]) => `${key}${value}`)].join('-');
     const loss = { ...(recipe.losses.find((configured) => configured.kind === kind) ?? { kind }), ...numbers };
     const labels = Object.entries(numbers).map(([key, value]) => `${key === 'margin' ? 'm' : 'γ'} ${value}`);
-    runs.set(name, {
-      name,
-      title: [title, ...labels].join(', '),
-      recipe: applyOverrides(recipe, { losses: [loss as OverrideValue] }),
-    });
+    const title = [lossTitle, ...labels].join(', ');
+    runs.set(name, { name, title, recipe: applyOverrides(recipe, { losses: [loss as OverrideValue] }) });
     return name;
   };
   const circle = withRecipeNumbers(CIRCLE[level], recipe);

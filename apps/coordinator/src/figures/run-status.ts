@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
 import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
@@ -8,9 +8,7 @@ import { hostProcessTree } from '../processes/process-tree.ts';
 import { readStoredReport } from '../report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 
-/**
- * `kept` is a finished run and `begun` an unfinished one. `training` still has workers, perhaps of a killed command.
- */
+/** A `kept` run is finished and a `begun` one is not. A `training` one has workers, perhaps of a killed command. */
 export type Standing = 'absent' | 'begun' | 'training' | 'kept';
 
 /**
@@ -42,10 +40,5 @@ function isTraining(folder: string): boolean {
   if (!readdirSync(folder).some((name) => STATE_FILE_NAME.test(name))) return false;
   const { state } = readState(folder, CIRCLET_VERSION);
   const tree = hostProcessTree(process.platform);
-  return state.processes.some((worker) => tree.isAlive({ ...worker, name: 'worker' }));
-}
-
-/** Deletes a run's folder, so that it can be trained again. */
-export function clear(folder: string): void {
-  rmSync(folder, { recursive: true, force: true });
+  return state.processes.some((worker) => tree.isAlive(worker));
 }

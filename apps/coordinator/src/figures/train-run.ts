@@ -4,16 +4,15 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EXIT, programPath, UsageError } from '@circlet/common';
 import { formatRecipe } from '@circlet/recipe';
-import { hostProcessTree } from '../processes/process-tree.ts';
 import { onStopRequests } from '../processes/stop-requests.ts';
+import { tryParseJson } from '../run-folder/json-file.ts';
 import type { PlannedRun } from './plan.ts';
 
 export interface TrainRunOptions {
   /** The folder that gets the run's recipe and its run folder. */
   readonly out: string;
   readonly numWorkers: number;
-  /** The value of `--device`. Default: auto. */
-  readonly device?: string;
+  readonly device: string;
   /** Receives the number of finished steps and the total. */
   readonly onStep: (done: number, total: number) => void;
 }
@@ -22,18 +21,13 @@ export interface TrainRunOptions {
 export type TrainingEnd =
   { readonly kind: 'trained' } | { readonly kind: 'stopped' } | { readonly kind: 'failed'; readonly reason: string };
 
-const WATCH_MS = 1_000;
-
 /**
  * Trains one run with `circlet launch` in a child process. The first signal stops it after the current step, and a
  * second one at once.
  *
  * @throws UsageError when its recipe cannot be written
  */
-export function trainRun(
-  run: PlannedRun,
-  { out, numWorkers, device = 'auto', onStep }: TrainRunOptions,
-): Promise<TrainingEnd> {
+export function trainRun(run: PlannedRun, { out, numWorkers, device, onStep }: TrainRunOptions): Promise<TrainingEnd> {
   const recipe = join(out, `${run.name}.recipe.yaml`);
   try {
     writeFileSync(recipe, formatRecipe(run.recipe));
@@ -60,22 +54,19 @@ export function trainRun(
   });
   let errors = '';
   let isStopped = false;
-  const stopListening = onStopRequests(
-    {
-      first() {
-        isStopped = true;
-        child.kill('SIGTERM');
-      },
-      // On a second signal, the child kills its workers.
-      second: () => void child.kill('SIGINT'),
+  const stopListening = onStopRequests({
+    first() {
+      isStopped = true;
+      child.kill('SIGTERM');
     },
-    { process, tree: hostProcessTree(process.platform), nowMs: () => performance.now(), intervalMs: WATCH_MS },
-  );
+    // On a second signal, the child kills its workers.
+    second: () => void child.kill('SIGINT'),
+  });
   child.stderr?.setEncoding('utf8').on('data', (text: string) => (errors += text));
   if (child.stdout !== null) {
     createInterface({ input: child.stdout }).on('line', (line) => {
-      const step = stepOf(line);
-      if (step !== null) onStep(step.done, step.total);
+      const { event, step, totalSteps } = (tryParseJson(line) ?? {}) as Readonly<Record<string, unknown>>;
+      if (event === 'step' && typeof step === 'number' && typeof totalSteps === 'number') onStep(step + 1, totalSteps);
     });
   }
   return new Promise<TrainingEnd>((resolve, reject) => {
@@ -85,18 +76,6 @@ export function trainRun(
       else resolve({ kind: 'failed', reason: reasonOf(errors, code, signal) });
     });
   }).finally(stopListening);
-}
-
-/** Parses the step from a line of `launch --log-format=json`. Returns null for other or truncated lines. */
-function stepOf(line: string): { readonly done: number; readonly total: number } | null {
-  try {
-    const { event, step, totalSteps } = JSON.parse(line) as Readonly<Record<string, unknown>>;
-    return event === 'step' && typeof step === 'number' && typeof totalSteps === 'number'
-      ? { done: step + 1, total: totalSteps }
-      : null;
-  } catch {
-    return null;
-  }
 }
 
 function reasonOf(errors: string, code: number | null, signal: NodeJS.Signals | null): string {

@@ -32,9 +32,7 @@ export interface HealthMonitorDependencies {
   readonly nowMs: () => number;
 }
 
-/**
- * At most this many lost workers get a flight record, so that a long run on preemptible hosts does not fill its disk.
- */
+/** Only this many lost workers get a flight record, so that a run on preemptible hosts does not fill its disk. */
 const MAX_LOSS_RECORDS = 16;
 
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
@@ -75,7 +73,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       reporter.note(`The workers' last operations are recorded in ${directory.path}/${name}`);
     },
     failed: (text) => reporter.warn(text),
-    firstNumber: nextNumber(directory.path, flightRecordName),
+    firstNumber: nextRecordNumber(directory.path),
   });
   /** Returns the members that are training now, and remembers them unless there are none. */
   const updateTrainingMembers = (): readonly MemberState[] => {
@@ -94,9 +92,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       }
       return true;
     },
-    tick() {
-      watch.tick(updateTrainingMembers(), nowMs());
-    },
+    tick: () => watch.tick(updateTrainingMembers(), nowMs()),
     event(event, { host, pid, code, reason }) {
       // A worker may be lost before the next tick, so the members are recorded at once.
       if (event === 'training started' || event === 'generation committed') updateTrainingMembers();
@@ -114,6 +110,6 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
 }
 
 /** Returns the first number that no file has. After a failover the folder may already hold some. */
-function nextNumber(folder: string, nameOf: (number: number) => string): number {
-  for (let number = 1; ; number++) if (!existsSync(`${folder}/${nameOf(number)}`)) return number;
+function nextRecordNumber(folder: string): number {
+  for (let number = 1; ; number++) if (!existsSync(`${folder}/${flightRecordName(number)}`)) return number;
 }

@@ -16,11 +16,7 @@ import { waitForExit } from './local-workers.ts';
 /** The last messages of workers on other nodes arrive within this time of a failure. */
 const LAST_MESSAGES_MS = 500;
 
-/**
- * Turns a run's outcome into a report and an exit code, or throws the error that ended it.
- *
- * @throws UsageError, RunFailedError
- */
+/** Turns a run's outcome into a report and an exit code. @throws UsageError, RunFailedError if the run failed */
 export async function conclude(
   job: Job,
   outcome: Outcome,
@@ -72,12 +68,8 @@ export async function conclude(
       directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
       directory.publish();
       directory.log('ended', { complete: report.complete, steps: report.steps });
-      const page = await writeFinalReport(report, options, {
-        folder: directory.path,
-        reporter,
-        waitForWorkers,
-        stop,
-      });
+      const folder = directory.path;
+      const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, stop });
       await uploadRecords(job);
       const location = { directory: job.mirror?.url ?? directory.path, page };
       reporter.report(report, location.directory, page);

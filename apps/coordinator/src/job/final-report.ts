@@ -22,11 +22,7 @@ export interface FinalReportOptions {
   readonly stop: AbortSignal;
 }
 
-/**
- * Writes the HTML report of a run that has just ended. The model is already saved, so any failure is only a warning.
- *
- * @returns The report's path, or null if it could not be written.
- */
+/** Writes a run's HTML report and returns its path. The model is safe, so a failure only warns and returns null. */
 export async function writeFinalReport(
   report: Report,
   job: Pick<JobOptions, 'recipe' | 'numWorkers' | 'local' | 'plugins' | 'skipEmbeddings'>,

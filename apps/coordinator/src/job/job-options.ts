@@ -109,10 +109,6 @@ export function formatJobRecipe(
 ): string {
   const isSettled = precision !== 'auto' && bf16BucketMegabytes !== undefined;
   const { collective } = isSettled ? withBf16Buckets({ ...recipe, precision }, bf16BucketMegabytes) : recipe;
-  return formatRecipe({
-    ...recipe,
-    precision,
-    collective,
-    head: isHeadOpen ? { ...recipe.head, sharded: 'auto' } : recipe.head,
-  });
+  const head: WrittenRecipe['head'] = isHeadOpen ? { ...recipe.head, sharded: 'auto' } : recipe.head;
+  return formatRecipe({ ...recipe, precision, collective, head });
 }

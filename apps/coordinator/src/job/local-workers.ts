@@ -38,34 +38,17 @@ export interface LocalWorkersDependencies {
 export function startLocalWorkers(
   { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,
   { threads, gpus, verbose }: LocalWorkers,
-  {
-    address: coordinatorAddress,
-    security: { joinToken, memberToken },
-    membership,
-    reporter,
-    tree,
-    timeMs,
-  }: LocalWorkersDependencies,
+  { address, security: { joinToken, memberToken }, membership, reporter, tree, timeMs }: LocalWorkersDependencies,
   adopted: readonly StartedProcess[] | undefined,
 ): WorkerProcesses {
-  const { env: environment } = process;
-  const workerOptions = {
-    threads,
-    gpus,
-    plugins,
-    verbose,
-    environment,
-    joinToken,
-    patienceMs,
-    peerTimeoutMs: peerTimeoutMs(timeouts),
-    tree,
-  };
+  const workerOptions = { threads, gpus, plugins, verbose, environment: process.env, joinToken, patienceMs, tree };
+  const connection = { coordinatorAddress: address, peerTimeoutMs: peerTimeoutMs(timeouts) };
   const group = scheduled?.group ?? null;
   const run = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
   const start: typeof startWorkers =
     group === null ? startWorkers : (...args) => group.startWorkers(...args, { ...run, token: memberToken() || null });
   return start(
-    { numWorkers, coordinatorAddress, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },
+    { numWorkers, ...connection, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },
     {
       exited(slot, how, bySignal, lastLines) {
         const reportExit = (): void => {

@@ -14,7 +14,7 @@ import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { skippedBatchLog } from './skipped-batch-log.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
-import { describeDevices, deviceWarnings, type WorkerDevice, workerDevices } from '../run-folder/worker-devices.ts';
+import { describeDevices, deviceWarnings, workerDevices } from '../run-folder/worker-devices.ts';
 
 /** Reports a run's events to the user, the metrics and events.jsonl, and collects the data of the final report. */
 export interface RunObserver {
@@ -96,7 +96,8 @@ export function observeRun(
     const earlier = devices;
     devices = workerDevices(state, earlier);
     if (devices.length === 0) return;
-    tryWriting('run.json', () => recordDevices(directory, devices));
+    const gpus = new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const])));
+    tryWriting('run.json', () => updateRunJson(directory, { gpus: [...gpus.values()], devices }));
     if (earlier.length === 0) reporter.note(`The workers are computing on ${describeDevices(devices)}.`);
     const known = deviceWarnings(earlier);
     deviceWarnings(devices).forEach((text) => known.includes(text) || reporter.warn(text));
@@ -145,9 +146,7 @@ export function observeRun(
     get heldOut() {
       return evaluations['unseen'] ?? null;
     },
-    get checkpoints() {
-      return checkpoints;
-    },
+    checkpoints,
     get refusedBatches() {
       return skipped.count;
     },
@@ -240,12 +239,6 @@ export function observeRun(
       reporter.failed(error);
     },
   };
-}
-
-/** Adds what the workers report of their devices to run.json. @throws UsageError, SyntaxError */
-function recordDevices(directory: RunDirectory, devices: readonly WorkerDevice[]): void {
-  const gpus = [...new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const]))).values()];
-  updateRunJson(directory, { gpus, devices });
 }
 
 function updateRunJson(directory: RunDirectory, fields: object): void {

@@ -42,10 +42,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
   const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
   const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;
   return (from, message, head) => {
-    if (head.incarnation > incarnation) {
-      superseded(new SupersededError(incarnation, head.incarnation));
-      return;
-    }
+    if (head.incarnation > incarnation) return superseded(new SupersededError(incarnation, head.incarnation));
     const { members } = membership.state;
     const member = members.find(({ id }) => id === from);
     const { sequence } = head;
@@ -77,12 +74,10 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
       case 'density':
       case 'retrievals':
         return;
-      case 'pace':
-        return stragglers.pace(
-          members.map(({ id, rank, join: { host } }) => ({ id, rank, host })),
-          from,
-          message.body,
-        );
+      case 'pace': {
+        const ranks = members.map(({ id, rank, join: { host } }) => ({ id, rank, host }));
+        return stragglers.pace(ranks, from, message.body);
+      }
       case 'available':
         targets.register(from, message.body.metricsAddress);
         break;

@@ -4,7 +4,7 @@ import { hostAndPort, tcpAddress } from '@circlet/protocol';
 import type { Caller } from '../caller.ts';
 import { pageToken } from '../dashboard/page-token.ts';
 import { SupersededError } from '../errors.ts';
-import { aliveSlots, type Predecessor } from '../failover/predecessor.ts';
+import type { Predecessor } from '../failover/predecessor.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
 import { assembleJob } from './assemble-job.ts';
@@ -89,7 +89,7 @@ function startTicking(job: Job): NodeJS.Timeout {
 
 /** The first request stops the run after a checkpoint, or aborts `reporting` if it has ended. The second exits at once. */
 function listenForStop(job: Job, reporting: AbortController, caller?: Caller): () => void {
-  const { membership, reporter, directory, tree } = job;
+  const { membership, reporter, directory } = job;
   const first = (reason: string): void => {
     if (membership.state.phase === 'ended') return reporting.abort(reason);
     const what = membership.state.hasTrained
@@ -109,8 +109,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
   };
   if (job.options.scheduled !== undefined) return job.options.scheduled.stop.subscribe({ first, second });
   const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => first('aborted'));
-  const sources = { process, tree, nowMs: () => performance.now(), intervalMs: 1_000 };
-  const stopListening = caller?.handlesSignals === false ? undefined : onStopRequests({ first, second }, sources);
+  const stopListening = caller?.handlesSignals === false ? undefined : onStopRequests({ first, second });
   return () => {
     aborting?.[Symbol.dispose]();
     stopListening?.();
@@ -146,7 +145,7 @@ function startOrAdoptWorkers(job: Job): void {
     job.failover.save(membership.state);
   }
   if (predecessor !== null) {
-    const alive = aliveSlots(predecessor, (process) => tree.isAlive({ ...process, name: 'worker' }));
+    const alive = predecessor.state.processes.filter((worker) => tree.isAlive(worker)).map(({ slot }) => slot);
     membership.dispatch({ kind: 'takenOver', alive, nowMs: job.timeMs() });
   }
 }

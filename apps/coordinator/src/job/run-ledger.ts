@@ -25,9 +25,7 @@ export interface LedgerEvents {
 }
 
 export interface RunLedger extends LedgerEvents, Disposable {
-  /**
-   * Syncs the written records. Unlike `record`, it leaves the open range of steps, which the workers can report again.
-   */
+  /** Syncs the written records. Unlike `record`, it omits the open range of steps, which workers can report again. */
   flush(): void;
 }
 
@@ -46,15 +44,8 @@ export interface RunLedgerOptions {
 }
 
 /** Opens the run's ledger. It continues the ledger of a resumed run or of a previous coordinator. */
-export function runLedger({
-  recipe,
-  folder,
-  resumed,
-  takenOver = null,
-  nowMs,
-  warn,
-  onPosition: told = () => undefined,
-}: RunLedgerOptions): RunLedger {
+export function runLedger(options: RunLedgerOptions): RunLedger {
+  const { recipe, folder, resumed, takenOver = null, nowMs, warn, onPosition = () => undefined } = options;
   const before = resumed?.ledger ?? null;
   const inherited = takenOver === null ? null : inheritedLedger(folder, before);
   if (inherited?.stored.damage != null) {
@@ -84,7 +75,7 @@ export function runLedger({
   // Such a ledger is appended to. Writing it anew would lose all of it in a crash.
   const isContinuedInPlace = resumed !== null && before !== null && realpathSync(resumed.run) === realpathSync(folder);
   const store = ledgerFile(folder, history, warn, isSameRun || isContinuedInPlace);
-  const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told });
+  const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told: onPosition });
   // The workers are in the middle of a generation, and a ledger without it would ignore all their steps.
   if (takenOver !== null && isTraining(takenOver)) beginGeneration(keeper, recipe, basename(folder), takenOver);
   return {

@@ -2,6 +2,7 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
+import { tryParseJson } from '../run-folder/json-file.ts';
 
 type Refusal = ControlBodies['batchRefused'];
 
@@ -12,10 +13,7 @@ export interface SkippedBatchLog {
   readonly count: number;
 }
 
-/**
- * @param warn - Is called once when writing starts to fail. Training continues.
- * @param isTakenOver - Whether a previous coordinator may have written to the file.
- */
+/** Opens the log, or continues a previous coordinator's if `isTakenOver`. Failing writes only warn, and only once. */
 export function skippedBatchLog(folder: string, warn: (text: string) => void, isTakenOver = false): SkippedBatchLog {
   const path = join(folder, REFUSED_FILE);
   const before = isTakenOver && existsSync(path) ? readFileSync(path, 'utf8').split(/(?<=\n)/) : [];
@@ -54,10 +52,6 @@ export function skippedBatchLog(folder: string, warn: (text: string) => void, is
 
 /** Parses a line's batch number. A truncated last line gives none, because its worker will resend it. */
 function batchOf(line: string): number[] {
-  try {
-    const { batch } = JSON.parse(line) as { batch?: unknown };
-    return typeof batch === 'number' && line.endsWith('\n') ? [batch] : [];
-  } catch {
-    return [];
-  }
+  const { batch } = (tryParseJson(line) ?? {}) as { batch?: unknown };
+  return typeof batch === 'number' && line.endsWith('\n') ? [batch] : [];
 }

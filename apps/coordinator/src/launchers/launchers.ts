@@ -142,9 +142,7 @@ const LAUNCHERS: readonly Launcher[] = [
   },
 ];
 
-/**
- * Detects launchers from the environment, the innermost first. A variable that one has claimed detects no later one.
- */
+/** Detects launchers from the environment, innermost first. A variable that one has claimed detects no later one. */
 export function launcherHints(environment: Environment): LauncherHint[] {
   const claimed = new Set<string>();
   return LAUNCHERS.flatMap((launcher) => {
@@ -171,16 +169,11 @@ export function launcherHints(environment: Environment): LauncherHint[] {
       ...launcher.correct?.(environment),
     };
     const { rank: taskRank, worldSize: size } = hint;
-    return {
-      ...hint,
-      isOneOfSeveral: (size ?? 1) > 1 || (taskRank ?? 0) > 0,
-      problems: [
-        ...malformed.map((variable) => `${variable}=${environment[variable as string]} is not a number`),
-        ...(taskRank !== null && size !== null && taskRank >= size
-          ? [`rank ${taskRank} is not below the world size ${size}`]
-          : []),
-      ],
-    };
+    const problems = malformed.map((variable) => `${variable}=${environment[variable as string]} is not a number`);
+    if (taskRank !== null && size !== null && taskRank >= size) {
+      problems.push(`rank ${taskRank} is not below the world size ${size}`);
+    }
+    return { ...hint, isOneOfSeveral: (size ?? 1) > 1 || (taskRank ?? 0) > 0, problems };
   });
 }
 

@@ -85,8 +85,7 @@ export async function acceptFollowers(
         onChange = () => {
           if (offers.length > 0) return;
           const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
-          // A task's problem ends the job only after all have connected, so that all get the error. A wrong size ends
-          // it at once.
+          // A problem ends the job once all tasks have connected and can get the error. A wrong size ends it at once.
           const isComplete = others.length === task.size - 1 || others.some(({ size }) => size !== task.size);
           if (!isComplete && !stop.signal.aborted) return;
           clearTimeout(timer);
@@ -193,9 +192,7 @@ function dismiss(channel: Channel, error: string): Promise<void> {
 }
 
 function missingTasks({ rank, size, port }: Task, present: ReadonlyMap<number, unknown>, timeoutMs: number): Error {
-  const missing = Array.from({ length: size }, (_, other) => other).filter(
-    (other) => other !== rank && !present.has(other),
-  );
+  const missing = [...Array(size).keys()].filter((other) => other !== rank && !present.has(other));
   return new RendezvousError(
     `Of ${size} tasks, these have not reached port ${port} of this node within ${timeoutMs / 1000} s: ${missing.join(', ')}. Read their output, and check the firewall. To train in this process alone, pass --standalone.`,
   );

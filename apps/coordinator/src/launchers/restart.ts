@@ -23,10 +23,8 @@ const PROBE_TIMEOUT_MS = 2_000;
 function savedStepOf(folder: string): number {
   const checkpoints = join(folder, 'checkpoints');
   const names = existsSync(checkpoints) ? readdirSync(checkpoints) : [];
-  return Math.max(
-    finishedReport(folder) === null ? -1 : 0,
-    ...names.map((name) => Number(/^step-(\d+)$/.exec(name)?.[1] ?? -1)),
-  );
+  const steps = names.map((name) => Number(/^step-(\d+)$/.exec(name)?.[1] ?? -1));
+  return Math.max(finishedReport(folder) === null ? -1 : 0, ...steps);
 }
 
 /** Returns how far this node's copies of the run, and of the run that it resumes, have trained. @throws StorageUsageError */

@@ -63,7 +63,8 @@ export async function runTask(
   const plugins = namedPlugins(flags);
   const offer = await offerOf(task, flags, stop.signal);
   const onReport = (report: object): void => caller?.emit('report', report);
-  let leader: Leader = { rank: 0, host: task.host };
+  const { host, port } = task;
+  let leader: Leader = { rank: 0, host };
   for (;;) {
     // A restarted task asks task 0 for the leader. A leader on the same node has taken over the port, and answers itself.
     using _redirect =
@@ -73,16 +74,7 @@ export async function runTask(
     const result =
       leader.rank === task.rank
         ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter }, coordinate)
-        : await follow(leader, {
-            port: task.port,
-            offer,
-            secret,
-            plugins,
-            timeoutMs,
-            stop: stop.signal,
-            reporter,
-            onReport,
-          });
+        : await follow(leader, { port, offer, secret, plugins, timeoutMs, stop: stop.signal, reporter, onReport });
     if (typeof result === 'number') return result;
     leader = result;
   }

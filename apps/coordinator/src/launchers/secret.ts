@@ -58,10 +58,8 @@ export function sharedSecret(file: string, isWriter: boolean): JobSecret {
   try {
     if (isWriter && read() === null) writePrivateFile(file, newSecret());
   } catch (cause) {
-    const why = (cause as Error).message;
-    throw new UsageError(`The job's secret cannot be written to ${file}: ${why}. Set ${SECRET_VARIABLE} instead.`, {
-      cause,
-    });
+    const message = `The job's secret cannot be written to ${file}: ${(cause as Error).message}.`;
+    throw new UsageError(`${message} Set ${SECRET_VARIABLE} instead.`, { cause });
   }
   let shouldRemove = isWriter;
   return {

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { CIRCLET_VERSION, EXIT, programPath, UsageError } from '@circlet/common';
-import { hostProcessTree } from '../processes/process-tree.ts';
 import { onStopRequests } from '../processes/stop-requests.ts';
 import { newSecret, SECRET_VARIABLE } from './secret.ts';
 import { parseRendezvous, type TaskFlags } from './task.ts';
@@ -24,10 +23,8 @@ const PORTS = [30_000, 32_000] as const;
 const run = promisify(execFile);
 
 /** Runs `launch` on each host, in the same folder and from the same installation path. Returns the exit code. @throws UsageError */
-export async function launchOverSsh({
-  hosts: list,
-  ...flags
-}: TaskFlags & { readonly hosts: string }): Promise<number> {
+export async function launchOverSsh(options: TaskFlags & { readonly hosts: string }): Promise<number> {
+  const { hosts: list, ...flags } = options;
   const hosts = list.split(',');
   if (hosts.some((host) => !/^\w[\w.@:-]*$/.test(host))) {
     throw new UsageError(`--hosts: expected host names separated by commas, as in a,b or user@a,user@b, got '${list}'`);
@@ -54,11 +51,7 @@ export async function launchOverSsh({
     clients.forEach(({ stdin }) => stdin.write(`${reason}\n`));
   };
   const second = (): void => clients.forEach(({ stdin }) => stdin.end(`${FORCE}\n`));
-  const tree = hostProcessTree(process.platform);
-  const stopListening = onStopRequests(
-    { first, second },
-    { process, tree, nowMs: () => performance.now(), intervalMs: 1_000 },
-  );
+  const stopListening = onStopRequests({ first, second });
   const codes = await Promise.all(clients.map(async (client) => (await once(client, 'exit'))[0] as number | null));
   stopListening();
   if (codes.includes(EXIT.INTERRUPTED)) return EXIT.INTERRUPTED;

@@ -1,7 +1,6 @@
 import { addAbortListener } from 'node:events';
 import { EXIT } from '@circlet/common';
 import type { Caller } from '../caller.ts';
-import { hostProcessTree } from '../processes/process-tree.ts';
 import { onStopRequests, type StopHandlers } from '../processes/stop-requests.ts';
 
 /** The requests to stop a job, from signals to this task and from the other tasks. */
@@ -25,10 +24,8 @@ export function watchForStop(caller?: Caller): TaskStop {
     subscriber?.first(reason);
   };
   const force = (): void => (subscriber === null ? process.exit(EXIT.INTERRUPTED) : subscriber.second());
-  const tree = hostProcessTree(process.platform);
-  const sources = { process, tree, nowMs: () => performance.now(), intervalMs: 1_000, isScheduled: true };
   const stopListening =
-    caller?.handlesSignals === false ? null : onStopRequests({ first: request, second: force }, sources);
+    caller?.handlesSignals === false ? null : onStopRequests({ first: request, second: force }, { isScheduled: true });
   const aborting = caller === undefined ? null : addAbortListener(caller.signal, () => request('aborted'));
   return {
     signal: controller.signal,

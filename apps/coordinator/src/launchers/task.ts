@@ -72,11 +72,7 @@ export function resolveTask(
     BASE_PORT + (jobId === '' ? 0 : 1 + (createHash('sha256').update(jobId).digest().readUInt32BE() % NUM_PORTS));
   if (flags.rendezvous !== undefined) return { launcher, rank, size, port, ...parseRendezvous(flags.rendezvous) };
   if (size === 1 || launcherHint?.localSize === size) return { launcher, rank, size, port, host: LOOPBACK };
-  const named = [
-    environment['MASTER_ADDR'],
-    launcherHint?.meetingPoint,
-    ...hints.map(({ meetingPoint }) => meetingPoint),
-  ];
+  const named = [environment['MASTER_ADDR'], launcherHint?.meetingPoint, ...hints.map((one) => one.meetingPoint)];
   const address = named.find((one) => one != null && one !== '');
   if (address == null) {
     throw new UsageError(

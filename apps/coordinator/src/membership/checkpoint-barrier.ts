@@ -1,12 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import {
-  type Decision,
-  type Effect,
-  isInGeneration,
-  type MembershipState,
-  type MemberState,
-  withMember,
-} from './state.ts';
+import { type Decision, isInGeneration, type MembershipState, type MemberState, send, withMember } from './state.ts';
 
 /**
  * Acts as the barrier before a checkpoint. Each rank sends `settled` after its reports of all batches so far. When the
@@ -18,16 +11,12 @@ export function onSettled(
   member: MemberState,
   { batches, generation }: ControlBodies['settled'],
 ): Decision {
-  if (generation !== state.generation || !isInGeneration(member)) {
-    return { state, effects: [] };
-  }
+  if (generation !== state.generation || !isInGeneration(member)) return { state, effects: [] };
   const updated = withMember(state, { ...member, hasSettled: true });
   const ranks = updated.members.filter(isInGeneration);
-  if (ranks.some(({ hasSettled }) => !hasSettled)) {
-    return { state: updated, effects: [] };
-  }
+  if (ranks.some(({ hasSettled }) => !hasSettled)) return { state: updated, effects: [] };
   const members = updated.members.map((other) => ({ ...other, hasSettled: false }));
   const recorded = { batches, generation };
-  const answers = ranks.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'recorded', body: recorded }));
+  const answers = ranks.map(({ id }) => send(id, 'recorded', recorded));
   return { state: { ...state, members, recorded }, effects: [{ kind: 'record' }, ...answers] };
 }

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { type Decision, type Effect, log, type MembershipState } from './state.ts';
+import { type Decision, log, type MembershipState, send } from './state.ts';
 
 type Join = ControlBodies['join'];
 
@@ -27,7 +27,7 @@ export function settlePrecision(state: MembershipState, newcomer: Join): Decisio
   return {
     state: { ...state, settings: { ...settings, recipe }, members: [] },
     effects: [
-      ...members.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'leftBehind', body: { reason } })),
+      ...members.map(({ id }) => send(id, 'leftBehind', { reason })),
       log('precision chosen', { precision, host: newcomer.host }),
     ],
   };

@@ -28,8 +28,7 @@ export function lossOfDisconnected(
   if (firstMs < connectionMs) return nowMs - connectionMs >= ALL_CUT_MS ? CUT_OFF : null;
   const isAlone = connected.length === 0;
   const awayMs = nowMs - (isAlone ? connectionMs : firstMs);
-  // A lone worker gets as long as it keeps reconnecting. One that is still compiling gets longer, as it cannot
-  // reconnect.
+  // A lone worker gets as long as it keeps retrying. One that is compiling cannot reconnect, so it gets longer.
   const patienceMs = isAlone ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
   if (awayMs <= (rank < 0 && standing === null ? buildingSilenceMs : patienceMs)) return null;
   const how = `has not come back within ${(awayMs / 1000).toFixed(0)} s`;

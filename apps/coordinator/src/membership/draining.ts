@@ -1,13 +1,11 @@
 import { workers } from './describe.ts';
 import { candidatesOf } from './forming.ts';
-import { agreedPlan, type Decision, type Effect, isInGeneration, log, type MembershipState } from './state.ts';
+import { agreedPlan, type Decision, isInGeneration, log, type MembershipState, send } from './state.ts';
 
 /** Asks all workers to end the generation after the current step, so that no work is lost. */
 export function drain(state: MembershipState, nowMs: number, reason: string): Decision {
   const { generation } = state;
-  const messages = state.members
-    .filter(isInGeneration)
-    .map(({ id }): Effect => ({ kind: 'send', to: id, message: 'drain', body: { generation, reason } }));
+  const messages = state.members.filter(isInGeneration).map(({ id }) => send(id, 'drain', { generation, reason }));
   return {
     state: { ...state, phase: 'draining', sinceMs: nowMs, cause: reason },
     effects: [...messages, log('generation drained', { generation, reason })],

@@ -1,4 +1,3 @@
-import type { ControlBodies } from '@circlet/protocol';
 import { withResumeHint } from './describe.ts';
 import {
   type Decision,
@@ -9,6 +8,7 @@ import {
   log,
   type MembershipState,
   type Outcome,
+  send,
 } from './state.ts';
 
 /** Ends the run, and sends the reason to every unfinished worker except `culprit`. */
@@ -16,10 +16,7 @@ export function end(state: MembershipState, outcome: Outcome, reason: string, cu
   const others = state.members.filter((member) => member.id !== culprit && member.finished === null);
   return {
     state: { ...state, phase: 'ended', ended: { outcome, reason } },
-    effects: [
-      ...others.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'abort', body: { reason } })),
-      { kind: 'end', outcome },
-    ],
+    effects: [...others.map(({ id }) => send(id, 'abort', { reason })), { kind: 'end', outcome }],
   };
 }
 
@@ -38,17 +35,10 @@ export function failureWith({ lastFailure }: MembershipState, more: string): Fai
   return { code, message: `${message}; ${more}` };
 }
 
-/**
- * Handles a stop request. Workers that are training agree on it through their commit flags, and stop after the same
- * step.
- */
+/** Handles a stop request. Training workers agree on it through their commit flags, and stop after the same step. */
 export function onStop(state: MembershipState, reason: string): Decision {
-  if (!state.hasTrained) {
-    return end(state, { kind: 'cancelled', reason }, reason);
-  }
-  if (state.stopping) {
-    return { state, effects: [] };
-  }
+  if (!state.hasTrained) return end(state, { kind: 'cancelled', reason }, reason);
+  if (state.stopping) return { state, effects: [] };
   const stopping = { ...state, stopping: true, cause: reason };
   return {
     state: stopping,
@@ -58,9 +48,7 @@ export function onStop(state: MembershipState, reason: string): Decision {
 }
 
 export function stopMessages({ members, cause }: MembershipState): Effect[] {
-  return members
-    .filter(isInGeneration)
-    .map(({ id }): Effect => ({ kind: 'send', to: id, message: 'stop', body: { reason: cause } }));
+  return members.filter(isInGeneration).map(({ id }) => send(id, 'stop', { reason: cause }));
 }
 
 /** Ends the run once every remaining member of the generation has reported that it has finished. */
@@ -68,12 +56,10 @@ export function concludeIfFinished(state: MembershipState): Decision {
   const ends = state.members.flatMap(({ finished }) => (finished === null ? [] : [finished]));
   const isTraining = state.members.some(isInGeneration);
   const [first] = ends;
-  if (first === undefined || isTraining) {
-    return { state, effects: [] };
-  }
+  if (first === undefined || isTraining) return { state, effects: [] };
   const writer = ends.find(({ modelPath }) => modelPath !== '') ?? first;
   // Each rank lists the corrupt images of its own micro-batches, and two ranks may list the same image.
-  const skippedImages = [...new Set(ends.flatMap((end: ControlBodies['finished']) => end.skippedImages))].sort();
+  const skippedImages = [...new Set(ends.flatMap((end) => end.skippedImages))].sort();
   const finished = { ...writer, skippedImages };
   const { givenUp } = state;
   if (givenUp !== null && !finished.complete) return fail(state, givenUp.code, givenUp.message);

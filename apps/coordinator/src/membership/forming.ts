@@ -3,22 +3,12 @@ import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
 import { asideUntilMs, placeOf } from './quarantine.ts';
 import { assignRanks } from './sharded-head.ts';
-import {
-  andThen,
-  type Decision,
-  type Effect,
-  isInGeneration,
-  log,
-  type MembershipState,
-  type MemberState,
-} from './state.ts';
+import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
 
 /** A worker that can join the next generation. Its `standing` holds its step and whether it has weights. */
 type Candidate = MemberState & { readonly standing: NonNullable<MemberState['standing']> };
 
-/**
- * Lists the workers that can join the next generation. Those with weights come first, then by rank, slot and arrival.
- */
+/** Lists the workers that can join the next generation: those with weights first, then by rank, slot and arrival. */
 export function candidatesOf(state: MembershipState, nowMs: number): Candidate[] {
   const eligible = state.members
     .filter(isCandidate)
@@ -58,9 +48,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   // One worker can save the checkpoint before a stop, unless the head is sharded.
   const minWorkersNow = state.stopping && !settings.isFixed ? 1 : settings.minWorkers;
   const required = state.hasTrained ? minWorkersNow : settings.numWorkers;
-  if (chosen.length >= required) {
-    return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
-  }
+  if (chosen.length >= required) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
   if (!state.hasTrained && leaving.length > 0) {
     // A local worker that leaves before training has started is not restarted.
     const isIrreplaceable = settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
@@ -71,17 +59,10 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   // Too few workers would remain, so those that were asked to leave stay to save a checkpoint.
   const savers = [...chosen, ...leaving].filter(isCandidate);
   const leaverHasWeights = leaving.some(({ standing }) => standing?.hasState === true);
-  if (
-    state.hasTrained &&
-    settings.isFixed &&
-    savers.length < settings.numWorkers &&
-    (leaverHasWeights || state.stopping)
-  ) {
-    const { code, message } = failureWith(
-      state,
-      'a worker was asked to stop before another had received its class weights',
-    );
-    return fail(state, code, message);
+  const lacksRank = settings.isFixed && savers.length < settings.numWorkers;
+  if (state.hasTrained && lacksRank && (leaverHasWeights || state.stopping)) {
+    const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
+    return fail(state, failure.code, failure.message);
   }
   return state.hasTrained && leaverHasWeights
     ? prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, savers)
@@ -92,14 +73,12 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
 export function release(state: MembershipState, leaving: readonly MemberState[]): Decision {
   const ids = leaving.map(({ id }) => id);
   const members = state.members.filter(({ id }) => !ids.includes(id));
+  const reason = 'it was asked to leave';
   return {
     state: { ...state, members, letGo: [...state.letGo, ...leaving.map(({ join }) => join.slot)] },
-    effects: leaving.flatMap(({ id, rank, join }): Effect[] => [
-      { kind: 'send', to: id, message: 'goodbye', body: {} },
-      log('worker left', {
-        ...{ rank, host: join.host, pid: join.pid, joined: members.length },
-        reason: 'it was asked to leave',
-      }),
+    effects: leaving.flatMap(({ id, rank, join: { host, pid } }) => [
+      send(id, 'goodbye', {}),
+      log('worker left', { rank, host, pid, joined: members.length, reason }),
     ]),
   };
 }
@@ -114,15 +93,11 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const receivers = laggingRanks(chosen);
   // With a sharded head no rank has another's class weights, so all must restore a checkpoint.
   const source = isFixed && receivers.length > 0 ? -1 : sourceOf(chosen);
-  const { step, batches } = chosen[source]?.standing ?? { step: 0, batches: 0 };
+  const standing = chosen[source]?.standing;
+  const { step, batches } = standing ?? { step: 0, batches: 0 };
   const record = {
     generation,
-    members: chosen.map(({ join: { host, pid }, standing }, rank) => ({
-      rank,
-      host,
-      pid,
-      endpoints: standing.endpoints,
-    })),
+    members: chosen.map(({ join: { host, pid }, standing: { endpoints } }, rank) => ({ rank, host, pid, endpoints })),
     step,
     batches,
     source,
@@ -136,19 +111,12 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
       ? { ...member, rank }
       : { ...member, rank, standing: null, ready: null, hasSettled: false, activity: 'forming the group' };
   });
-  const standing = chosen[source]?.standing;
   return {
     state: { ...state, phase: 'preparing', generation, prepared: record, members, sinceMs: nowMs },
     effects: [
-      // The ledger is written before this state, because a coordinator that takes over will not ask for these steps
-      // again.
+      // The ledger is written before this state, because the next coordinator will not ask for these steps again.
       ...(standing === undefined ? [] : [{ kind: 'account', standing } as const, { kind: 'record' } as const]),
-      ...chosen.map(({ id }, rank): Effect => ({
-        kind: 'send',
-        to: id,
-        message: 'prepare',
-        body: { ...record, rank },
-      })),
+      ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...record, rank })),
       log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, record) }),
     ],
   };
@@ -160,10 +128,8 @@ function formationReason(
 ): string {
   const why = cause === '' ? 'all expected workers have joined' : cause;
   if (!hasTrained || source >= 0) return why;
-  return (
-    `${why}; weights were lost, ` +
-    `so training restarts from ${resumePath === '' ? 'the beginning' : 'the last checkpoint'}`
-  );
+  const start = resumePath === '' ? 'the beginning' : 'the last checkpoint';
+  return `${why}; weights were lost, so training restarts from ${start}`;
 }
 
 /** Returns whether a disconnected worker could join the next generation as soon as it reconnects. */
@@ -175,9 +141,7 @@ function isCandidate(member: MemberState): member is Candidate {
   return member.standing !== null && member.finished === null;
 }
 
-/**
- * Returns the run's own checkpoint folder, whose newest complete checkpoint is used, or else the one it resumed from.
- */
+/** Returns the run's checkpoint folder, whose newest complete checkpoint is used, or else the one it resumed from. */
 function checkpointsOf({ lastCheckpoint, settings }: MembershipState): string {
   return lastCheckpoint === null ? settings.resumePath : dirname(lastCheckpoint);
 }
@@ -201,14 +165,8 @@ function compare(a: readonly number[], b: readonly number[]): number {
   return at < 0 || (a[at] as number) < (b[at] as number) ? -1 : 1;
 }
 
-export interface WorkerCount {
-  /** The number of workers present, including those that are still starting or may reconnect. */
-  readonly numHere: number;
-  readonly isEnough: boolean;
-}
-
-/** Counts the workers, and checks whether they and those about to be restarted reach the minimum. */
-export function countWorkers(state: MembershipState, nowMs: number): WorkerCount {
+/** Counts the workers, even starting or reconnecting ones, and checks if they and pending restarts are enough. */
+export function countWorkers(state: MembershipState, nowMs: number): { numHere: number; isEnough: boolean } {
   const { settings, health } = state;
   const present = state.members.filter(
     (member) => !member.isLeaving && member.finished === null && !isAside(state, member, nowMs),

@@ -14,29 +14,23 @@ import {
   log,
   type MembershipState,
   type MemberState,
+  send,
   withMember,
   withoutMember,
 } from './state.ts';
 import { peerTimeoutMs } from './timeouts.ts';
 
-/**
- * Admits a worker, or refuses it with an error code. An admitted worker still has to open its data and compile its
- * graphs.
- */
+/** Admits a worker, which then opens its data and compiles its graphs, or refuses it with an error code. */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
   const { settings } = state;
   if (join.circletVersion !== settings.circletVersion) {
     const reason =
       `the worker on ${join.host} runs circlet ${join.circletVersion}, ` +
       `but the run uses ${settings.circletVersion}. Install the same release on all hosts`;
-    const code = 'CIRCLET_COORDINATOR_VERSION';
-    return refuse(state, id, join, code, reason);
+    return refuse(state, id, join, 'CIRCLET_COORDINATOR_VERSION', reason);
   }
   const mismatch = deviceMismatch(state, join);
-  if (mismatch !== null) {
-    const code = 'CIRCLET_COORDINATOR_DEVICE_DIFFERS';
-    return refuse(state, id, join, code, mismatch);
-  }
+  if (mismatch !== null) return refuse(state, id, join, 'CIRCLET_COORDINATOR_DEVICE_DIFFERS', mismatch);
   const former = state.members.find((member) => member.finished === null && isSameWorker(member.join, join));
   if (former !== undefined) {
     const code = 'CIRCLET_COORDINATOR_WORKER_LOST';
@@ -79,20 +73,15 @@ function admit(state: MembershipState, id: string, nowMs: number, join: ControlB
 
 export function welcome(state: MembershipState, id: string, join: ControlBodies['join']): Effect {
   const { job, recipe, runDirectory, numShards, memoryPlans = [], trace, coordinatorWaitMs } = state.settings;
-  return {
-    kind: 'send',
-    to: id,
-    message: 'welcome',
-    body: {
-      ...predictRank(state, join),
-      ...{ job, recipe, runDirectory, numShards, memoryPlans, trace },
-      dataPath: '',
-      // The token is a secret, so it is filled in only when the message is sent.
-      memberToken: '',
-      coordinatorWaitSeconds: coordinatorWaitMs / 1000,
-      peerTimeoutMs: peerTimeoutMs(state.settings),
-    },
-  };
+  return send(id, 'welcome', {
+    ...predictRank(state, join),
+    ...{ job, recipe, runDirectory, numShards, memoryPlans, trace },
+    dataPath: '',
+    // The token is a secret, so it is filled in only when the message is sent.
+    memberToken: '',
+    coordinatorWaitSeconds: coordinatorWaitMs / 1000,
+    peerTimeoutMs: peerTimeoutMs(state.settings),
+  });
 }
 
 /** Predicts the rank and world size that the worker will get in the next generation. */
@@ -117,20 +106,15 @@ function isSameWorker(a: ControlBodies['join'], b: ControlBodies['join']): boole
   return placeOf(a) === placeOf(b) && (a.slot >= 0 || a.instance === b.instance);
 }
 
-function refuse(
+export function refuse(
   state: MembershipState,
   id: string,
   { host, pid }: ControlBodies['join'],
   code: string,
   message: string,
 ): Decision {
-  return {
-    state,
-    effects: [
-      { kind: 'send', to: id, message: 'refused', body: { code, message } },
-      log('worker refused', { host, pid, code, reason: message }),
-    ],
-  };
+  const effects = [send(id, 'refused', { code, message }), log('worker refused', { host, pid, code, reason: message })];
+  return { state, effects };
 }
 
 /** Handles a worker that is available for the next generation, because it is new or has left its last one. */
@@ -141,9 +125,7 @@ export function onAvailable(
   report: ControlBodies['available'],
 ): Decision {
   const expected = member.rank < 0 ? 0 : state.generation;
-  if (report.generation !== expected) {
-    return { state, effects: [] };
-  }
+  if (report.generation !== expected) return { state, effects: [] };
   const standing = { ...report, hasState: report.hasState && !member.isOutdated };
   return checkNumerics(state, member, standing, (alike) =>
     andThen(fixIfSharded(alike, report), (next) => onCandidate(next, member, nowMs, standing)),
@@ -227,16 +209,8 @@ function checkNumerics(
   if (first === null) return next({ ...state, arithmetic: { host: join.host, lines: arithmetic } });
   const differing = differingArithmetic(arithmetic, first.lines, [`on ${join.host}`, `on ${first.host}`]);
   if (differing.length === 0) return next(state);
-  const { host, pid } = join;
-  const code = 'CIRCLET_COORDINATOR_HOSTS_DIFFER';
   const message =
     `the recipe is deterministic, but the hosts' numerics differ: ${differing.join('; ')}. ` +
     'Use hosts of one kind, or set deterministic to false';
-  return {
-    state: withoutMember(state, id),
-    effects: [
-      { kind: 'send', to: id, message: 'refused', body: { code, message } },
-      log('worker refused', { host, pid, code, reason: message }),
-    ],
-  };
+  return refuse(withoutMember(state, id), id, join, 'CIRCLET_COORDINATOR_HOSTS_DIFFER', message);
 }

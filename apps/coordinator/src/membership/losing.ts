@@ -5,6 +5,7 @@ import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
 import { asideUntilMs, QUARANTINE_MS, DEFAULT_MAX_FAILURES, placeOf, restartMs, withFailure } from './quarantine.ts';
 import {
+  andThen,
   type Decision,
   type Effect,
   isInGeneration,
@@ -13,7 +14,7 @@ import {
   type MembershipState,
   type MemberState,
   type Restart,
-  andThen,
+  send,
   withMember,
   withoutMember,
 } from './state.ts';
@@ -33,9 +34,7 @@ type Place = Parameters<typeof placeOf>[0];
 export function abandon(state: MembershipState, nowMs: number, reason: string): Decision {
   const { phase, generation } = state;
   if (phase === 'forming' || phase === 'ended') return formIfPossible(state, nowMs);
-  const messages = state.members
-    .filter(isInGeneration)
-    .map(({ id }): Effect => ({ kind: 'send', to: id, message: 'abandon', body: { generation, reason } }));
+  const messages = state.members.filter(isInGeneration).map(({ id }) => send(id, 'abandon', { generation, reason }));
   const abandoned: Decision = {
     state: { ...state, phase: 'forming', sinceMs: nowMs, cause: reason },
     effects: [...messages, log('generation abandoned', { generation, reason })],
@@ -64,12 +63,8 @@ export function onDisconnected(state: MembershipState, id: string, nowMs: number
 }
 
 /** Removes a lost worker, schedules its restart, and continues without it if possible. */
-export function lose(
-  state: MembershipState,
-  member: MemberState,
-  nowMs: number,
-  { code, how, isGone }: Loss,
-): Decision {
+export function lose(state: MembershipState, member: MemberState, nowMs: number, loss: Loss): Decision {
+  const { code, how, isGone } = loss;
   const { hasTrained } = state;
   const { rank, join } = member;
   const reason = `${describe(member)} ${how}${describeStep(state)}`;
@@ -141,9 +136,7 @@ function onLostProcess(state: MembershipState, slot: number, how: string, nowMs:
   };
 }
 
-/**
- * Handles the first report of a failed process group. All members abandon it at once, without waiting for a timeout.
- */
+/** Handles the first report of a failed process group. All members abandon it at once, without a timeout. */
 export function onSuspect(
   state: MembershipState,
   member: MemberState,
@@ -218,9 +211,7 @@ function failureText(
   return isLocalWorker(state, member) && isOneHost ? message : named;
 }
 
-/**
- * The worker's weights diverged again after a repair. Its memory or processor is faulty, so a restart would not help.
- */
+/** A worker's weights diverged again after a repair. Its memory or processor is faulty, so no restart would help. */
 const DIVERGED_AGAIN = 'CIRCLET_WORKER_REPLICA_UNSOUND';
 
 /** Counts a lost worker. Before training starts, a local slot is only remembered, and its second loss ends the run. */

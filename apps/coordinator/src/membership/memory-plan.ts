@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { type Decision, type Effect, log, type MembershipState, type MemberState } from './state.ts';
+import { type Decision, log, type MembershipState, type MemberState, send } from './state.ts';
 
 /**
  * Moves the run to a plan that needs less GPU memory, when a worker finds before the first applied step that the present
@@ -28,7 +28,7 @@ export function retryWithLessMemory(
       settings: { ...settings, numShards, memoryPlans },
     },
     effects: [
-      ...members.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'leftBehind', body: { reason } })),
+      ...members.map(({ id }) => send(id, 'leftBehind', { reason })),
       log('memory plan chosen', { microBatches: numShards, activationCheckpointing: checkpointing, reason }),
     ],
   };

@@ -1,15 +1,15 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { end, stopMessages } from './ending.ts';
-import { drainForLeavers } from './joining.ts';
+import { drainForLeavers, refuse } from './joining.ts';
 import { abandon } from './losing.ts';
 import {
+  andThen,
   type Decision,
-  type Effect,
   isInGeneration,
   log,
   type MembershipState,
   type MemberState,
-  andThen,
+  send,
   withMember,
   withoutMember,
 } from './state.ts';
@@ -26,9 +26,7 @@ export function onReady(
   }
   const updated = withMember(state, { ...member, ready, isOutdated: false });
   const ranks = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
-  if (ranks.some((other) => other.ready === null)) {
-    return { state: updated, effects: [] };
-  }
+  if (ranks.some((other) => other.ready === null)) return { state: updated, effects: [] };
   const [first, ...others] = ranks as [MemberState, ...MemberState[]];
   for (const other of others) {
     const difference = differenceOf(first, other);
@@ -48,15 +46,14 @@ function commit(state: MembershipState, nowMs: number, ranks: readonly MemberSta
     ...state,
     ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs, blamed: null },
   };
-  const fields = { workers: ranks.length };
   const reason = 'all workers are ready and agree';
   const committed: Decision = {
     state: running,
     effects: [
-      ...ranks.map(({ id }): Effect => ({ kind: 'send', to: id, message: 'commit', body: { generation } })),
+      ...ranks.map(({ id }) => send(id, 'commit', { generation })),
       hasTrained
-        ? log('generation committed', { generation, ...fields, step: ranks[0]?.ready?.firstStep, reason })
-        : log('training started', { ...fields, reason }),
+        ? log('generation committed', { generation, workers: ranks.length, step: ranks[0]?.ready?.firstStep, reason })
+        : log('training started', { workers: ranks.length, reason }),
       ...(state.stopping ? stopMessages(running) : []),
     ],
   };
@@ -86,21 +83,12 @@ function onDifference(
   if (!state.hasTrained || newcomer === undefined) {
     return end(state, { kind: 'failed', code, userError: true, message }, message);
   }
-  const { host, pid } = newcomer.join;
-  const refused: Decision = {
-    state: withoutMember(state, newcomer.id),
-    effects: [
-      { kind: 'send', to: newcomer.id, message: 'refused', body: { code, message } },
-      log('worker refused', { host, pid, code, reason: message }),
-    ],
-  };
+  const refused = refuse(withoutMember(state, newcomer.id), newcomer.id, newcomer.join, code, message);
   return andThen(refused, (next) => abandon(next, nowMs, message));
 }
 
 function differenceOf({ ready: a }: MemberState, { ready: b }: MemberState): string | null {
-  if (a?.dataFingerprint !== b?.dataFingerprint) {
-    return 'see different data. Give all hosts the same files';
-  }
+  if (a?.dataFingerprint !== b?.dataFingerprint) return 'see different data. Give all hosts the same files';
   if (a?.firstBatch !== b?.firstBatch || a?.firstStep !== b?.firstStep) {
     return `are at steps ${a?.firstStep} and ${b?.firstStep}. Report this as a bug`;
   }

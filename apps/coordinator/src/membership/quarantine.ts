@@ -38,11 +38,7 @@ export function withFailure(
   all: readonly FailureRecord[],
   place: string,
   nowMs: number,
-  {
-    step,
-    isNeeded,
-    mostFailures,
-  }: { readonly step: number; readonly isNeeded: boolean; readonly mostFailures: number },
+  { step, isNeeded, mostFailures }: { step: number; isNeeded: boolean; mostFailures: number },
 ): readonly FailureRecord[] {
   if (mostFailures === 0) return all;
   const known = all.find((health) => health.place === place) ?? { place, failuresMs: [], step, asideUntilMs: 0 };

@@ -1,5 +1,4 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { stopMessages } from './ending.ts';
 import { formIfPossible } from './forming.ts';
 import { welcome } from './joining.ts';
 import { RETURN_MS } from './losing.ts';
@@ -9,10 +8,11 @@ import {
   type Effect,
   isInGeneration,
   isTraining,
+  log,
   type MembershipEvent,
   type MembershipState,
   type MemberState,
-  log,
+  send,
   withMember,
 } from './state.ts';
 import { peerTimeoutMs } from './timeouts.ts';
@@ -35,24 +35,12 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
   const initial = settings.restartsWorkers && !hasTrained ? [...Array(settings.numWorkers).keys()] : [];
   const missing = initial.filter((slot) => !isAlive(slot) && !hasJoined(slot));
   const unknown = missing.filter((slot) => !restarts.some((other) => other.slot === slot));
+  const reason = 'it was not connected when the new coordinator took over';
+  restarts.push(...unknown.map((slot) => ({ slot, ...later, reason })));
+  const { generation, phase } = state;
   return {
-    state: {
-      ...state,
-      members,
-      sinceMs: nowMs,
-      tooFewSinceMs: null,
-      restarts: [
-        ...restarts,
-        ...unknown.map((slot) => ({
-          slot,
-          ...later,
-          reason: 'it was not connected when the new coordinator took over',
-        })),
-      ],
-    },
-    effects: [
-      log('coordinator took over', { generation: state.generation, phase: state.phase, workers: members.length }),
-    ],
+    state: { ...state, members, sinceMs: nowMs, tooFewSinceMs: null, restarts },
+    effects: [log('coordinator took over', { generation, phase, workers: members.length })],
   };
 }
 
@@ -64,7 +52,10 @@ export function onReconnected(
   { generation, batches, refused }: ControlBodies['comeBack'],
 ): Decision {
   // The saved state is older than the worker's, for example because the disk was full. Its orders would be wrong.
-  if (generation > state.generation) return refuseNewerWorker(state, member);
+  if (generation > state.generation) {
+    const reason = "the new coordinator's state is older than this worker's";
+    return { state, effects: [send(member.id, 'leftBehind', { reason })] };
+  }
   const back = { ...member, isAway: false, connectionMs: nowMs };
   const updated = withMember(state, back);
   const standing = {
@@ -80,12 +71,7 @@ export function onReconnected(
   const welcomed: Decision = {
     state: updated,
     effects: [
-      {
-        kind: 'send',
-        to: member.id,
-        message: 'welcomeBack',
-        body: { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) },
-      },
+      send(member.id, 'welcomeBack', { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) }),
       // The ledger gets the steps that were trained while disconnected, or that a killed coordinator had not written.
       ...(isTraining(state) && isInGeneration(back) && generation === state.generation
         ? [{ kind: 'account', standing } as const, { kind: 'record' } as const]
@@ -101,25 +87,16 @@ export function onReconnected(
 function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
   const { id, rank, finished } = member;
   const { generation, phase, prepared, recorded, stopping, cause: reason } = state;
-  if (finished !== null) return [{ kind: 'send', to: id, message: 'goodbye', body: {} }];
+  if (finished !== null) return [send(id, 'goodbye', {})];
   if (!isInGeneration(member) || prepared === null) return [];
-  switch (phase) {
-    case 'preparing':
-      return [{ kind: 'send', to: id, message: 'prepare', body: { ...prepared, rank } }];
-    case 'forming':
-      return [{ kind: 'send', to: id, message: 'abandon', body: { generation, reason } }];
-    default:
-      return [
-        { kind: 'send', to: id, message: 'commit', body: { generation } },
-        ...(recorded?.generation === generation
-          ? [{ kind: 'send', to: id, message: 'recorded', body: recorded } as const]
-          : []),
-        ...(phase === 'draining'
-          ? [{ kind: 'send', to: id, message: 'drain', body: { generation, reason } } as const]
-          : []),
-        ...(stopping ? stopMessages({ ...state, members: [member] }) : []),
-      ];
-  }
+  if (phase === 'preparing') return [send(id, 'prepare', { ...prepared, rank })];
+  if (phase === 'forming') return [send(id, 'abandon', { generation, reason })];
+  return [
+    send(id, 'commit', { generation }),
+    ...(recorded?.generation === generation ? [send(id, 'recorded', recorded)] : []),
+    ...(phase === 'draining' ? [send(id, 'drain', { generation, reason })] : []),
+    ...(stopping ? [send(id, 'stop', { reason })] : []),
+  ];
 }
 
 /** Repeats the welcome for a worker whose join was received but whose answer was lost. */
@@ -139,17 +116,6 @@ export function onEventAfterEnd(state: MembershipState, event: MembershipEvent):
   if (!isBack || state.ended === null) return { state, effects: [] };
   const { id } = event;
   const hasFinished = state.members.some((member) => member.id === id && member.finished !== null);
-  return {
-    state,
-    effects: [
-      hasFinished
-        ? { kind: 'send', to: id, message: 'goodbye', body: {} }
-        : { kind: 'send', to: id, message: 'abort', body: { reason: state.ended.reason } },
-    ],
-  };
-}
-
-function refuseNewerWorker(state: MembershipState, { id }: MemberState): Decision {
-  const reason = "the new coordinator's state is older than this worker's";
-  return { state, effects: [{ kind: 'send', to: id, message: 'leftBehind', body: { reason } }] };
+  const answer = hasFinished ? send(id, 'goodbye', {}) : send(id, 'abort', { reason: state.ended.reason });
+  return { state, effects: [answer] };
 }

@@ -73,9 +73,7 @@ export interface MembershipState {
   readonly health: readonly FailureRecord[];
   /** The scheduled restarts of local workers. */
   readonly restarts: readonly Restart[];
-  /**
-   * The slots whose workers were lost before training started. Each is restarted once, and a second loss ends the run.
-   */
+  /** The slots whose workers were lost before training started. Each is restarted once; a second loss ends the run. */
   readonly lostAtStart: readonly number[];
   /** The ids of workers that wait because the generation is full. */
   readonly spares: readonly string[];
@@ -337,6 +335,10 @@ export function withMember(state: MembershipState, member: MemberState): Members
 
 export function withoutMember(state: MembershipState, id: string): MembershipState {
   return { ...state, members: state.members.filter((member) => member.id !== id) };
+}
+
+export function send<K extends CoordinatorKind>(to: string, message: K, body: ControlBodies[K]): Effect {
+  return { kind: 'send', to, message, body } as Send;
 }
 
 export function log(event: string, fields: Readonly<Record<string, unknown>>): Effect {

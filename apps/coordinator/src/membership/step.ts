@@ -8,10 +8,10 @@ import { onSettled } from './checkpoint-barrier.ts';
 import { onStandstill } from './hangs.ts';
 import {
   type Decision,
-  type Effect,
   log,
   type MembershipEvent,
   type MembershipState,
+  send,
   withMember,
   type WorkerMessage,
 } from './state.ts';
@@ -23,9 +23,7 @@ import { onTick } from './ticking.ts';
  * can be simulated. `Phase` has the diagram.
  */
 export function step(state: MembershipState, event: MembershipEvent): Decision {
-  if (state.phase === 'ended') {
-    return onEventAfterEnd(state, event);
-  }
+  if (state.phase === 'ended') return onEventAfterEnd(state, event);
   switch (event.kind) {
     case 'message':
       return onMessage(state, event.id, event.nowMs, event.message, event.sequence ?? 0);
@@ -55,12 +53,8 @@ function onMessage(
   if (message.kind === 'join') {
     return known === undefined ? onJoin(state, id, nowMs, message.body) : onJoinedAgain(state, known, nowMs);
   }
-  if (known === undefined) {
-    return onNonMember(state, id, message);
-  }
-  if (sequence > 0 && sequence <= known.heard) {
-    return { state, effects: [] };
-  }
+  if (known === undefined) return onNonMember(state, id, message);
+  if (sequence > 0 && sequence <= known.heard) return { state, effects: [] };
   const member = { ...known, lastBeatMs: nowMs, heard: Math.max(known.heard, sequence) };
   const updated = withMember(state, member);
   switch (message.kind) {
@@ -87,11 +81,8 @@ function onMessage(
         effects: [log('checkpoint saved', { step: message.body.step, path: message.body.path })],
       };
     case 'checkpointMissed': {
-      const { step: at, hasFailed, reason } = message.body;
-      return {
-        state: updated,
-        effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step: at, reason })],
-      };
+      const { step, hasFailed, reason } = message.body;
+      return { state: updated, effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })] };
     }
     case 'heartbeat':
       return { state: withMember(updated, { ...member, activity: message.body.phase }), effects: [] };
@@ -117,11 +108,10 @@ function onMessage(
 function onNonMember(state: MembershipState, id: string, { kind }: WorkerMessage): Decision {
   if (kind === 'failed' || kind === 'finished') return withGoodbye(id, { state, effects: [] });
   const reason = 'it was declared lost, and the other workers have continued without it';
-  return { state, effects: [{ kind: 'send', to: id, message: 'leftBehind', body: { reason } }] };
+  return { state, effects: [send(id, 'leftBehind', { reason })] };
 }
 
 /** Acknowledges a worker's final message. The worker waits for that, so its exit is never seen before the message. */
 function withGoodbye(id: string, { state, effects }: Decision): Decision {
-  const goodbye: Effect = { kind: 'send', to: id, message: 'goodbye', body: {} };
-  return { state, effects: [goodbye, ...effects] };
+  return { state, effects: [send(id, 'goodbye', {}), ...effects] };
 }

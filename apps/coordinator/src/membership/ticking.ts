@@ -20,9 +20,7 @@ import { isEvaluating } from './timeouts.ts';
 /** The time to leave an abandoned generation. A step is discarded at once, but an evaluation or a save must finish. */
 const ABANDON_MS = 30_000;
 
-/**
- * Handles everything that depends on time: heartbeat timeouts, restarts, admitting new workers and waiting for more.
- */
+/** Handles all that depends on time: heartbeat timeouts, restarts, admitting new workers and waiting for more. */
 export function onTick(state: MembershipState, nowMs: number): Decision {
   for (const member of state.members) {
     const loss = lossOf(state, member, nowMs);
@@ -73,9 +71,7 @@ function restart(state: MembershipState, nowMs: number): Decision {
 function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
   const { settings, hasTrained, tooFewSinceMs } = state;
   const { numHere, isEnough } = countWorkers(state, nowMs);
-  if (!hasTrained || isEnough) {
-    return { state: { ...state, tooFewSinceMs: null }, effects: [] };
-  }
+  if (!hasTrained || isEnough) return { state: { ...state, tooFewSinceMs: null }, effects: [] };
   const sinceMs = tooFewSinceMs ?? nowMs;
   const waited = { ...state, tooFewSinceMs: sinceMs };
   if (nowMs - sinceMs < settings.waitMs) {

@@ -15,11 +15,7 @@ export interface AccessFlags extends PageFlags {
  * @throws UsageError
  */
 export function accessOptions(flags: AccessFlags, bind: string | null): AccessOptions {
-  return {
-    mode: securityMode(flags, bind),
-    tokenFile: flags.tokenFile,
-    tokenMs: 60_000 * flags.tokenMinutes,
-  };
+  return { mode: securityMode(flags, bind), tokenFile: flags.tokenFile, tokenMs: 60_000 * flags.tokenMinutes };
 }
 
 /**

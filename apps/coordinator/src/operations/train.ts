@@ -118,10 +118,8 @@ async function choose(source: string, flags: TrainOptions, log: PretrainedOption
     flags.pretrained === undefined
       ? ' (DINOv2 ViT-S/14), whose features suit most photographs; --pretrained names another model'
       : '';
-  return {
-    ...choice,
-    reasons: [['Data', found], ['Backbone', `Training starts from ${start}${why}.`], ...choice.reasons],
-  };
+  const reasons = [['Data', found], ['Backbone', `Training starts from ${start}${why}.`], ...choice.reasons] as const;
+  return { ...choice, reasons };
 }
 
 type Overrides = ReturnType<typeof overridesOf>;

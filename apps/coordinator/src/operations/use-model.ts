@@ -114,13 +114,8 @@ async function countDistractors(
   const countPart = async (counts: string, index: number): Promise<void> => {
     const onProgress = (progress: TaskProgress): void => {
       if (parts.set(index, progress).size < files.length) return;
-      display?.update({
-        numDone: sum('numDone'),
-        numItems: sum('numImages'),
-        numBroken: 0,
-        numDuplicates: 0,
-        numBefore: 0,
-      });
+      const [numDone, numItems] = [sum('numDone'), sum('numImages')];
+      display?.update({ numDone, numItems, numBroken: 0, numDuplicates: 0, numBefore: 0 });
     };
     // A detached process does not get the terminal's Ctrl-C, which is for this one alone.
     const spawnOptions = {
@@ -129,12 +124,8 @@ async function countDistractors(
       detached: true,
     };
     try {
-      await runInWorker(
-        'evaluate',
-        { ...options, part: [index + 1, files.length], counts },
-        { signal: stop.signal, onProgress },
-        spawnOptions,
-      );
+      const task: TaskOptions<'evaluate'> = { ...options, part: [index + 1, files.length], counts };
+      await runInWorker('evaluate', task, { signal: stop.signal, onProgress }, spawnOptions);
     } catch (cause) {
       const message = `part ${index + 1} of ${files.length} of the distractors was not counted: ${messageOf(cause)}`;
       stop.abort(

@@ -13,7 +13,8 @@ const MAX_LINES = 20;
 
 /** Formats an audit: the verdict first, then the details. */
 export function formatAudit(audit: Audit, style: Style): string {
-  const { plan, generations, findings, refused, replaced, tornBytes } = audit;
+  const { plan, generations, findings, refused, replaced, tornBytes, abandonedPositions } = audit;
+  const abandoned = `${abandonedPositions} samples were trained after the checkpoint that the run resumed from`;
   return [
     style.bold(verdict(audit)),
     ...shortened(findings.map(({ text }) => `  ${style.warning(text)}`)),
@@ -21,14 +22,7 @@ export function formatAudit(audit: Audit, style: Style): string {
     ...(plan === null ? [] : planLines(plan)),
     ...generations.map((history, index, all) => generationLine(history, all[index + 1])),
     row('trained', `${audit.steps} steps and ${audit.trainedPositions} samples are in the weights`),
-    ...(audit.abandonedPositions === 0
-      ? []
-      : [
-          row(
-            'abandoned',
-            `${audit.abandonedPositions} samples were trained after the checkpoint that the run resumed from`,
-          ),
-        ]),
+    ...(abandonedPositions === 0 ? [] : [row('abandoned', abandoned)]),
     ...(tornBytes === 0 ? [] : [row('torn', `${tornBytes} bytes of a partly written record were skipped`)]),
     ...(plan === null ? [] : shortened(refused.map((batch) => refusedLine(plan, batch)))),
     ...shortened(imageLines(replaced)),
@@ -90,10 +84,8 @@ function imageLines(replaced: readonly RecordOf<'replaced'>[]): string[] {
   }
   return [...byImage].map(([image, [first, ...others]]) => {
     const more = others.length === 0 ? '' : `, and at ${others.length} more`;
-    return row(
-      'skipped',
-      `${image}, replaced by ${first?.replacement} at position ${first?.position}${more}: ${first?.reason}`,
-    );
+    const replacement = `replaced by ${first?.replacement} at position ${first?.position}${more}`;
+    return row('skipped', `${image}, ${replacement}: ${first?.reason}`);
   });
 }
 

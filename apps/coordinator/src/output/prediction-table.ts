@@ -41,17 +41,9 @@ function introduction({ profile, cluster, strategy, spread }: Scenario): string[
 }
 
 function predictionRow(prediction: Prediction): string {
-  return row(
-    [
-      String(prediction.workers),
-      seconds(prediction.stepSeconds),
-      prediction.imagesPerSecond.toPrecision(3),
-      percent(prediction.efficiency),
-      seconds(prediction.reduceSeconds),
-      percent(prediction.hiddenShare),
-    ],
-    prediction.bottleneck.what,
-  );
+  const { workers, stepSeconds, imagesPerSecond, efficiency, reduceSeconds, hiddenShare, bottleneck } = prediction;
+  const speed = [seconds(stepSeconds), imagesPerSecond.toPrecision(3), percent(efficiency)];
+  return row([String(workers), ...speed, seconds(reduceSeconds), percent(hiddenShare)], bottleneck.what);
 }
 
 function row(cells: readonly string[], last: string): string {

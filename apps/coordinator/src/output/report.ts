@@ -138,14 +138,8 @@ export function formatReport(report: Report, directory: string, style: Style, pa
       ? 'Results on held-out images, with classes that were also trained'
       : 'Results on held-out classes';
     lines.push('', style.bold(title), '');
-    lines.push(
-      style.dim(
-        row(
-          '',
-          COLUMNS.map(([, title]) => title),
-        ),
-      ),
-    );
+    const headings = COLUMNS.map(([, heading]) => heading);
+    lines.push(style.dim(row('', headings)));
     lines.push(style.accent(row('  this model', metricCells(scores))));
     if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained)));
     if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels)));
@@ -205,23 +199,16 @@ function stragglerLine({ text, firstStep, lastStep }: ReportedStraggler): string
 function warningLines({ checkpoints, refusedBatches }: Report, style: Style): string[] {
   const last = checkpoints.failed.at(-1);
   const { length } = checkpoints.failed;
-  return [
-    ...(last === undefined
-      ? []
-      : [
-          '',
-          style.warning(
-            `${length} checkpoint${length === 1 ? '' : 's'} could not be written, the last at step ${last.step}: ${last.reason}`,
-          ),
-        ]),
-    ...(refusedBatches === 0
-      ? []
-      : [
-          '',
-          `${refusedBatches} step${refusedBatches === 1 ? ' was' : 's were'} skipped because the loss or gradient was not finite; ` +
-            `${REFUSED_FILE} lists the images.`,
-        ]),
-  ];
+  const lines: string[] = [];
+  if (last !== undefined) {
+    const failed = `${length} checkpoint${length === 1 ? '' : 's'} could not be written`;
+    lines.push('', style.warning(`${failed}, the last at step ${last.step}: ${last.reason}`));
+  }
+  if (refusedBatches !== 0) {
+    const skipped = `${refusedBatches} step${refusedBatches === 1 ? ' was' : 's were'} skipped`;
+    lines.push('', `${skipped} because the loss or gradient was not finite; ${REFUSED_FILE} lists the images.`);
+  }
+  return lines;
 }
 
 const COLUMNS = [

@@ -5,9 +5,6 @@ const STEP_PHASES: ReadonlySet<string> = new Set(['waiting for data', 'gradients
 
 /** Returns the images per second of one step, or NaN if its phases were not reported. */
 export function stepRate({ images, seconds }: Pick<Progress, 'images' | 'seconds'>): number {
-  const stepSeconds = seconds.reduce(
-    (sum, { phase, seconds: phaseSeconds }) => sum + (STEP_PHASES.has(phase) ? phaseSeconds : 0),
-    0,
-  );
+  const stepSeconds = seconds.reduce((sum, timing) => sum + (STEP_PHASES.has(timing.phase) ? timing.seconds : 0), 0);
   return stepSeconds > 0 ? images / stepSeconds : NaN;
 }

@@ -114,18 +114,11 @@ function eventLine(event: string, fields: Readonly<Record<string, unknown>>, sty
   return details.length === 0 ? text : `${text} ${style.dim(`(${details.join('; ')})`)}`;
 }
 
-function evaluationLine({
-  what,
-  scores,
-  numImages,
-  numClasses,
-  step,
-  conventions,
-}: ControlBodies['evaluation']): string {
+function evaluationLine(evaluation: ControlBodies['evaluation']): string {
+  const { what, scores, numImages, numClasses, step, conventions } = evaluation;
   const heldOut = hasTrainedClasses(conventions) ? 'classes, which are not held out' : 'held-out classes';
   const classes = what === 'validation' ? 'validation classes' : heldOut;
-  const format = (metric: string): string =>
-    (scores.find(({ name }) => name === metric)?.value ?? Number.NaN).toFixed(3);
+  const format = (metric: string): string => (scores.find(({ name }) => name === metric)?.value ?? NaN).toFixed(3);
   const model = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
   const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : model;
   return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).`;

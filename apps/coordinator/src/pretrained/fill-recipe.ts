@@ -95,27 +95,19 @@ function reportDifferences(
   log: PretrainedOptions['log'],
 ): void {
   const { model, data } = recipe;
-  const trunk = pretrainedTrunk(model.backbone);
-  if (architecture !== null && architecture.backbone !== trunk) {
-    log(
-      'warn',
+  const warn = (text: string): void => log('warn', text);
+  if (architecture !== null && architecture.backbone !== pretrainedTrunk(model.backbone)) {
+    warn(
       `${source} is a ${architecture.backbone}, but the recipe has model.backbone ${model.backbone}. Remove the network's keys from the recipe to take them from the weights.`,
     );
   }
   if (preprocessing === null) {
-    log(
-      'warn',
+    return warn(
       `${source} describes no preprocessing that Circlet can read. Check the recipe's data.normalization and data.resize against the model's documentation.`,
     );
-    return;
   }
   const differences: string[] = [];
-  const compare = <T>(
-    key: string,
-    inRecipe: T,
-    inWeights: T,
-    isSame: (a: T, b: T) => boolean = isDeepStrictEqual,
-  ): void => {
+  const compare = <T>(key: string, inRecipe: T, inWeights: T, isSame: (a: T, b: T) => boolean = isDeepStrictEqual) => {
     if (!isSame(inRecipe, inWeights))
       differences.push(`${key} is ${JSON.stringify(inRecipe)} instead of ${JSON.stringify(inWeights)}`);
   };
@@ -131,8 +123,7 @@ function reportDifferences(
     compare('data.resize.cropFraction', data.resize.cropFraction ?? 1, resize.cropFraction ?? 1);
   }
   if (differences.length > 0) {
-    log(
-      'warn',
+    warn(
       `The recipe contradicts ${source}: ${differences.join('; ')}. The recipe's values are used. Remove these keys to take those of the weights.`,
     );
   }

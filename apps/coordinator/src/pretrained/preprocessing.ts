@@ -1,4 +1,4 @@
-import type { DataRecipe, ResizeKernel } from '@circlet/recipe';
+import type { DataRecipe } from '@circlet/recipe';
 import * as z from 'zod';
 
 /** How a pretrained network's images were prepared, in the terms of a recipe. */
@@ -39,11 +39,7 @@ const transformersSchema = z.object({
 });
 
 /** PIL's numbers for its filters. */
-const PIL_KERNELS: Readonly<Record<1 | 2 | 3, ResizeKernel>> = {
-  1: 'pil-lanczos',
-  2: 'pil-bilinear',
-  3: 'pil-bicubic',
-};
+const PIL_KERNELS = { 1: 'pil-lanczos', 2: 'pil-bilinear', 3: 'pil-bicubic' } as const;
 /** From this size on, transformers' ConvNext processor stretches an image instead of cropping it. */
 const CONVNEXT_STRETCH_SIZE = 384;
 

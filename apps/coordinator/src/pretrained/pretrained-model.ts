@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { commandLine, expandHome, isRecord, readTextFile, UsageError } from '@circlet/common';
 import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, hubUrlOf } from '@circlet/storage';
+import { tryParseJson } from '../run-folder/json-file.ts';
 import { type Architecture, architectureOf } from './architecture.ts';
 import { type Preprocessing, timmPreprocessing, transformersPreprocessing } from './preprocessing.ts';
 
@@ -85,12 +86,7 @@ export async function openPretrained(source: string, options: PretrainedOptions)
 }
 
 function readConfig(path: string): Record<string, unknown> {
-  const text = readTextFile("a model's configuration", path, MAX_CONFIG_BYTES);
-  try {
-    const value: unknown = JSON.parse(text);
-    if (isRecord(value)) return value;
-  } catch {
-    // The error below covers both faults.
-  }
+  const value = tryParseJson(readTextFile("a model's configuration", path, MAX_CONFIG_BYTES));
+  if (isRecord(value)) return value;
   throw new UsageError(`${path} does not hold a JSON object. Download the file again.`);
 }

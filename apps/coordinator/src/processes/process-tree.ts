@@ -17,7 +17,7 @@ export interface ProcessInfo {
 /** Inspects other processes of this host. */
 export interface ProcessTree {
   info(pid: number): ProcessInfo | null;
-  isAlive(starter: Ancestor): boolean;
+  isAlive(process: Pick<Ancestor, 'pid' | 'began'>): boolean;
   /** Counts the kernel's out-of-memory kills since the host booted. Returns 0 where the count is unavailable. */
   numOomKills(): number;
 }
@@ -56,8 +56,7 @@ export function hostProcessTree(platform: NodeJS.Platform): ProcessTree {
 function infoFromProc(pid: number): ProcessInfo | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The command, in parentheses, may hold any character. The state and the parent follow, and the 20th field is the
-    // start time.
+    // The command, in parentheses, may hold any character. After it come the state, the parent and, 20th, the start.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const isDead = fields[0] === 'Z' || fields[0] === 'X';
     const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').join(' ').trim();

@@ -1,5 +1,5 @@
 import { STOP_SIGNALS } from '@circlet/common';
-import { type ProcessTree, type Ancestor, ancestorsOf } from './process-tree.ts';
+import { type Ancestor, ancestorsOf, hostProcessTree, type ProcessTree } from './process-tree.ts';
 
 export interface StopHandlers {
   /** Handles the first request: the run finishes its step, saves a checkpoint and exits. */
@@ -8,11 +8,12 @@ export interface StopHandlers {
   second(): void;
 }
 
+/** Where stop requests come from. By default they are this process and its ancestors, checked every second. */
 export interface StopSources {
-  readonly process: Pick<NodeJS.Process, 'on' | 'off' | 'ppid'>;
-  readonly tree: ProcessTree;
-  readonly nowMs: () => number;
-  readonly intervalMs: number;
+  readonly process?: Pick<NodeJS.Process, 'on' | 'off' | 'ppid'>;
+  readonly tree?: ProcessTree;
+  readonly nowMs?: () => number;
+  readonly intervalMs?: number;
   /** Schedulers and launchers repeat SIGTERM on their own, so under one only a Ctrl-C counts as a second request. */
   readonly isScheduled?: boolean;
 }
@@ -34,26 +35,25 @@ const SAME_HANGUP_MS = 10_000;
  *
  * @returns A function that stops listening.
  */
-export function onStopRequests(handlers: StopHandlers, sources: StopSources): () => void {
+export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}): () => void {
+  const { process: emitter = process, tree = hostProcessTree(process.platform) } = sources;
+  const { nowMs = () => performance.now(), intervalMs = 1_000, isScheduled = false } = sources;
   let requests = 0;
   let lastMs = -Infinity;
   let isParentGone = false;
-  const ancestors = ancestorsOf(sources.tree, sources.process.ppid);
-  const exitedAncestor = (): Ancestor | undefined => ancestors.find((ancestor) => !sources.tree.isAlive(ancestor));
+  const ancestors = ancestorsOf(tree, emitter.ppid);
+  const exitedAncestor = (): Ancestor | undefined => ancestors.find((ancestor) => !tree.isAlive(ancestor));
   const onSignal = (signal: NodeJS.Signals): void => {
-    const sinceMs = sources.nowMs() - lastMs;
+    const sinceMs = nowMs() - lastMs;
     isParentGone ||= signal === 'SIGHUP' || exitedAncestor() !== undefined;
     const isSame = sinceMs < (isParentGone && signal !== 'SIGINT' ? SAME_HANGUP_MS : SAME_PRESS_MS);
-    lastMs = sources.nowMs();
-    if (isSame || (sources.isScheduled === true && requests > 0 && signal !== 'SIGINT')) return;
+    lastMs = nowMs();
+    if (isSame || (isScheduled && requests > 0 && signal !== 'SIGINT')) return;
     requests++;
-    if (requests === 1) {
-      handlers.first(signal === 'SIGINT' ? 'interrupted' : `received ${signal}`);
-    } else {
-      handlers.second();
-    }
+    if (requests === 1) handlers.first(signal === 'SIGINT' ? 'interrupted' : `received ${signal}`);
+    else handlers.second();
   };
-  STOP_SIGNALS.forEach((signal) => sources.process.on(signal, onSignal));
+  STOP_SIGNALS.forEach((signal) => emitter.on(signal, onSignal));
   const watch = setInterval(() => {
     const ended = exitedAncestor();
     if (ended === undefined) return;
@@ -62,13 +62,12 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources): ()
     // An ancestor that exits because of the same Ctrl-C is not a second request.
     if (requests === 0) {
       requests++;
-      lastMs = sources.nowMs();
+      lastMs = nowMs();
       handlers.first(`${ended.name}, which started this run, has ended`);
     }
-  }, sources.intervalMs);
-  watch.unref();
+  }, intervalMs).unref();
   return () => {
     clearInterval(watch);
-    STOP_SIGNALS.forEach((signal) => sources.process.off(signal, onSignal));
+    STOP_SIGNALS.forEach((signal) => emitter.off(signal, onSignal));
   };
 }

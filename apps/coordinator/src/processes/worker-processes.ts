@@ -154,7 +154,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     return worker;
   };
   const adopt = (started: StartedProcess): Worker => {
-    const isAlive = (): boolean => tree.isAlive({ ...started, name: 'worker' });
+    const isAlive = (): boolean => tree.isAlive(started);
     const worker: Worker = { started, kill: () => (isAlive() ? killGroup(started.pid) : undefined) };
     running.add(worker);
     const polling = setInterval(() => {

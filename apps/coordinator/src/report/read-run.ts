@@ -16,11 +16,7 @@ import { listSettings } from './run-settings.ts';
 import { readStoredReport, readStoredStart, type StoredReport } from './run-files-format.ts';
 import { readSummary } from './summary-file.ts';
 
-/**
- * Reads everything that the HTML report needs from a run folder.
- *
- * @throws UsageError when there is no run, it has trained no step, or one of its files is invalid
- */
+/** Reads what the HTML report needs from a run folder. @throws UsageError if it has no steps or an invalid file */
 export function readRun(run: string): RunFacts {
   const folder = resolve(run);
   const file = (name: string): string => join(folder, name);

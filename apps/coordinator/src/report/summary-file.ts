@@ -20,12 +20,8 @@ export function lacksSummary(folder: string): boolean {
 export function readSummary(folder: string): ModelSummary | null {
   const path = join(folder, SUMMARY_FILE);
   if (!existsSync(path)) return null;
-  return readJsonFile(path, {
-    what: 'the summary of a model',
-    maxBytes: MAX_SUMMARY_BYTES,
-    schema,
-    remedy: 'delete the file to regenerate it',
-  });
+  const remedy = 'delete the file to regenerate it';
+  return readJsonFile(path, { what: 'the summary of a model', maxBytes: MAX_SUMMARY_BYTES, schema, remedy });
 }
 
 const number = z.number();

@@ -26,10 +26,8 @@ export async function writeReport(runs: readonly RunFacts[], options: WriteRepor
 
 /** Returns a report's style sheet and footer. */
 export function pageStyle(now: Date): { readonly styleSheet: string; readonly made: string } {
-  return {
-    styleSheet: readFileSync(colourFile, 'utf8'),
-    made: `Made by circlet ${CIRCLET_VERSION} at ${minuteOf(now.toISOString())}.`,
-  };
+  const made = `Made by circlet ${CIRCLET_VERSION} at ${minuteOf(now.toISOString())}.`;
+  return { styleSheet: readFileSync(colourFile, 'utf8'), made };
 }
 
 export interface WritePageOptions extends Pick<WriteReportOptions, 'folder' | 'withPng'> {
@@ -83,9 +81,7 @@ function clean(partial: string): void {
   }
 }
 
-/**
- * Checks that a folder is absent, empty or an earlier report, so that no other files are deleted. @throws UsageError
- */
+/** Checks that a folder is absent, empty or an earlier report, so that nothing else is deleted. @throws UsageError */
 export function assertReplaceable(folder: string): void {
   if (!existsSync(folder)) return;
   const names = statSync(folder).isDirectory() ? readdirSync(folder) : null;

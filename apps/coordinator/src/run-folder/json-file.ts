@@ -33,3 +33,12 @@ export function parseJson<T>(text: string, path: string, { what, schema, remedy 
   const [issue] = parsed.error.issues;
   throw invalid(`${issue?.path.join('.') || 'the whole'}: ${issue?.message ?? 'not as expected'}`, parsed.error);
 }
+
+/** Parses JSON text, or returns undefined if it is not JSON. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -35,9 +35,7 @@ export interface RunDirectory {
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
   /** Atomically points the `latest` link beside the folder to this run. */
   publish(): void;
-  /**
-   * Removes the folder if it holds no results. After a forced stop (`stopped`), flight records do not count as results.
-   */
+  /** Removes the folder if it holds no results. After a forced stop (`stopped`), flight records are no results. */
   discardIfEmpty(ending?: 'ended' | 'stopped'): void;
 }
 
@@ -66,11 +64,7 @@ export function createRunDirectory({ root, path, recipeName, now }: RunDirectory
   return runDirectoryAt(directory, path === undefined ? { root, isMade: madeRoot } : null, now);
 }
 
-/**
- * Opens an existing run folder.
- *
- * @param runs - The folder with the `latest` link, and whether this run created it. Null means that there is no link.
- */
+/** Opens an existing run folder. `runs` has the `latest` link, if any; `isMade` says that this run created it. */
 export function runDirectoryAt(
   directory: string,
   runs: { readonly root: string; readonly isMade: boolean } | null,

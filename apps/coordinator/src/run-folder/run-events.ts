@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { readTextFile, UsageError } from '@circlet/common';
+import { tryParseJson } from './json-file.ts';
 import { MAX_EVENTS_BYTES } from './limits.ts';
 
 /** A line of events.jsonl. */
@@ -25,11 +26,7 @@ export function readEvents(path: string): readonly LoggedEvent[] {
 }
 
 function eventOf(line: string): LoggedEvent | null {
-  try {
-    const { time, event, ...fields } = JSON.parse(line) as Readonly<Record<string, unknown>>;
-    const timeMs = typeof time === 'string' ? Date.parse(time) : NaN;
-    return typeof event === 'string' && Number.isFinite(timeMs) ? { timeMs, event, fields } : null;
-  } catch {
-    return null;
-  }
+  const { time, event, ...fields } = (tryParseJson(line) ?? {}) as Readonly<Record<string, unknown>>;
+  const timeMs = typeof time === 'string' ? Date.parse(time) : NaN;
+  return typeof event === 'string' && Number.isFinite(timeMs) ? { timeMs, event, fields } : null;
 }

@@ -48,14 +48,7 @@ export async function jobSecurity(options: JobSecurityOptions): Promise<JobSecur
   if (mode === 'plain') {
     return { mode, socketOptions: {}, joinToken: () => null, memberToken: () => '', [Symbol.dispose]: () => undefined };
   }
-  const mint = tokenMint({
-    mode,
-    keys,
-    validMs: tokenMs,
-    nowMs,
-    minted,
-    onMint: (all) => onMint?.(keys, all),
-  });
+  const mint = tokenMint({ mode, keys, validMs: tokenMs, nowMs, minted, onMint: (all) => onMint?.(keys, all) });
   const list = await allowList((publicKey) => {
     const verdict = mint.admits(publicKey);
     if (verdict === 'admitted') return true;

@@ -30,10 +30,8 @@ export function keepTokenFile(options: TokenFileOptions): TokenFile {
   try {
     writePrivateFile(path, `${written}\n`);
   } catch (cause) {
-    const { message } = cause as Error;
-    throw new UsageError(`cannot write the join token to ${path}: ${message}; choose another file with --token-file`, {
-      cause,
-    });
+    const problem = `cannot write the join token to ${path}: ${(cause as Error).message}`;
+    throw new UsageError(`${problem}; choose another file with --token-file`, { cause });
   }
   const renewing = setInterval(() => {
     if (token() === written) return;
@@ -45,8 +43,7 @@ export function keepTokenFile(options: TokenFileOptions): TokenFile {
         `cannot write the new join token to ${path}: ${(error as Error).message}. The token in that file will expire.`,
       );
     }
-  }, everyMs);
-  renewing.unref();
+  }, everyMs).unref();
   const remove = (): void => rmSync(path, { force: true });
   // A forced stop calls process.exit, which skips disposal.
   process.on('exit', remove);

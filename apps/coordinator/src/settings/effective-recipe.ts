@@ -42,10 +42,7 @@ export interface RecipeFlags extends LabelFlags {
   readonly check?: boolean | undefined;
 }
 
-/**
- * Reads a preset by its name, or a recipe file. `auto` is as in {@link effectiveRecipe}. @throws RecipeInvalidError,
- * RecipeNotFoundError
- */
+/** Reads a preset or a file, with `precision: auto` set to `auto`. @throws RecipeInvalidError, RecipeNotFoundError */
 export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
   return parseRecipe(recipeText(name), auto);
 }
@@ -207,13 +204,8 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
 }
 
 /** The values are quoted, because an override is read as YAML and a pattern or a column's name is plain text. */
-function labelOverrides({
-  layout,
-  namePattern,
-  cameraPattern,
-  columns,
-  imageRoot,
-}: LabelFlags): Record<string, string> {
+function labelOverrides(flags: LabelFlags): Record<string, string> {
+  const { layout, namePattern, cameraPattern, columns, imageRoot } = flags;
   const values = { layout, namePattern, cameraPattern, columns, imageRoot: imageRoot && resolve(imageRoot) };
   const given = Object.entries(values).filter(([, value]) => value !== undefined);
   return Object.fromEntries(given.map(([key, value]) => [`data.${key}`, JSON.stringify(value)]));

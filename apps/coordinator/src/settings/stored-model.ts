@@ -9,9 +9,7 @@ export interface StoredModel {
   readonly recipe: Recipe;
 }
 
-/**
- * Finds the model that `--model` names: a file, or the one in a run's folder. @throws UsageError, RecipeInvalidError
- */
+/** Finds the model that `--model` names, as a file or a run's folder. @throws UsageError, RecipeInvalidError */
 export function storedModel(path: string, flag = '--model'): StoredModel {
   const file = existsSync(path) && statSync(path).isDirectory() ? join(path, 'model.safetensors') : path;
   if (!existsSync(file)) {

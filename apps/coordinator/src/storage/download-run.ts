@@ -120,10 +120,8 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
   const bucket = s3Folder(url);
   const objects = await bucket.list();
   const complete = checkpointsIn(objects).filter(({ isComplete }) => isComplete);
-  if (
-    !objects.some(({ name }) => name === 'recipe.yaml') ||
-    !complete.some(({ folder }) => (named ?? folder) === folder)
-  ) {
+  const hasRecipe = objects.some(({ name }) => name === 'recipe.yaml');
+  if (!hasRecipe || !complete.some(({ folder }) => (named ?? folder) === folder)) {
     throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${path}`);
   }
   const folder = localFolder(root, url);
@@ -191,11 +189,7 @@ async function replaceFolder(folder: string, fill: (draft: string) => Promise<vo
   }
 }
 
-/**
- * Downloads the named checkpoint or else the newest intact one, and the best checkpoint that it refers to.
- *
- * @throws CheckpointNoneGoodError
- */
+/** Downloads the named or newest intact checkpoint, and the best one that it names. @throws CheckpointNoneGoodError */
 async function downloadCheckpoints(
   bucket: S3Folder,
   objects: readonly S3Object[],

@@ -49,10 +49,7 @@ export function runMirror(runDirectory: string, url: string): RunMirror {
     }
   }
 
-  async function saveCheckpoint(
-    { name, path }: CheckpointReference,
-    remote: BucketCheckpoint | undefined,
-  ): Promise<void> {
+  async function saveCheckpoint({ name, path }: CheckpointReference, remote?: BucketCheckpoint): Promise<void> {
     const manifest = `checkpoints/${name}/${MANIFEST}`;
     // A run that stops where it has just saved writes the same tensors again. The bucket's copy then stays complete
     // throughout.

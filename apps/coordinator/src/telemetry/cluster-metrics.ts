@@ -130,10 +130,8 @@ function isAbandoned(before: MembershipState, after: MembershipState): boolean {
   return after.phase !== 'ended' && (before.phase === 'running' || after.cause !== before.cause);
 }
 
-function stateLabelOf(
-  { isLeaving, finished, standing, rank, hasTrained }: MemberState,
-  state: MembershipState,
-): MemberStateLabel {
+function stateLabelOf(member: MemberState, state: MembershipState): MemberStateLabel {
+  const { isLeaving, finished, standing, rank, hasTrained } = member;
   if (finished !== null) return 'finished';
   if (isLeaving) return 'leaving';
   if (standing !== null) return 'waiting';

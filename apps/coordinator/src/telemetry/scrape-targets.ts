@@ -8,9 +8,7 @@ interface TargetGroup {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/**
- * Lists the current workers' metrics endpoints for Prometheus, and relays the metrics of those that it cannot reach.
- */
+/** Lists the workers' metrics endpoints for Prometheus, and relays the metrics of those that it cannot reach. */
 export interface ScrapeTargets {
   /** Records the address of a worker's metrics. */
   register(id: string, metricsAddress: string): void;

@@ -105,22 +105,19 @@ export function workerTotals(registry: Registry): WorkerTotals {
   const departed = new Set<string>();
   /** The merged counters of the oldest departed workers. */
   const archived = new Map<string, Values>();
-  const isPresent = (process: string): boolean => !departed.has(process);
-
   const reportsOf = (metric: string, fold: Reduction): Values[] => {
     const all: Values[] = [];
     const before = archived.get(metric);
     if (before !== undefined) all.push(before);
     for (const [process, values] of reported) {
       const workerValues = values.get(metric);
-      if (workerValues !== undefined && (fold === 'counter' || isPresent(process))) all.push(workerValues);
+      if (workerValues !== undefined && (fold === 'counter' || !departed.has(process))) all.push(workerValues);
     }
     return all;
   };
   const reduceMetric = (metric: string, fold: Reduction): Map<string, number> => {
-    const all = reportsOf(metric, fold);
     const joined = new Map<string, number[]>();
-    for (const values of all) {
+    for (const values of reportsOf(metric, fold)) {
       values.forEach((workerValues, key) => {
         const before = joined.get(key);
         if (before === undefined) joined.set(key, [...workerValues]);

@@ -101,13 +101,9 @@ function traceFrom(start: RankStatus, views: readonly RankStatus[]): Hang {
     if (visited.includes(at)) return deadlock(chain, visited.slice(visited.indexOf(at)), views);
     visited.push(at);
     const wait = blockingWait(whereabouts, incoming?.wait);
-    if (wait === undefined) {
-      return { cause: { kind: 'busy', rank, phase, step }, seconds: idleSeconds, chain };
-    }
+    if (wait === undefined) return { cause: { kind: 'busy', rank, phase, step }, seconds: idleSeconds, chain };
     const to = wait.peer >= 0 ? byRank.get(wait.peer) : missingFrom(wait, at, views);
-    if (to === undefined) {
-      return { cause: { kind: 'lost', from: rank, to: wait.peer }, seconds: wait.seconds, chain };
-    }
+    if (to === undefined) return { cause: { kind: 'lost', from: rank, to: wait.peer }, seconds: wait.seconds, chain };
     chain.push({ from: rank, to: to.rank, wait });
     at = to;
   }
@@ -116,13 +112,10 @@ function traceFrom(start: RankStatus, views: readonly RankStatus[]): Hang {
 /** Returns the wait that blocks a rank: the one in the collective op where it is awaited, or else its oldest. */
 function blockingWait({ waiting }: RankStatus['whereabouts'], incoming: Waiting | undefined): Waiting | undefined {
   const same = incoming === undefined ? undefined : waiting.find((wait) => isSameCollective(wait, incoming));
-  if (same !== undefined) return same;
-  return waiting.toSorted((a, b) => b.seconds - a.seconds)[0];
+  return same ?? waiting.toSorted((a, b) => b.seconds - a.seconds)[0];
 }
 
-/**
- * Returns whether a rank is already in a later collective op of the same stream (lane) than the one it is awaited in.
- */
+/** Returns whether a rank is past the collective op that it is awaited in, on the same stream (lane). */
 function hasPassed({ waiting }: RankStatus['whereabouts'], incoming: Waiting): boolean {
   return waiting.some(({ lane, sequence }) => lane === incoming.lane && sequence > incoming.sequence);
 }

@@ -27,16 +27,11 @@ export interface HangListeners {
 
 /** A hang without a late rank is permanent after this multiple of the time that it took to detect. */
 const LOST_MESSAGE_FACTOR = 2;
-/**
- * A late rank gets much longer, because a disk or network may stall for minutes and dropping a worker costs a restart.
- */
+/** A late rank gets much longer, because a disk or network may stall for minutes and dropping it costs a restart. */
 const LATE_RANK_FACTOR = 10;
 const LATE_RANK_MIN_SECONDS = 300;
 
-/**
- * @param numShards - The number of micro-batches in a global batch.
- * @param floorSeconds - The hang timeout: a shorter pause is never a hang.
- */
+/** Watches a run with `numShards` micro-batches in a step. A pause shorter than `floorSeconds` is never a hang. */
 export function hangWatch(
   numShards: number,
   { began, becamePermanent, lasts, ended }: HangListeners,

@@ -5,10 +5,7 @@ import type { RankTimings } from './rank-timings.ts';
 export interface Straggler {
   readonly rank: number;
   readonly cause: Cause;
-  /**
-   * Names the slow part, such as `rank 3`, `host c` or `edge 1→2`. It stays the same when a host's slowest rank
-   * changes.
-   */
+  /** Names the slow part, such as `rank 3`, `edge 1→2`, or `host c` whichever of its ranks is the slowest. */
   readonly who: string;
   /** The slowdown relative to the median rank, or to the median link. */
   readonly ratio: number;

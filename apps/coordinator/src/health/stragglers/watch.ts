@@ -66,12 +66,9 @@ export function addTimings(
   const sums = new Map(isSame ? state.sums : []);
   sums.set(from, accumulateTimings(sums.get(from) ?? emptyTimings(member.rank, member.host), pace));
   const round = members.map(({ id }) => sums.get(id)).filter((one) => one !== undefined);
+  const coversRound = ({ steps, seconds }: RankTimings): boolean => steps >= ROUND_STEPS && seconds >= ROUND_SECONDS;
   const isComplete = round.length === members.length && round.every(coversRound);
   return isComplete ? judgeRound({ ...state, sums: new Map() }, round) : { state: { ...state, sums }, change: null };
-}
-
-function coversRound({ steps, seconds }: RankTimings): boolean {
-  return steps >= ROUND_STEPS && seconds >= ROUND_SECONDS;
 }
 
 function judgeRound(state: DetectorState, round: readonly RankTimings[]): DetectorUpdate {

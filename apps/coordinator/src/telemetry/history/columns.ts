@@ -2,9 +2,7 @@ import type { Row } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { stepRate } from '../../output/step-rate.ts';
 
-/**
- * The columns of the training curves, each with how its values are merged when rows are thinned. `step` counts from 1.
- */
+/** The columns of the training curves, and how each is merged when rows are thinned. `step` counts from 1. */
 export const HISTORY_COLUMNS = {
   step: 'last',
   /** The time since the first generation started. */
@@ -32,9 +30,7 @@ export const HISTORY_COLUMNS = {
 
 export type HistoryRow = Row<typeof HISTORY_COLUMNS>;
 
-/**
- * Converts a step's report to a row. The quantiles are those of SIMILARITY_QUANTILES, and NaN on steps without them.
- */
+/** Converts a step's report to a row. The quantiles are SIMILARITY_QUANTILES, and NaN on steps without them. */
 export function historyRow(progress: ControlBodies['progress'], seconds: number, workers: number): HistoryRow {
   const { step, loss, learningRate, gradientNorm, meanPositive, meanNegative } = progress;
   const positive = (index: number): number => progress.positiveQuantiles[index] ?? NaN;

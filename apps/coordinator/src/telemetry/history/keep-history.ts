@@ -34,14 +34,8 @@ export interface HistoryOptions {
 /** The history is saved at this interval, so a killed coordinator loses at most this much of the curves. */
 const SAVE_MS = 10_000;
 
-export function keepHistory({
-  folder,
-  before: membership,
-  isReopened = false,
-  totals,
-  nowMs,
-  warn,
-}: HistoryOptions): HistoryKeeper {
+export function keepHistory(options: HistoryOptions): HistoryKeeper {
+  const { folder, before: membership, isReopened = false, totals, nowMs, warn } = options;
   const path = join(folder, HISTORY_FILE);
   const before = membership === null && !isReopened ? null : earlierHistory(folder, warn);
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, before?.steps);

@@ -48,11 +48,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
     if (resumedRun !== null && eventFiles(folder).length === 0) {
       const source = join(resumedRun, TENSORBOARD_FOLDER);
       for (const name of eventFiles(source)) {
-        const records = readRecords(readFileSync(join(source, name)));
-        writeRecords(
-          join(folder, name),
-          records.filter(({ group }) => group !== 'final'),
-        );
+        const records = readRecords(readFileSync(join(source, name))).filter(({ group }) => group !== 'final');
+        writeRecords(join(folder, name), records);
       }
     }
     lastSteps = removeStepsAfter(folder, step);
@@ -69,10 +66,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
       if (file.numBytes >= FILE_BYTES) file = openFile([]);
       const known = Object.entries(scalars).filter(([name, value]) => !Number.isNaN(value) || name === 'loss');
       if (known.length === 0) return;
-      const record = scalarsRecord(
-        step,
-        known.map(([name, value]) => [`${group}/${name}`, value]),
-      );
+      const tagged = known.map(([name, value]) => [`${group}/${name}`, value] as const);
+      const record = scalarsRecord(step, tagged);
       appendFileSync(file.path, record);
       file.numBytes += record.length;
       lastSteps.set(group, step);
@@ -112,11 +107,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
 }
 
 function eventFiles(folder: string): string[] {
-  return existsSync(folder)
-    ? readdirSync(folder)
-        .filter((name) => EVENT_FILE_NAME.test(name))
-        .sort()
-    : [];
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  return names.filter((name) => EVENT_FILE_NAME.test(name)).sort();
 }
 
 function writeRecords(path: string, records: readonly StoredRecord[]): void {

@@ -27,8 +27,7 @@ export function* chromeTrace(workers: readonly TracedWorker[]): Generator<string
   const timed = workers.flatMap(withClock).toSorted((a, b) => a.rank - b.rank);
   const otherData = {
     clock: 'of the coordinator, in microseconds since it was started',
-    // Events of two ranks are certainly in the order shown if they are further apart than the sum of both
-    // uncertainties.
+    // The order of two ranks' events is certain if they are further apart than the sum of both uncertainties.
     uncertaintyMs: Object.fromEntries(timed.map(({ rank, uncertaintyMs }) => [rank, uncertaintyMs])),
   };
   yield `{"displayTimeUnit":"ms","otherData":${JSON.stringify(otherData)},"traceEvents":[`;

@@ -27,18 +27,16 @@ export function runTimeline({ path, numSteps }: TraceOptions): RunTimeline {
     add: (worker, trace) => window.add(worker, trace),
     write(runDirectory, members) {
       const workers = members.map(({ id, rank, join: { host, pid } }) => ({ rank, host, pid, steps: window.of(id) }));
-      const hasSteps = workers.some(({ steps }) => steps.some(({ spans }) => spans.some(isStepSpan)));
+      // Spans of other tracks may come from collective ops that run while a process group forms.
+      const hasSteps = workers.some(({ steps }) =>
+        steps.some(({ spans }) => spans.some(({ track }) => track === 'step')),
+      );
       if (!hasSteps) return null;
       const file = path ?? join(runDirectory, 'trace.json');
       writePieces(file, chromeTrace(workers));
       return file;
     },
   };
-}
-
-/** Distinguishes training steps from the collective ops that run while a process group forms. */
-function isStepSpan({ track }: { readonly track: string }): boolean {
-  return track === 'step';
 }
 
 /** Writing blocks of this size needs few system calls. */

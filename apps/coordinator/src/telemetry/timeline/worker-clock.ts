@@ -10,10 +10,7 @@ export interface WorkerClock {
   uncertaintyMs(workerMs: number): number;
 }
 
-/**
- * The maximum relative drift of two hosts' clocks. Each crystal is accurate to 50 ppm, and NTP's adjustments are
- * smaller.
- */
+/** The maximum relative drift of two hosts' clocks. Each crystal is accurate to 50 ppm, and NTP adjusts by less. */
 export const MAX_DRIFT = 1e-4;
 
 /**
