@@ -137,12 +137,8 @@ export async function becomeWriter(directory: string): Promise<CheckpointIncompl
 
 /** Makes a file's content, or the names in a folder, survive a power failure. Flushing a file does not flush its name. */
 export async function flushPath(path: string): Promise<void> {
-  const handle = await open(path, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(path, 'r');
+  await handle.sync();
 }
 
 async function namesIn(directory: string): Promise<string[]> {

@@ -34,19 +34,15 @@ export function encodeState(state: CheckpointState, files: FileDigests): string 
 }
 
 /** @throws CheckpointDamagedError, CheckpointVersionError */
-export function decodeState(
-  path: string,
-  text: string,
-): { readonly state: CheckpointState; readonly files: FileDigests } {
+export function decodeState(path: string, text: string): StateFile {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
   } catch (error) {
     throw new CheckpointDamagedError(path, `its ${text.length} characters are not valid JSON`, { cause: error });
   }
-  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed))
-    throw new CheckpointDamagedError(path, 'it is not a JSON object');
-  const { format, sha256, ...body } = parsed as Record<string, unknown>;
+  if (!isRecord(parsed)) throw new CheckpointDamagedError(path, 'it is not a JSON object');
+  const { format, sha256, ...body } = parsed;
   if (format !== CHECKPOINT_FORMAT) throw new CheckpointVersionError(path, CHECKPOINT_FORMAT, format);
   // The checksum needs JSON.stringify, which is recursive and would overflow the stack on deep nesting.
   if (exceedsDepth(body, MAX_STATE_DEPTH)) {
@@ -54,14 +50,10 @@ export function decodeState(
   }
   const actual = sha256Of(body);
   if (sha256 !== actual) {
-    throw new CheckpointDamagedError(
-      path,
-      `the SHA-256 of its contents should be ${JSON.stringify(sha256)}, it is ${actual}`,
-    );
+    const difference = `the SHA-256 of its contents should be ${JSON.stringify(sha256)}, it is ${actual}`;
+    throw new CheckpointDamagedError(path, difference);
   }
-  const fields = validateFields(body);
-  if ('problem' in fields) throw new CheckpointDamagedError(path, fields.problem);
-  return fields;
+  return validateFields(path, body);
 }
 
 function exceedsDepth(value: unknown, depth: number): boolean {
@@ -73,29 +65,26 @@ function sha256Of(body: object): string {
   return createHash('sha256').update(JSON.stringify(body)).digest('hex');
 }
 
-/** These are the validated fields of state.json, or a description of the first invalid one. */
-type StateFields = { readonly state: CheckpointState; readonly files: FileDigests } | { readonly problem: string };
+type StateFile = { readonly state: CheckpointState; readonly files: FileDigests };
 
 /** Validates the fields, because a matching checksum does not prove that Circlet wrote the file. */
-function validateFields(body: Readonly<Record<string, unknown>>): StateFields {
+function validateFields(path: string, body: Readonly<Record<string, unknown>>): StateFile {
+  const invalid = (field: string, expected: string): Error =>
+    new CheckpointDamagedError(path, `its ${field} should be ${expected}`);
   const { step, epoch, recipe, sampler, random, metadata, files } = body;
-  if (!isCount(step)) return expected('step', 'an integer of at least 0');
-  if (typeof epoch !== 'number' || !(epoch >= 0)) return expected('epoch', 'a number of at least 0');
-  if (typeof recipe !== 'string') return expected('recipe', 'a string');
-  if (sampler === undefined || random === undefined) return expected('sampler or random', 'present');
-  if (!isRecord(metadata)) return expected('metadata', 'a mapping');
+  if (!isCount(step)) throw invalid('step', 'an integer of at least 0');
+  if (typeof epoch !== 'number' || !(epoch >= 0)) throw invalid('epoch', 'a number of at least 0');
+  if (typeof recipe !== 'string') throw invalid('recipe', 'a string');
+  if (sampler === undefined || random === undefined) throw invalid('sampler or random', 'present');
+  if (!isRecord(metadata)) throw invalid('metadata', 'a mapping');
   const model = fileDigestOf(files, 'model.safetensors');
   const optimizer = fileDigestOf(files, 'optimizer.safetensors');
-  if (model === null || optimizer === null) return expected('files', 'size and SHA-256 of both files of tensors');
+  if (model === null || optimizer === null) throw invalid('files', 'size and SHA-256 of both files of tensors');
   const state = { step, epoch, recipe, sampler, random, metadata } as CheckpointState;
   return { state, files: { 'model.safetensors': model, 'optimizer.safetensors': optimizer } };
 }
 
-function expected(field: string, expectation: string): StateFields {
-  return { problem: `its ${field} should be ${expectation}` };
-}
-
-function fileDigestOf(files: unknown, name: string): FileDigests['model.safetensors'] | null {
+function fileDigestOf(files: unknown, name: string): FileDigest | null {
   const digest = isRecord(files) ? files[name] : undefined;
   if (!isRecord(digest)) return null;
   const { bytes, sha256 } = digest;

@@ -32,10 +32,7 @@ export class CheckpointMissingError extends CheckpointError {
   }
 }
 
-/**
- * A checkpoint could not be written, for example because the disk is full. Earlier checkpoints are intact, and the
- * partial one is removed.
- */
+/** A checkpoint could not be written, as on a full disk. Earlier ones are intact, and the partial one is removed. */
 export class CheckpointWriteError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_WRITE';
 
@@ -58,8 +55,7 @@ export class CheckpointUnreadableError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_UNREADABLE';
 
   constructor(path: string, cause: unknown) {
-    const reason = messageOf(cause);
-    super(path, `${path} cannot be read (${reason}); check the disk and the permissions`, { cause });
+    super(path, `${path} cannot be read (${messageOf(cause)}); check the disk and the permissions`, { cause });
   }
 }
 
@@ -79,11 +75,8 @@ export class CheckpointNoneGoodError extends CheckpointError {
   readonly problems: readonly CheckpointError[];
 
   constructor(path: string, problems: readonly CheckpointError[]) {
-    const shown = problems
-      .slice(0, 3)
-      .map(({ message }) => message)
-      .join('; ');
-    super(path, `none of the ${problems.length} checkpoints in ${path} is intact: ${shown}`);
+    const shown = problems.slice(0, 3).map(({ message }) => message);
+    super(path, `none of the ${problems.length} checkpoints in ${path} is intact: ${shown.join('; ')}`);
     this.problems = problems;
   }
 }
@@ -110,16 +103,12 @@ export class CheckpointVersionError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_VERSION';
 
   constructor(path: string, supported: number, found: unknown) {
+    const format = readable(JSON.stringify(found) ?? 'none', 100);
     super(
       path,
-      `${path} has checkpoint format ${formatOf(found)}, this version reads format ${supported}; use the version that wrote it`,
+      `${path} has checkpoint format ${format}, this version reads format ${supported}; use the version that wrote it`,
     );
   }
-}
-
-/** Quotes the `format` field, which may hold any JSON value. */
-function formatOf(found: unknown): string {
-  return readable(JSON.stringify(found) ?? 'none', 100);
 }
 
 /** The content to be stored is not a valid checkpoint. */

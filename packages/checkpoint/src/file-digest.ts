@@ -31,21 +31,17 @@ export async function fileDigest(path: string, fromDisk: boolean): Promise<FileD
 }
 
 async function hashFile(path: string, flags: number): Promise<FileDigest> {
-  const file = await open(path, flags).catch((error: unknown) => {
+  await using file = await open(path, flags).catch((error: unknown) => {
     if (isMissing(error)) throw new CheckpointDamagedError(path, 'it is missing', { cause: error });
     throw error;
   });
-  try {
-    const hash = createHash('sha256');
-    const chunk = new Uint8Array(new ArrayBuffer(ALIGNMENT_OFFSET + CHUNK_BYTES), ALIGNMENT_OFFSET);
-    let bytes = 0;
-    for (;;) {
-      const { bytesRead } = await file.read(chunk, 0, chunk.length);
-      if (bytesRead === 0) return { bytes, sha256: hash.digest('hex') };
-      hash.update(chunk.subarray(0, bytesRead));
-      bytes += bytesRead;
-    }
-  } finally {
-    await file.close();
+  const hash = createHash('sha256');
+  const chunk = new Uint8Array(new ArrayBuffer(ALIGNMENT_OFFSET + CHUNK_BYTES), ALIGNMENT_OFFSET);
+  let bytes = 0;
+  for (;;) {
+    const { bytesRead } = await file.read(chunk, 0, chunk.length);
+    if (bytesRead === 0) return { bytes, sha256: hash.digest('hex') };
+    hash.update(chunk.subarray(0, bytesRead));
+    bytes += bytesRead;
   }
 }

@@ -29,8 +29,15 @@ export {
   scanCheckpoint,
   type StoredCheckpoint,
 } from './read-checkpoint.ts';
-export { type NamedTensor, type TensorMap, type TensorSource, type TensorSources } from './safetensors-header.ts';
 export {
+  fileOrder,
+  type NamedTensor,
+  type TensorMap,
+  type TensorSource,
+  type TensorSources,
+} from './safetensors-header.ts';
+export {
+  PIECE_VALUES,
   readSafetensors,
   type SafetensorsFile,
   scanSafetensors,
@@ -41,11 +48,8 @@ export { type FileDigest, writeSafetensors } from './safetensors-write.ts';
 export { decodeValues } from './tensor-values.ts';
 export { type ExpectedTensor, mustMatchTensors } from './tensors-match.ts';
 export { verifyCheckpoint } from './verify-checkpoint.ts';
-export { type CheckpointContent, writeCheckpoint } from './write-checkpoint.ts';
+export { type CheckpointContent, type CheckpointDraft, draftCheckpoint, writeCheckpoint } from './write-checkpoint.ts';
 export { numElements } from '@circlet/common';
-export { fileOrder } from './safetensors-header.ts';
-export { PIECE_VALUES } from './safetensors-read.ts';
-export { type CheckpointDraft, draftCheckpoint } from './write-checkpoint.ts';
 export type { FileAnswer, FileRequest } from './transfer/messages.ts';
 export { type LocalCheckpoint, type RunFolder, runFolderClient } from './transfer/run-folder-client.ts';
 export { type CheckpointMirror, type RunFolderServer, runFolderServer } from './transfer/run-folder-server.ts';

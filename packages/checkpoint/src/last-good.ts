@@ -34,10 +34,8 @@ export async function lastGoodCheckpoint(directory: string): Promise<LastGood> {
     try {
       await verifyCheckpoint(checkpoint.path, checkpoint.step);
       const newer = unfinished.filter(({ step }) => step > checkpoint.step);
-      return {
-        checkpoint,
-        steppedOver: [...newer.map(({ path }) => new CheckpointIncompleteError(path)), ...steppedOver],
-      };
+      steppedOver.unshift(...newer.map(({ path }) => new CheckpointIncompleteError(path)));
+      return { checkpoint, steppedOver };
     } catch (error) {
       const problem = error instanceof CheckpointError ? error : new CheckpointUnreadableError(checkpoint.path, error);
       // Only the user may decide to discard the steps that a newer release has trained.

@@ -31,10 +31,8 @@ export async function readCheckpoint(path: string): Promise<StoredCheckpoint> {
 }
 
 /**
- * Streams a checkpoint's tensors in chunks, so that little memory is needed. The model's tensors come before the
- * optimizer's.
- * @param onTensor Receives each tensor. Discard the values if this function throws, because a checksum is verified
- * after its file.
+ * Streams a checkpoint's tensors in chunks, the model's before the optimizer's, so that little memory is needed.
+ * @param onTensor Receives each tensor. Discard the values if this throws, because a file's checksum is verified last.
  * @throws CheckpointArchitectureError before any value of the file is read; CheckpointMissingError,
  * CheckpointDamagedError, CheckpointVersionError
  */
@@ -44,12 +42,10 @@ export async function scanCheckpoint(
   onTensor: (tensor: StoredTensor) => Promise<void>,
 ): Promise<CheckpointState> {
   const { state, files } = await readState(path);
-  for (const [name, expected] of [
-    [MODEL, tensors.model],
-    [OPTIMIZER, tensors.optimizer],
-  ] as const) {
+  for (const group of ['model', 'optimizer'] as const) {
+    const name = `${group}.safetensors` as const;
     const file = join(path, name);
-    const inspect = (found: readonly ExpectedTensor[]): void => mustMatchTensors(file, expected, found);
+    const inspect = (found: readonly ExpectedTensor[]): void => mustMatchTensors(file, tensors[group], found);
     await scanSafetensors(file, onTensor, { expected: files[name], inspect });
   }
   return state;

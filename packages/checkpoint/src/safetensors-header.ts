@@ -1,4 +1,4 @@
-import { isRecord, numElements } from '@circlet/common';
+import { isCount, isRecord, numElements } from '@circlet/common';
 import { CheckpointContentError, CheckpointDamagedError } from './errors.ts';
 
 /** This is a tensor in memory, in row-major order. */
@@ -17,7 +17,6 @@ export interface TensorSource {
 
 export type TensorSources = ReadonlyMap<string, TensorSource>;
 
-/** This is a tensor's entry in the header. */
 export interface TensorEntry {
   readonly name: string;
   readonly dtype: string;
@@ -111,9 +110,10 @@ export function decodeHeader(path: string, json: Uint8Array, dataBytes: number):
     if (begin !== expected) throw damaged(`tensor ${name} should begin at byte ${expected}, its header says ${begin}`);
     const size = DTYPE_BYTES[dtype];
     if (size === undefined) throw damaged(`tensor ${name} has the unsupported dtype ${dtype}`);
-    if (end - begin !== size * numElements(shape)) {
+    const bytes = size * numElements(shape);
+    if (end - begin !== bytes) {
       throw damaged(
-        `tensor ${name} of shape [${shape.join(', ')}] needs ${size * numElements(shape)} bytes, its header says ${end - begin}`,
+        `tensor ${name} of shape [${shape.join(', ')}] needs ${bytes} bytes, its header says ${end - begin}`,
       );
     }
     expected = end;
@@ -137,8 +137,7 @@ function parseEntries(
       metadata = value as Record<string, string>;
       continue;
     }
-    const entry = isRecord(value) ? value : {};
-    const { dtype, shape, data_offsets: offsets } = entry;
+    const { dtype, shape, data_offsets: offsets } = isRecord(value) ? value : {};
     if (typeof dtype !== 'string' || !isCounts(shape) || !isCounts(offsets) || offsets.length !== 2) {
       throw damaged(`its header describes tensor ${name} without dtype, shape and offsets`);
     }
@@ -148,5 +147,5 @@ function parseEntries(
 }
 
 function isCounts(value: unknown): value is number[] {
-  return Array.isArray(value) && value.every((count) => Number.isSafeInteger(count) && count >= 0);
+  return Array.isArray(value) && value.every(isCount);
 }

@@ -59,8 +59,7 @@ export async function readSafetensors(
 
 /**
  * Streams the tensors of a safetensors file in chunks, so that little memory is needed.
- * @param onTensor Receives each tensor. Discard the values if this function throws, because the checksum is verified
- * last.
+ * @param onTensor Receives each tensor. Discard the values if this throws, because the checksum is verified last.
  * @returns The file's metadata.
  * @throws CheckpointMissingError, CheckpointDamagedError, and the errors of `onTensor` and `inspect`
  */
@@ -69,27 +68,27 @@ export async function scanSafetensors(
   onTensor: (tensor: StoredTensor) => Promise<void>,
   { expected, inspect }: ScanOptions = {},
 ): Promise<Readonly<Record<string, string>>> {
-  const file = await openExisting(path, expected !== undefined);
-  try {
-    const stats = await file.stat();
-    if (!stats.isFile()) throw new CheckpointDamagedError(path, 'it is not a file');
-    const { size } = stats;
-    if (expected !== undefined && size !== expected.bytes) {
-      throw new CheckpointDamagedError(path, `it should have ${expected.bytes} bytes, it has ${size}`);
-    }
-    const hash = createHash('sha256');
-    const read: Read = (into) => readFully(file, path, into, hash);
-    const header = decodeHeader(path, ...(await readHeader(path, size, read)));
-    inspect?.(header.entries);
-    for (const entry of header.entries) await onTensor({ ...entry, pieces: readChunks(entry, read) });
-    const sha256 = hash.digest('hex');
-    if (expected !== undefined && sha256 !== expected.sha256) {
-      throw new CheckpointDamagedError(path, `its SHA-256 should be ${expected.sha256}, it is ${sha256}`);
-    }
-    return header.metadata;
-  } finally {
-    await file.close();
+  await using file = await open(path, 'r').catch((cause: unknown) => {
+    if (!isMissing(cause)) throw cause;
+    if (expected === undefined) throw new CheckpointMissingError(path, { cause });
+    throw new CheckpointDamagedError(path, 'it is missing', { cause });
+  });
+  const stats = await file.stat();
+  if (!stats.isFile()) throw new CheckpointDamagedError(path, 'it is not a file');
+  const { size } = stats;
+  if (expected !== undefined && size !== expected.bytes) {
+    throw new CheckpointDamagedError(path, `it should have ${expected.bytes} bytes, it has ${size}`);
   }
+  const hash = createHash('sha256');
+  const read: Read = (into) => readFully(file, path, into, hash);
+  const header = decodeHeader(path, ...(await readHeader(path, size, read)));
+  inspect?.(header.entries);
+  for (const entry of header.entries) await onTensor({ ...entry, pieces: readChunks(entry, read) });
+  const sha256 = hash.digest('hex');
+  if (expected !== undefined && sha256 !== expected.sha256) {
+    throw new CheckpointDamagedError(path, `its SHA-256 should be ${expected.sha256}, it is ${sha256}`);
+  }
+  return header.metadata;
 }
 
 type Read = (into: Uint8Array) => Promise<void>;
@@ -100,10 +99,10 @@ async function readHeader(path: string, size: number, read: Read): Promise<[json
   await read(prefix);
   const length = Number(new DataView(prefix.buffer).getBigUint64(0, true));
   if (length > Math.min(MAX_HEADER_BYTES, size - 8)) {
-    const limitNote = `, and a header has at most ${MAX_HEADER_BYTES}`;
+    const limit = length > MAX_HEADER_BYTES ? `, and a header has at most ${MAX_HEADER_BYTES}` : '';
     throw new CheckpointDamagedError(
       path,
-      `its header should have ${length} bytes, the whole file has ${size}${length > MAX_HEADER_BYTES ? limitNote : ''}`,
+      `its header should have ${length} bytes, the whole file has ${size}${limit}`,
     );
   }
   const json = new Uint8Array(length);
@@ -128,17 +127,6 @@ async function readFully(file: FileHandle, path: string, into: Uint8Array, hash:
     if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
     hash.update(into.subarray(done, done + bytesRead)); // Hashing between reads keeps each block of the event loop short.
     done += bytesRead;
-  }
-}
-
-async function openExisting(path: string, belongsToCheckpoint: boolean): Promise<FileHandle> {
-  try {
-    return await open(path, 'r');
-  } catch (error) {
-    if (isMissing(error) && belongsToCheckpoint)
-      throw new CheckpointDamagedError(path, 'it is missing', { cause: error });
-    if (isMissing(error)) throw new CheckpointMissingError(path, { cause: error });
-    throw error;
   }
 }
 

@@ -14,8 +14,7 @@ export interface FileDigest {
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Writes tensors to a new safetensors file, and flushes it to disk. The values are not copied, so this needs no extra
- * memory.
+ * Writes tensors to a new safetensors file without copying their values, and flushes it to disk.
  * @throws CheckpointContentError if a tensor's number of values does not match its shape. Tensors in memory are checked
  * before the file is created. Errors of the file system and of streamed tensors pass through.
  */
@@ -54,20 +53,16 @@ export async function writeFlushed(
 ): Promise<FileDigest> {
   const hash = createHash('sha256');
   let bytes = 0;
-  const file = await open(path, 'wx');
-  try {
-    for await (const piece of pieces()) {
-      for (let start = 0; start < piece.length; start += CHUNK_BYTES) {
-        const chunk = piece.subarray(start, start + CHUNK_BYTES);
-        hash.update(chunk);
-        await writeFully(file, chunk);
-      }
-      bytes += piece.length;
+  await using file = await open(path, 'wx');
+  for await (const piece of pieces()) {
+    for (let start = 0; start < piece.length; start += CHUNK_BYTES) {
+      const chunk = piece.subarray(start, start + CHUNK_BYTES);
+      hash.update(chunk);
+      await writeFully(file, chunk);
     }
-    await file.sync();
-  } finally {
-    await file.close();
+    bytes += piece.length;
   }
+  await file.sync();
   return { bytes, sha256: hash.digest('hex') };
 }
 

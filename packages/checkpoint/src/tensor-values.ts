@@ -22,17 +22,13 @@ export function decodeValues(dtype: string, bytes: Uint8Array): Float32Array {
     case 'BOOL':
       return Float32Array.from(bytes);
     case 'BF16':
-      return fromBfloat16(new Uint16Array(buffer));
+      // bfloat16 is the upper half of a float32.
+      return new Float32Array(Uint32Array.from(new Uint16Array(buffer), (half) => half << 16).buffer);
     case 'F16':
       return Float32Array.from(new Uint16Array(buffer), fromHalf);
     default:
       throw new RangeError(`no decoder for values of kind ${dtype}`);
   }
-}
-
-/** bfloat16 is the upper half of a float32. */
-function fromBfloat16(halves: Uint16Array): Float32Array {
-  return new Float32Array(Uint32Array.from(halves, (half) => half << 16).buffer);
 }
 
 /** Decodes IEEE 754 binary16, which has 1 sign bit, 5 exponent bits and 10 fraction bits. */

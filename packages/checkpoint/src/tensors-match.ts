@@ -8,8 +8,7 @@ export interface ExpectedTensor {
 }
 
 /**
- * Asserts that a file has all required tensors with the right shapes, and no unexpected ones, like a strict
- * `load_state_dict`.
+ * Asserts that a file has exactly the expected tensors and shapes, like a strict `load_state_dict`.
  * @throws CheckpointArchitectureError that lists wrong shapes first, then missing names, then unexpected names
  */
 export function mustMatchTensors(
@@ -30,9 +29,7 @@ export function mustMatchTensors(
       shapes.push(`${name} should be [${shape.join(', ')}], it is [${found.join(', ')}]`);
     }
   }
-  const superfluous = [...shapeOf.keys()]
-    .filter((name) => !known.has(name))
-    .map((name) => `${name} is not in this model`);
-  const differences = [...shapes, ...missing, ...superfluous];
+  const unexpected = [...shapeOf.keys()].filter((name) => !known.has(name));
+  const differences = [...shapes, ...missing, ...unexpected.map((name) => `${name} is not in this model`)];
   if (differences.length > 0) throw new CheckpointArchitectureError(path, differences);
 }

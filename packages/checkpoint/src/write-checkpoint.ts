@@ -8,7 +8,7 @@ import {
   pointLatestAt,
   removeLeftovers,
 } from './checkpoint-folder.ts';
-import { type CheckpointState, encodeState, type FileDigests } from './checkpoint-state.ts';
+import { type CheckpointState, encodeState } from './checkpoint-state.ts';
 import { CheckpointContentError, CheckpointError, CheckpointWriteError } from './errors.ts';
 import type { TensorSources } from './safetensors-header.ts';
 import { writeFlushed, writeSafetensors } from './safetensors-write.ts';
@@ -37,8 +37,7 @@ export interface CheckpointDraft {
 }
 
 /**
- * Writes `<directory>/step-000120/` with model.safetensors, optimizer.safetensors and state.json, and points `latest`
- * to it.
+ * Writes `<directory>/step-000120/` (model.safetensors, optimizer.safetensors, state.json) and points `latest` to it.
  *
  * The files are written, flushed and verified in a hidden folder, which is then renamed atomically. If the process is
  * killed, the earlier checkpoints and `latest` stay usable, and the next write removes the leftovers. A checkpoint of
@@ -108,14 +107,9 @@ export async function publishDraft(directory: string, partial: string, step: num
 
 async function writeFiles(partial: string, content: CheckpointContent): Promise<void> {
   const metadata = { format: 'circlet', step: String(content.step) };
-  const files: FileDigests = {
-    'model.safetensors': await writeSafetensors(join(partial, 'model.safetensors'), content.model, metadata),
-    'optimizer.safetensors': await writeSafetensors(
-      join(partial, 'optimizer.safetensors'),
-      content.optimizer,
-      metadata,
-    ),
-  };
+  const model = await writeSafetensors(join(partial, 'model.safetensors'), content.model, metadata);
+  const optimizer = await writeSafetensors(join(partial, 'optimizer.safetensors'), content.optimizer, metadata);
+  const files = { 'model.safetensors': model, 'optimizer.safetensors': optimizer };
   await writeFlushed(join(partial, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
 }
 

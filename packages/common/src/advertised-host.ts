@@ -9,8 +9,7 @@ export function isVirtual(interfaceName: string): boolean {
 
 /**
  * Returns the address at which other hosts reach a server that listens on `host`. For a wildcard, this is the first
- * address that is not loopback, link-local or a container's. For `::` it is an IPv6 address if there is no IPv4
- * address.
+ * address that is not loopback, link-local or a container's. For `::` it is IPv6 if there is no IPv4 address.
  */
 export function hostForOthers(host: string, interfaces: Interfaces = networkInterfaces()): string {
   if (!/^(\*|0\.0\.0\.0|::)$/.test(host)) return host;

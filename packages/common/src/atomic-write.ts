@@ -10,8 +10,7 @@ import { dirname, join } from 'node:path';
  * @throws The system's error. The previous file is then unchanged.
  */
 export function writeDurably(path: string, bytes: Buffer, mode = 0o644): void {
-  const partial = writePartial(path, bytes, mode);
-  renameSync(partial, path);
+  renameSync(writePartial(path, bytes, mode), path);
   syncFolder(dirname(path));
 }
 

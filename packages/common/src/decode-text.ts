@@ -3,10 +3,7 @@ import { isUtf8 } from 'node:buffer';
 /** Bytes 0x80 to 0x9f in Windows-1252. Some versions of Node decode that encoding as Latin-1, so TextDecoder is not used. */
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
 
-/**
- * Decodes a text file as editors, shells and spreadsheets save it: UTF-8 or UTF-16, with or without a byte order mark, and
- * otherwise Windows-1252.
- */
+/** Decodes a text file as UTF-8 or UTF-16, with or without a byte order mark, and otherwise as Windows-1252. */
 export function decodeText(bytes: Buffer): string {
   const byteOrder = utf16ByteOrder(bytes);
   const text = byteOrder === null ? decodeUtf8OrWindows(bytes) : new TextDecoder(byteOrder).decode(bytes);

@@ -33,19 +33,7 @@ export class PortInUseError extends CircletError {
 }
 
 /** Exit codes of `circlet`. `PREEMPTED` is EX_TEMPFAIL of sysexits.h: the same command resumes the job. */
-export const EXIT: {
-  readonly OK: 0;
-  readonly FAILURE: 1;
-  readonly USAGE: 2;
-  readonly PREEMPTED: 75;
-  readonly INTERRUPTED: 130;
-} = {
-  OK: 0,
-  FAILURE: 1,
-  USAGE: 2,
-  PREEMPTED: 75,
-  INTERRUPTED: 130,
-};
+export const EXIT = { OK: 0, FAILURE: 1, USAGE: 2, PREEMPTED: 75, INTERRUPTED: 130 } as const;
 
 /** Tells whether an error, or one of its causes, is an outage of object storage. A restart may cure that, so it never exits with `USAGE`. */
 export function isStorageOutage(error: unknown): boolean {

@@ -8,11 +8,6 @@ export function expandHome(path: string): string {
 /** Expands `~` in a command-line argument, also after `--flag=` and in a list with commas, where shells leave it. */
 export function expandHomeInArgument(argument: string): string {
   const [, flag = '', value = ''] = /^(--[\w-]+=)?(.*)$/s.exec(argument) ?? [];
-  return (
-    flag +
-    value
-      .split(/(?<=,)(?=~\/)/)
-      .map(expandHome)
-      .join('')
-  );
+  const paths = value.split(/(?<=,)(?=~\/)/);
+  return flag + paths.map(expandHome).join('');
 }

@@ -1,7 +1,4 @@
-/**
- * Makes untrusted text safe to quote in a message. Control characters and changes of direction become escapes, and the middle of a long
- * text is left out.
- */
+/** Makes untrusted text safe to quote: escapes control and bidi characters, and cuts the middle of a long text. */
 export function readable(text: string, maxLength: number): string {
   const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   // The text is truncated before escaping, to limit the work, and again afterwards, because escapes are longer.

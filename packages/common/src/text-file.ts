@@ -2,24 +2,17 @@ import { readFileSync, statSync } from 'node:fs';
 import { decodeText } from './decode-text.ts';
 import { UsageError } from './errors.ts';
 
-/**
- * Reads a text file of at most `maxBytes`. Error messages call it `description`, such as "a recipe". @throws UsageError
- */
+/** Reads a text file of at most `maxBytes`. Errors call it `description`, such as "a recipe". @throws UsageError */
 export function readTextFile(description: string, path: string, maxBytes: number): string {
-  const size = withUsageError(description, path, () => statSync(path).size);
-  if (size > maxBytes)
-    throw new UsageError(`expected ${description} of at most ${maxBytes} bytes at ${path}, got ${size}`);
-  return withUsageError(description, path, () => decodeText(readFileSync(path)));
-}
-
-/** Reports a failed read as the user's mistake, because the path is usually a folder or lacks read permission. */
-function withUsageError<T>(description: string, path: string, read: () => T): T {
+  let size: number;
   try {
-    return read();
+    size = statSync(path).size;
+    if (size <= maxBytes) return decodeText(readFileSync(path));
   } catch (cause) {
-    const { message } = cause as Error;
-    throw new UsageError(`cannot read ${description} from ${path}: ${message}`, { cause });
+    // This is the user's mistake, because the path is usually a folder or lacks read permission.
+    throw new UsageError(`cannot read ${description} from ${path}: ${(cause as Error).message}`, { cause });
   }
+  throw new UsageError(`expected ${description} of at most ${maxBytes} bytes at ${path}, got ${size}`);
 }
 
 /** Returns whether a path is a regular file or a link to one. Any error counts as false. */

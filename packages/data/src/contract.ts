@@ -71,9 +71,6 @@ export interface Loader extends AsyncDisposable {
 
 export interface LoadRequest {
   readonly items: Int32Array;
-  /**
-   * Null disables augmentation, for evaluation. Otherwise the augmentation is a pure function of the seed, this
-   * position and the image's index in the batch.
-   */
+  /** Null disables augmentation. Otherwise the seed, this position and an image's index in the batch determine it. */
   readonly augment: null | { readonly epoch: number; readonly step: number; readonly shard: number };
 }

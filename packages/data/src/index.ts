@@ -1,8 +1,7 @@
-export type { PrepareOptions, PrepareProgress } from './formats/prepared/preparation.ts';
-export { FACE_TEMPLATE, faceTemplate, fiveOf68 } from './transforms/align/landmarks.ts';
+export { type PrepareOptions, type PrepareProgress, readerVersionOfPrepared } from './formats/prepared/preparation.ts';
+export { alignFace, FACE_TEMPLATE, faceTemplate, fiveOf68 } from './transforms/align/align-face.ts';
 export { similarityTransform } from './transforms/align/similarity.ts';
 export type { SimilarityTransform } from './transforms/warp.ts';
-export { alignFace } from './transforms/align/align-face.ts';
 export { type Pixels, resample, type ResampleFilter, type ResizeKernel } from '@circlet/pixels';
 export type * from './contract.ts';
 export type { IndexOptions } from './core/build-index.ts';
@@ -13,7 +12,6 @@ export { type LabelFlags, labelOptionsOf, openDataset, type OpenDatasetOptions }
 export type { Layout } from './core/layout.ts';
 export type { SkippedFiles, SkipReason } from './core/skipped-files.ts';
 export { partOfName } from './core/split-names.ts';
-export { readerVersionOfPrepared } from './formats/prepared/preparation.ts';
 export {
   type ContactSheet,
   contactSheet,
@@ -31,12 +29,13 @@ export {
   type DatasetSplit,
   evaluatedParts,
   type EvaluationSplit,
+  type HoldOutRule,
   splitByParts,
   splitClasses,
+  splitDataset,
   type SplitRule,
 } from './core/split.ts';
 export { classSizes, countPaired } from './core/class-index.ts';
-export { type HoldOutRule, splitDataset } from './core/hold-out.ts';
 export { withQuarterTurns } from './core/quarter-turns.ts';
 export { READER_VERSION, type ReaderVersion } from './core/reader-version.ts';
 export { subset } from './core/subset.ts';

@@ -34,8 +34,7 @@ export const randomUse = {
  * Returns the random stream for a key such as (seed, use, epoch, step, micro-batch, index).
  *
  * As with JAX's `fold_in`, the numbers depend only on the key, so they are the same in any process, in any order and
- * after a resume. The key is hashed to 128 bits with MurmurHash3's mixing function, and these seed xoroshiro128+
- * (pure-rand).
+ * after a resume. MurmurHash3's mixing function hashes the key to 128 bits, which seed xoroshiro128+ (pure-rand).
  *
  * @param key Integers from 0 to 2^53 − 1.
  */

@@ -14,7 +14,7 @@ import {
   readIjbImages,
   readTemplatePairs,
 } from '../src/index.ts';
-import { FACE_TEMPLATE } from '../src/transforms/align/landmarks.ts';
+import { FACE_TEMPLATE } from '../src/transforms/align/align-face.ts';
 import { type TempFolder, tempFolder } from './support/files.ts';
 import { flatGrey, png } from './support/images.ts';
 import { type Sample, SAMPLES } from './support/samples.ts';

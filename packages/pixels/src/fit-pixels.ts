@@ -21,11 +21,7 @@ export interface FitOptions {
 type Size = Pick<Pixels, 'height' | 'width'>;
 
 /** Resizes and crops an image to a network's input size, and converts its channels. Normalization happens later. */
-export function fitPixels(
-  image: Pixels,
-  shape: { readonly height: number; readonly width: number; readonly channels: 1 | 3 },
-  options: FitOptions,
-): Pixels {
+export function fitPixels(image: Pixels, shape: Omit<Pixels, 'values'>, options: FitOptions): Pixels {
   const { height, width, channels } = shape;
   const { cropFraction } = options;
   // Without a crop fraction an odd margin is split as libvips splits it, which trained models rely on.

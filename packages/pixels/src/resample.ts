@@ -1,7 +1,7 @@
 import { type Pixels } from './pixels.ts';
 
-/** A PIL filter has a support, which is its radius at scale 1, and a weight for each distance. */
-interface Filter {
+/** A filter has a support, which is its radius in pixels at scale 1, and a weight for each distance. */
+export interface Filter {
   readonly support: number;
   weight(distance: number): number;
 }

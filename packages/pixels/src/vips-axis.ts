@@ -30,13 +30,8 @@ export function shrinkWidth(image: Pixels, shrink: number, kernel: VipsKernel, l
 export function shrinkHeight(image: Pixels, shrink: number, kernel: VipsKernel, top: number): Pixels {
   const { height, width, channels, values } = image;
   const lines = { count: 1, stride: 0, length: height, step: width * channels, width: width * channels };
-  const { length, values: result } = reduce(
-    lines,
-    values,
-    shrink,
-    kernel,
-    (position) => (position - top) % STRIP_ROWS === 0,
-  );
+  const isTileStart: IsTileStart = (position) => (position - top) % STRIP_ROWS === 0;
+  const { length, values: result } = reduce(lines, values, shrink, kernel, isTileStart);
   return { height: length, width, channels, values: result };
 }
 
@@ -75,15 +70,7 @@ function reduce(
   if (residualShrink === 1) return boxed;
   const { count, step, width } = lines;
   const boxedLines = { count, stride: boxed.length * step, length: boxed.length, step, width };
-  return kernelShrink(
-    count === 1 ? { ...boxedLines, stride: 0 } : boxedLines,
-    boxed.values,
-    outLength,
-    residualShrink,
-    extraPixels / boxSize,
-    kernel,
-    isTileStart,
-  );
+  return kernelShrink(boxedLines, boxed.values, outLength, residualShrink, extraPixels / boxSize, kernel, isTileStart);
 }
 
 /** Averages groups of `boxSize` positions. The last position is repeated to fill its group (libvips/resample/shrinkv.c). */

@@ -14,9 +14,8 @@ interface Taps {
 }
 
 /**
- * Upscales like libvips' affine transform without rotation (libvips/resample/affine.c, interpolate.c, bicubic.cpp). It
- * is bilinear for `linear` and Catmull-Rom otherwise, and repeats the edge pixels. Even a side with scale 1 is shifted
- * by half a pixel.
+ * Upscales like libvips' affine transform (libvips/resample/affine.c, interpolate.c, bicubic.cpp). It is bilinear for
+ * `linear` and Catmull-Rom otherwise, and repeats the edge pixels. Even a side with scale 1 is shifted by half a pixel.
  *
  * @param left The first column of the result that the caller will keep.
  */
@@ -30,12 +29,8 @@ export function enlarge(image: Pixels, hscale: number, vscale: number, kernel: V
     for (let i = left; i < outIndex; i++) exact += inverse * vscale;
     return exact;
   });
-  const rows = tapsAlongAxis(
-    image.height,
-    vscale,
-    kernel,
-    (row, border) => row * (inverse * hscale) - DISPLACEMENT + border,
-  );
+  const sourceRow = (row: number, border: number): number => row * (inverse * hscale) - DISPLACEMENT + border;
+  const rows = tapsAlongAxis(image.height, vscale, kernel, sourceRow);
   const result = new Uint8Array(rows.length * columns.length * channels);
   const stride = image.width * channels;
   let outOffset = 0;

@@ -1,17 +1,11 @@
-import { sinc } from './resample.ts';
+import { type Filter, sinc } from './resample.ts';
 
 /** Weights are fixed-point numbers with this many fractional bits. */
 export const SHIFT = 12;
 /** Weights are precomputed for this many subpixel offsets. */
 export const SUBPIXELS = 64;
 
-interface Kernel {
-  /** This is the kernel's radius in pixels. */
-  readonly support: number;
-  weight(distance: number): number;
-}
-
-const KERNELS: Readonly<Record<VipsKernel, Kernel>> = {
+const KERNELS: Readonly<Record<VipsKernel, Filter>> = {
   linear: { support: 1, weight: (x) => Math.max(0, 1 - Math.abs(x)) },
   cubic: {
     support: 2,

@@ -41,20 +41,15 @@ export function s3CacheFolder(): string {
  *
  * @throws StorageError
  */
-export async function openCachedFolder(
-  url: string,
-  { isCopied, isRanged }: CachedFolderOptions,
-): Promise<CachedFolder> {
+export async function openCachedFolder(url: string, options: CachedFolderOptions): Promise<CachedFolder> {
   const limitBytes = Math.floor(1e9 * numberFromEnvironment('CIRCLET_S3_CACHE_GB', DEFAULT_CACHE_GB));
   const folder = s3Folder(url);
   const all = await folder.list();
-  const copied = all.filter(({ name }) => isCopied(name));
-  const objects = all.filter(({ name }) => isRanged(name));
+  const copied = all.filter(({ name }) => options.isCopied(name));
+  const objects = all.filter(({ name }) => options.isRanged(name));
   const cachedBytes = Math.min(totalBytes(objects), Math.max(0, limitBytes - totalBytes(copied)));
-  const key = createHash('sha256')
-    .update(JSON.stringify([folder.url, copied, objects]))
-    .digest('hex')
-    .slice(0, 32);
+  const contents = JSON.stringify([folder.url, copied, objects]);
+  const key = createHash('sha256').update(contents).digest('hex').slice(0, 32);
   const root = join(s3CacheFolder(), 'data');
   // The name carries the size that the folder may grow to, so other processes can account for it.
   const name = `${key}-${totalBytes(copied) + cachedBytes}`;

@@ -48,9 +48,7 @@ export class StorageLocalDiskError extends StorageError {
   readonly code = 'CIRCLET_STORAGE_LOCAL_DISK';
 
   constructor(action: string, reason: string, options: ErrorOptions) {
-    super(
-      `cannot ${action}: ${reason}. Free some space, or choose another disk with --runs or XDG_CACHE_HOME`,
-      options,
-    );
+    const remedy = 'Free some space, or choose another disk with --runs or XDG_CACHE_HOME';
+    super(`cannot ${action}: ${reason}. ${remedy}`, options);
   }
 }

@@ -50,20 +50,16 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
 
   async function readFromBlock(
     object: S3Object,
-    block: number,
+    base: number,
     path: string,
     from: number,
     to: number,
   ): Promise<Buffer> {
     const cached = downloads.has(path) ? null : await readPart(path, from, to - from).catch(() => null);
     if (cached?.length === to - from) return cached;
-    if (!downloads.has(path)) {
-      downloads.set(
-        path,
-        downloadBlock(object, block * BLOCK_BYTES, path).finally(() => downloads.delete(path)),
-      );
-    }
-    return (await (downloads.get(path) as Promise<Buffer>)).subarray(from, to);
+    const download = downloads.get(path) ?? downloadBlock(object, base, path).finally(() => downloads.delete(path));
+    downloads.set(path, download);
+    return (await download).subarray(from, to);
   }
 
   return async (name, offset, length, isIntact = () => true) => {
@@ -78,7 +74,7 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
     const pathOf = (block: number): string => join(blockFolder, `${object.index}-${block}`);
     const parts = blocks.map((block) => {
       const base = block * BLOCK_BYTES;
-      return readFromBlock(object, block, pathOf(block), Math.max(0, offset - base), Math.min(BLOCK_BYTES, end - base));
+      return readFromBlock(object, base, pathOf(block), Math.max(0, offset - base), Math.min(BLOCK_BYTES, end - base));
     });
     const bytes = Buffer.concat(await Promise.all(parts));
     if (isIntact(bytes)) return bytes;
@@ -88,11 +84,7 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
 }
 
 async function readPart(path: string, offset: number, bytes: number): Promise<Buffer> {
-  const file = await open(path, 'r');
-  try {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(bytes), 0, bytes, offset);
-    return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'r');
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(bytes), 0, bytes, offset);
+  return buffer.subarray(0, bytesRead);
 }

@@ -48,10 +48,7 @@ export interface FileAnswer {
   readonly error?: string;
   readonly errorCode?: string;
   readonly isShared?: boolean;
-  /**
-   * This is the checkpoint's folder on the coordinator's host, or for `probe` the run's URL in object storage. It is
-   * absent or empty if there is none.
-   */
+  /** The checkpoint's folder on the coordinator's host, or for `probe` the run's URL in object storage, if any. */
   readonly path?: string;
   readonly step?: number;
   /** The SHA-256 of the checkpoint's state.json. */

@@ -78,7 +78,8 @@ export interface DownloadOptions {
   readonly onProgress?: (fraction: number) => void;
 }
 
-type RequestFunction = (operation: FileOperation, fields?: Omit<FileRequest, 'operation'>) => Promise<FileAnswer>;
+type RequestFields = Omit<FileRequest, 'operation'>;
+type RequestFunction = (operation: FileOperation, fields?: RequestFields) => Promise<FileAnswer>;
 
 /** The chunks in flight. They bound the memory of a transfer, and the data that a heartbeat can queue behind, to about 1 MB. */
 const MAX_CHUNKS_IN_FLIGHT = 8;
@@ -100,11 +101,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
   let probed: ReturnType<typeof probe> | undefined;
   const access = (): ReturnType<typeof probe> => (probed ??= probe(path, request));
   /** Has the coordinator copy a saved file to object storage, if the run is kept there. Returns the path or URL to show to the user. */
-  const mirrored = async (
-    name: string,
-    fields: Omit<FileRequest, 'operation'>,
-    signal?: AbortSignal,
-  ): Promise<string> => {
+  const mirrored = async (name: string, fields: RequestFields, signal?: AbortSignal): Promise<string> => {
     const { url } = await access();
     if (url === '') return join(path, name);
     await abortable(request, signal)('mirror', fields).catch((error: unknown) => {
@@ -202,10 +199,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
 }
 
 /** The disk is shared if the coordinator sees what this worker creates. The same path on two hosts proves nothing. */
-async function probe(
-  runDirectory: string,
-  request: RequestFunction,
-): Promise<{ readonly isShared: boolean; readonly url: string }> {
+async function probe(runDirectory: string, request: RequestFunction): Promise<{ isShared: boolean; url: string }> {
   const id = randomId();
   const folder = join(runDirectory, probeName(id));
   await mkdir(folder).catch(() => undefined);
@@ -242,16 +236,12 @@ async function stagingFolder(): Promise<LocalCheckpoint> {
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
 }
 
-async function upload(path: string, target: Omit<FileRequest, 'operation'>, request: RequestFunction): Promise<void> {
-  const file = await open(path, 'r');
-  try {
-    await forEachChunk((await file.stat()).size, async (offset) => {
-      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
-      await request('write', { ...target, offset, data: buffer.subarray(0, bytesRead) });
-    });
-  } finally {
-    await file.close();
-  }
+async function upload(path: string, target: RequestFields, request: RequestFunction): Promise<void> {
+  await using file = await open(path, 'r');
+  await forEachChunk((await file.stat()).size, async (offset) => {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
+    await request('write', { ...target, offset, data: buffer.subarray(0, bytesRead) });
+  });
 }
 
 /** Reads in place if this host has the same checkpoint at the same path, and downloads it otherwise. The reader verifies the checksums. */
@@ -283,7 +273,7 @@ async function localCopy(
   }
 }
 
-/** Runs up to `WINDOW` tasks at a time. After a failure it waits for those that are running, then throws. */
+/** Runs a task for each chunk, several at a time. After a failure it waits for the running ones, then throws. */
 async function forEachChunk(bytes: number, task: (offset: number) => Promise<void>): Promise<void> {
   const failures: unknown[] = [];
   let next = 0;

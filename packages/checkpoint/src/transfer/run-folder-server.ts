@@ -127,13 +127,9 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
     async read({ step = 0, name = '', offset = 0 }) {
       // A coordinator that takes over in the middle of a download has offered nothing.
       if (offered?.step !== step) offered = { step, path: await locate(step) };
-      const file = await open(join(offered.path, allowedName(name, true)), 'r');
-      try {
-        const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
-        return { data: buffer.subarray(0, bytesRead) };
-      } finally {
-        await file.close();
-      }
+      await using file = await open(join(offered.path, allowedName(name, true)), 'r');
+      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
+      return { data: buffer.subarray(0, bytesRead) };
     },
     async begin(request) {
       await mkdir(checkpoints, { recursive: true });
@@ -143,13 +139,9 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
     async write(request) {
       const { isCheckpoint = false, name = '', offset = 0, data = new Uint8Array(0) } = request;
       const path = isCheckpoint ? join(draftOf(request), allowedName(name, true)) : draftOf(request);
-      const file = await open(path, constants.O_WRONLY | constants.O_CREAT);
-      try {
-        for (let done = 0; done < data.length;) {
-          done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
-        }
-      } finally {
-        await file.close();
+      await using file = await open(path, constants.O_WRONLY | constants.O_CREAT);
+      for (let done = 0; done < data.length;) {
+        done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
       }
     },
     async commit(request) {

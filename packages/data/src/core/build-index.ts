@@ -1,6 +1,5 @@
 import type { Item } from '../contract.ts';
 import { DataLayoutError, DataOptionsError, EmptyClassError, NoImagesError } from '../errors.ts';
-import { checkCameraPattern } from './camera-pattern.ts';
 import { describeParts, similarClassWarnings } from './describe.ts';
 import { fileNameOf, isImageName, isSystemFile, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
 import {
@@ -11,7 +10,7 @@ import {
   type ImageLocation,
 } from './image-dataset.ts';
 import { chooseLayout, classFolders, type ImageLabel, type Labeling, type LayoutOptions } from './layout.ts';
-import { patternReader } from './name-labels.ts';
+import { checkCameraPattern, patternReader } from './name-labels.ts';
 import { READER_VERSION, type ReaderOptions, type ReaderVersion } from './reader-version.ts';
 import type { SkipLog, SkipReason } from './skipped-files.ts';
 
@@ -173,7 +172,7 @@ function labelingOf(root: string, images: readonly FoundFile[], options: IndexOp
  * any file is refused, because it is usually a class whose copy failed.
  */
 function checkEmptyFolders(
-  { root, folders, systemFolders: litterFolders = [], files, skipLog }: Listing<FoundFile>,
+  { root, folders, systemFolders = [], files, skipLog }: Listing<FoundFile>,
   images: readonly FoundFile[],
   version: ReaderVersion,
   isAllowed: boolean,
@@ -184,7 +183,7 @@ function checkEmptyFolders(
     .sort();
   if (empty.length === 0) return;
   const withFiles = foldersAbove(files);
-  for (const path of litterFolders) addFolder(withFiles, path);
+  for (const path of systemFolders) addFolder(withFiles, path);
   const isMissingClass = (path: string): boolean => !withFiles.has(path) && !UNNAMED_FOLDER.test(fileNameOf(path));
   if (!isAllowed && empty.some(isMissingClass)) throw new EmptyClassError(root, empty);
   for (const path of empty) skipLog.add('emptyFolder', path);

@@ -7,13 +7,13 @@ export interface Column<T extends Numbers> {
   values(): T;
 }
 
-export function column<T extends Numbers>(allocate: (length: number) => T): Column<T> {
-  let values = allocate(1024);
+export function column<T extends Numbers>(TypedArray: new (length: number) => T): Column<T> {
+  let values = new TypedArray(1024);
   let length = 0;
   return {
     push(value) {
       if (length === values.length) {
-        const larger = allocate(2 * length);
+        const larger = new TypedArray(2 * length);
         larger.set(values as never);
         values = larger;
       }
@@ -23,16 +23,11 @@ export function column<T extends Numbers>(allocate: (length: number) => T): Colu
   };
 }
 
-/** This packs strings into one UTF-8 buffer. 10 million names of 20 bytes take 280 MB, where JavaScript strings would take gigabytes. */
-interface TextColumn {
-  push(text: string): void;
-  at(index: number): string;
-}
-
-export function textColumn(): TextColumn {
+/** Packs strings into one UTF-8 buffer. 10 million names of 20 bytes take 280 MB, and gigabytes as strings. */
+export function textColumn(): { push(text: string): void; at(index: number): string } {
   let bytes = Buffer.allocUnsafe(65_536);
   let used = 0;
-  const ends = column((length) => new Float64Array(length));
+  const ends = column(Float64Array);
   return {
     push(text) {
       // A UTF-16 unit has at most three bytes.

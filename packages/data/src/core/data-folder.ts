@@ -44,7 +44,7 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
     }
     return checkedStat(name);
   };
-  const at = (name: string): string => {
+  const pathOf = (name: string): string => {
     try {
       statsOf(name);
     } catch (error) {
@@ -53,7 +53,7 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
     }
     return join(root, name);
   };
-  return { path: root, has: (name) => existsSync(join(root, name)), pathOf: at, statsOf };
+  return { path: root, has: (name) => existsSync(join(root, name)), pathOf, statsOf };
 }
 
 function assertLinkStaysInside(realRoot: string, link: string): void {

@@ -35,10 +35,8 @@ export function isTableName(path: string): boolean {
 /** Tells whether any part of a path is hidden, or was left by an operating system or a tool. */
 export function isSystemFile(path: string, version: ReaderVersion): boolean {
   if (version === 1) return path.split('/').some((part) => part.startsWith('.') || part === '__MACOSX');
-  return path
-    .toLowerCase()
-    .split('/')
-    .some((part) => SYSTEM_NAMES.has(part) || SYSTEM_NAME_PATTERN.test(part));
+  const parts = path.toLowerCase().split('/');
+  return parts.some((part) => SYSTEM_NAMES.has(part) || SYSTEM_NAME_PATTERN.test(part));
 }
 
 /** Returns the folder of a path with `/` separators, or '' at the top. */
@@ -72,10 +70,7 @@ export function systemPath(path: string): string | Buffer {
 /** Returns a path for people to read. Names that are not UTF-8 are shown as Windows-1252. */
 export function printablePath(path: string): string {
   if (!ESCAPED_BYTE.test(path)) return path;
-  return path
-    .split('/')
-    .map((name) => decodeUtf8OrWindows(bytesOf(name)))
-    .join('/');
+  return path.replace(/[^/]+/g, (name) => decodeUtf8OrWindows(bytesOf(name)));
 }
 
 function bytesOf(text: string): Buffer {
@@ -88,8 +83,6 @@ function bytesOf(text: string): Buffer {
 
 /** Drops the `./` and `/` that archivers put before a name, and empty parts. */
 export function cleanArchivePath(name: string): string {
-  return name
-    .split('/')
-    .filter((part) => part !== '' && part !== '.')
-    .join('/');
+  const parts = name.split('/');
+  return parts.filter((part) => part !== '' && part !== '.').join('/');
 }

@@ -20,7 +20,6 @@ export type ImageLocation = StoredAt & {
   readonly decoding?: Decoding;
 };
 
-/** This says where an image's bytes are. */
 type StoredAt =
   | {
       readonly kind: 'file';
@@ -120,7 +119,7 @@ export interface DatasetList {
 
 /** Verification pair p consists of `items[2 * p]` and `items[2 * p + 1]`. */
 export interface DatasetPairs {
-  /** [2P] */
+  /** The shape is [2P], for P pairs. */
   readonly items: Int32Array;
   /** The shape is [P]. 1 means the same identity, and 0 a different one. */
   readonly same: Uint8Array;
@@ -128,37 +127,18 @@ export interface DatasetPairs {
 
 export type { IgnoredReason };
 
-export interface ImageDatasetParts {
-  readonly name: string;
-  readonly classes: readonly string[];
-  readonly items: Items;
-  readonly notes: readonly string[];
-  readonly caveats?: readonly string[];
-  readonly fingerprint: string;
-  readonly ignored?: Readonly<Record<IgnoredReason, number>>;
-  readonly skipped?: readonly SkippedFiles[];
-  readonly layout?: string;
-  readonly sources?: readonly string[];
-  readonly pairs?: DatasetPairs;
-  readonly lists?: readonly DatasetList[];
-  readonly locate: (itemIndex: number) => ImageLocation;
-}
-
-const nothingIgnored: Readonly<Record<IgnoredReason, number>> = {
-  hidden: 0,
-  notAnImage: 0,
-  outsideClasses: 0,
-  duplicate: 0,
-};
+type Defaulted = 'caveats' | 'ignored' | 'sources' | 'lists';
+type DatasetFields = Omit<ImageDataset, Defaulted | typeof Symbol.asyncDispose> &
+  Partial<Pick<ImageDataset, Defaulted>>;
 
 /** Creates a data set from an index in memory. No file stays open, so disposing of it does nothing. */
-export function imageDataset(parts: ImageDatasetParts): ImageDataset {
+export function imageDataset(fields: DatasetFields): ImageDataset {
   return {
-    ...parts,
-    caveats: parts.caveats ?? [],
-    ignored: parts.ignored ?? nothingIgnored,
-    sources: parts.sources ?? [],
-    lists: parts.lists ?? [],
+    ...fields,
+    caveats: fields.caveats ?? [],
+    ignored: fields.ignored ?? { hidden: 0, notAnImage: 0, outsideClasses: 0, duplicate: 0 },
+    sources: fields.sources ?? [],
+    lists: fields.lists ?? [],
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
 }
@@ -184,4 +164,9 @@ export function fingerprintOf(classes: readonly string[], items: Items, sizeOf: 
   });
   hash.update(lines);
   return hash.digest('hex').slice(0, 32); // 128 bits guard against accidents, not attacks.
+}
+
+/** Hashes its arguments to a fingerprint, for a data set that is derived from others. */
+export function digestOf(text: string, indices: Int32Array = new Int32Array()): string {
+  return createHash('sha256').update(text).update(indices).digest('hex').slice(0, 32);
 }

@@ -2,9 +2,7 @@ import type { Item, Items } from '../contract.ts';
 
 /**
  * Returns an array-like view that creates each item on access, so that a large data set needs no object for each image.
- *
- * @param itemAt Creates the item for an index from 0 to `length` − 1. Its `id` may be a getter, because it is seldom
- * read.
+ * @param itemAt Creates the item for an index. Its `id` may be a getter, because it is seldom read.
  */
 export function itemTable(length: number, itemAt: (index: number) => Item): Items {
   return {
@@ -28,11 +26,7 @@ export function itemTable(length: number, itemAt: (index: number) => Item): Item
 export type ItemLabels = Omit<Item, 'id'>;
 
 export function labelsOfItem({ classIndex, sourceIndex, part }: Item): ItemLabels {
-  return {
-    classIndex,
-    ...(sourceIndex === undefined ? {} : { sourceIndex }),
-    ...(part === undefined ? {} : { part }),
-  };
+  return { classIndex, ...(sourceIndex !== undefined && { sourceIndex }), ...(part !== undefined && { part }) };
 }
 
 /** Creates an item whose `id` is computed on access. */

@@ -1,28 +1,25 @@
 import { column } from './columns.ts';
 
-/** This collects a numeric or text label for each image, and then maps the labels to dense class indices. */
-export interface LabelledClasses {
-  push(label: string): void;
-  finish(): { readonly classes: readonly string[]; readonly classIndex: Int32Array };
+/** Labels become dense class indices. The class names are sorted, and numbers are zero-padded to sort numerically. */
+interface DenseLabels {
+  readonly classes: readonly string[];
+  /** This holds the class index of each image. */
+  readonly classIndex: Int32Array;
 }
 
-/** If all labels are numbers, they are zero-padded and so sort numerically. Otherwise classes sort by UTF-16 code unit. */
-export function labelledClasses(): LabelledClasses {
+/** Collects a label for each image. Unless all labels are numbers, the classes sort by UTF-16 code unit. */
+export function labelledClasses(): { push(label: string): void; finish(): DenseLabels } {
   const firstSeen = new Map<string, number>();
-  const order = column((length) => new Int32Array(length));
+  const order = column(Int32Array);
   return {
     push(label) {
-      let number = firstSeen.get(label);
-      if (number === undefined) {
-        number = firstSeen.size;
-        firstSeen.set(label, number);
-      }
-      order.push(number);
+      if (!firstSeen.has(label)) firstSeen.set(label, firstSeen.size);
+      order.push(firstSeen.get(label) as number);
     },
     finish() {
       const labels = [...firstSeen.keys()];
       const areNumbers = labels.every((label) => /^\d{1,15}$/.test(label));
-      const width = longest(labels);
+      const width = labels.reduce((max, { length }) => Math.max(max, length), 0);
       const nameOf = (label: string): string => (areNumbers ? label.padStart(width, '0') : label);
       const sorted = labels
         .map((label, seen) => ({ name: nameOf(label), seen }))
@@ -39,6 +36,17 @@ export function labelledClasses(): LabelledClasses {
   };
 }
 
-function longest(labels: readonly string[]): number {
-  return labels.reduce((max, { length }) => Math.max(max, length), 0);
+export function numberClasses(labels: Int32Array): DenseLabels {
+  const numbers = Int32Array.from(new Set(labels)).sort();
+  const indexOf = new Map(Array.from(numbers, (number, index) => [number, index]));
+  const width = String(numbers.at(-1) ?? 0).length;
+  return {
+    classes: Array.from(numbers, (number) => String(number).padStart(width, '0')),
+    classIndex: labels.map((label) => indexOf.get(label) as number),
+  };
+}
+
+/** Returns a label that was stored as a float, or null unless it is a non-negative int32. */
+export function classOfFloat(label: number): number | null {
+  return Number.isInteger(label) && label >= 0 && label < 2 ** 31 ? label : null;
 }

@@ -86,7 +86,7 @@ export function chooseLayout(root: string, paths: readonly string[], options: La
   if (readName === null && layout === 'names') {
     throw new DataLayoutError(root, `has file names of no known scheme, such as ${placed[0]}`, [BY_PATTERN]);
   }
-  const labeled = splits === null ? placements : withClassFolders(splits);
+  const labeled = splits === null ? placements : new Map([...splits].filter(([, { below }]) => below !== ''));
   const hasClassFolders = splits === null ? folders.size > 1 : labeled.size > 0;
   const isAnySplitFlat = partsOf(labeled).size < partsOf(placements).size;
   if (readName !== null && (layout === 'names' || !hasClassFolders || isAnySplitFlat))
@@ -245,10 +245,6 @@ function wrapperDepth(folders: readonly string[]): number {
   let depth = 0;
   while (depth < first.length && rest.every((parts) => parts[depth] === first[depth])) depth++;
   return depth;
-}
-
-function withClassFolders(splits: Placements): Placements {
-  return new Map([...splits].filter(([, { below }]) => below !== ''));
 }
 
 /** Rejects folders such as `cam1` and `cam2`, which would pass for classes although their file names give many identities. */

@@ -1,6 +1,5 @@
-import { createHash } from 'node:crypto';
 import type { Item } from '../contract.ts';
-import { imageDataset, type ImageDataset, type ImageLocation } from './image-dataset.ts';
+import { digestOf, imageDataset, type ImageDataset, type ImageLocation } from './image-dataset.ts';
 import { labelsOfItem, itemTable, lazyItem } from './item-table.ts';
 
 const TURNS = [0, 1, 2, 3] as const;
@@ -27,10 +26,7 @@ export function withQuarterTurns(dataset: ImageDataset): ImageDataset {
       ...dataset.notes,
       `each class rotated by 90°, 180° and 270° counts as a new class: ${TURNS.length * classes.length} classes to train`,
     ],
-    fingerprint: createHash('sha256')
-      .update(`circlet-quarter-turns-1\n${dataset.fingerprint}`)
-      .digest('hex')
-      .slice(0, 32),
+    fingerprint: digestOf(`circlet-quarter-turns-1\n${dataset.fingerprint}`),
     locate(index): ImageLocation {
       const location = dataset.locate(index % items.length);
       const turn = turnOf(index);

@@ -26,12 +26,8 @@ export interface SplitName {
 
 /** Returns null unless the name mentions exactly one split. */
 export function parseSplitName(name: string): SplitName | null {
-  const words = (
-    name
-      .replace(/([a-z])([A-Z])/g, '$1 $2')
-      .toLowerCase()
-      .match(/\p{L}+/gu) ?? []
-  ).filter((word) => !FILLER.test(word));
+  const spaced = name.replace(/([a-z])([A-Z])/g, '$1 $2').toLowerCase();
+  const words = (spaced.match(/\p{L}+/gu) ?? []).filter((word) => !FILLER.test(word));
   const [part, another] = words.flatMap((word) => PART_OF_WORD.get(word) ?? []);
   if (part === undefined || another !== undefined) return null;
   return { part, qualifier: words.filter((word) => !PART_OF_WORD.has(word)).join(' ') };

@@ -1,13 +1,13 @@
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
 import { looseClassKey } from './describe.ts';
+import { parentOf } from './file-names.ts';
 import type { ImageDataset } from './image-dataset.ts';
 import { partOfName } from './split-names.ts';
 import { subset } from './subset.ts';
 
 /**
- * This selects the classes that are held out from training, so that metrics are measured on classes the model has not
- * seen:
+ * This selects the classes that are held out from training, so that metrics are measured on unseen classes:
  *
  * - `every-nth` holds out every n-th of the sorted classes. With `by: 'folder'` it holds out every n-th parent folder,
  * such as an alphabet of Omniglot, with all its classes.
@@ -35,20 +35,10 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
   if (rule.kind === 'unseen-folders' && dataset.items.at(0)?.part !== undefined) {
     // Split folders are not part of the class names, so the images' own paths decide.
     const isBelow = heldOutPredicate([], rule);
-    const note = `split: ${describe(rule)}`;
+    const note = (): string => `split: ${describe(rule)}`;
     return {
-      train: imagesWhere(
-        dataset,
-        'train',
-        ({ id }) => !isBelow(id, 0),
-        () => note,
-      ),
-      unseen: imagesWhere(
-        dataset,
-        'unseen',
-        ({ id }) => isBelow(id, 0),
-        () => note,
-      ),
+      train: imagesWhere(dataset, 'train', ({ id }) => !isBelow(id, 0), note),
+      unseen: imagesWhere(dataset, 'unseen', ({ id }) => isBelow(id, 0), note),
     };
   }
   const isHeldOut = heldOutPredicate(dataset.classes, rule);
@@ -91,13 +81,11 @@ export function evaluatedParts({ items }: ImageDataset, preferred: EvaluationSpl
 export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit = 'validation'): DatasetSplit | null {
   const evaluated = evaluatedParts(dataset, preferred);
   if (evaluated.length === 0) return null;
-  const side = (name: string, parts: readonly (Part | undefined)[]): ImageDataset =>
-    imagesWhere(
-      dataset,
-      name,
-      ({ part }) => parts.includes(part),
-      (count) => `split: ${dataset.name} has its own split: ${count} classes of ${parts.join(', ')}`,
-    );
+  const side = (name: string, parts: readonly (Part | undefined)[]): ImageDataset => {
+    const note = (count: number): string =>
+      `split: ${dataset.name} has its own split: ${count} classes of ${parts.join(', ')}`;
+    return imagesWhere(dataset, name, ({ part }) => parts.includes(part), note);
+  };
   const split = { train: side('train', ['train']), unseen: side('unseen', evaluated) };
   const numTrained = countTrainedClasses(split);
   const notes = [
@@ -140,13 +128,8 @@ function imagesWhere(
     if (isKept(item)) hasImages[item.classIndex] = 1;
   });
   const classIndices = [...hasImages.keys()].filter((classIndex) => hasImages[classIndex] === 1);
-  if (classIndices.length === 0)
-    throw new TooFewClassesError(
-      `${name} images of ${dataset.name}`,
-      1,
-      0,
-      'add images to that split, or use other data',
-    );
+  const remedy = 'add images to that split, or use other data';
+  if (classIndices.length === 0) throw new TooFewClassesError(`${name} images of ${dataset.name}`, 1, 0, remedy);
   return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 
@@ -155,24 +138,59 @@ type HoldOutSplitRule = Exclude<SplitRule, { kind: 'none' }>;
 function heldOutPredicate(
   classes: readonly string[],
   rule: HoldOutSplitRule,
-): (className: string, classIndex: number) => boolean {
+): (name: string, index: number) => boolean {
   if (rule.kind === 'unseen-folders') {
     const { folders } = rule;
     return (name) => folders.some((folder) => name === folder || name.startsWith(`${folder.replace(/\/+$/, '')}/`));
   }
   const isNth = (_: unknown, index: number): boolean => index % rule.every === rule.every - 1;
   if (rule.by === 'class') return isNth;
-  const folders = [...new Set(classes.map(folderOf))].sort();
+  const folders = [...new Set(classes.map(parentOf))].sort();
   const unseen = new Set(folders.filter(isNth));
-  return (name) => unseen.has(folderOf(name));
+  return (name) => unseen.has(parentOf(name));
 }
-
-/** Returns the parent of a class's folder. */
-function folderOf(className: string): string {
-  return className.slice(0, Math.max(0, className.lastIndexOf('/')));
-}
-
 function describe(rule: HoldOutSplitRule): string {
   if (rule.kind === 'unseen-folders') return `classes below ${rule.folders.join(', ')} are held out`;
   return `one ${rule.by === 'class' ? 'class' : 'folder of classes'} in ${rule.every} of the sorted names is held out`;
+}
+
+/** A recipe's `data.unseenEvery` and `data.unseenBy`. */
+export interface HoldOutRule {
+  readonly unseenEvery: number;
+  readonly unseenBy: 'class' | 'folder' | 'image';
+}
+
+/**
+ * Splits a data set as training does: by its own splits if it has any, or else by holding out every n-th class, folder of classes, or
+ * image of each class. An `unseenEvery` of 0 holds out nothing.
+ *
+ * @throws TooFewClassesError when one side would be empty
+ */
+export function splitDataset(
+  dataset: ImageDataset,
+  { unseenEvery: every, unseenBy: by }: HoldOutRule,
+  preferred: EvaluationSplit = 'validation',
+): DatasetSplit {
+  const predefined = splitByParts(dataset, preferred);
+  if (predefined !== null) return predefined;
+  if (every === 0) return splitClasses(dataset, { kind: 'none' });
+  return by === 'image' ? splitImages(dataset, every) : splitClasses(dataset, { kind: 'every-nth', every, by });
+}
+
+/** Holds out the last n-th of each class. Neighbouring files are often near-duplicates, so they stay on the same side. */
+function splitImages(dataset: ImageDataset, every: number): DatasetSplit {
+  const sizes = new Int32Array(dataset.classes.length);
+  const positions = dataset.items.map(({ classIndex }) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
+  const isHeldOut = ({ classIndex }: Item, index: number): boolean => {
+    const size = sizes[classIndex] as number;
+    return (positions[index] as number) > size - Math.floor(size / every);
+  };
+  const all = [...sizes.keys()];
+  const evaluated = all.filter((classIndex) => (sizes[classIndex] as number) >= every);
+  const note = `split: one image in ${every} of each class is held out`;
+  const isTrained = (item: Item, index: number): boolean => !isHeldOut(item, index);
+  return {
+    train: subset(dataset, all, `${dataset.name} (train)`, note, isTrained),
+    unseen: subset(dataset, evaluated, `${dataset.name} (held out)`, note, isHeldOut),
+  };
 }

@@ -1,6 +1,5 @@
-import { createHash } from 'node:crypto';
 import type { Item } from '../contract.ts';
-import { imageDataset, type ImageDataset } from './image-dataset.ts';
+import { digestOf, imageDataset, type ImageDataset } from './image-dataset.ts';
 import { labelsOfItem, itemTable, lazyItem } from './item-table.ts';
 
 /**
@@ -35,16 +34,10 @@ export function subset(
     items,
     notes: [...dataset.notes, note],
     caveats: dataset.caveats,
-    fingerprint: fingerprintOfSubset(dataset.fingerprint, originalIndex),
+    // The original's fingerprint already covers the items, so only their indices are added.
+    fingerprint: digestOf(`circlet-subset-1\n${dataset.fingerprint}\n`, originalIndex),
     ignored: dataset.ignored,
     sources: dataset.sources,
     locate: (itemIndex) => dataset.locate(originalIndex[itemIndex] as number),
   });
-}
-
-/** The original's fingerprint already covers the items, so only their indices are added. */
-function fingerprintOfSubset(original: string, kept: Int32Array): string {
-  const hash = createHash('sha256').update(`circlet-subset-1\n${original}\n`);
-  hash.update(new Uint8Array(kept.buffer, kept.byteOffset, kept.byteLength));
-  return hash.digest('hex').slice(0, 32);
 }

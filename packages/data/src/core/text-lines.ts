@@ -43,9 +43,7 @@ export async function* textLines(path: string, format: string): AsyncGenerator<L
         if (line !== null) yield line;
       }
       rest = bytes.subarray(from);
-      if (rest.length > MAX_LINE_BYTES) {
-        throw formatError(`line ${number + 1} has more than ${MAX_LINE_BYTES} bytes`);
-      }
+      if (rest.length > MAX_LINE_BYTES) throw formatError(`line ${number + 1} has more than ${MAX_LINE_BYTES} bytes`);
     }
   } catch (error) {
     throw asDataError(path, error);

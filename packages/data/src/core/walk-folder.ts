@@ -69,7 +69,9 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
         } else if (isSystemFile(child, readerVersion)) {
           systemFolders.push(shown);
         } else if (!ancestors.includes(inodeKey(stats))) {
-          assertWalkIsBounded(root, shown, ancestors.length, inodeKey(stats), visitCounts);
+          const numVisits = (visitCounts.get(inodeKey(stats)) ?? 0) + 1;
+          visitCounts.set(inodeKey(stats), numVisits);
+          assertWalkIsBounded(root, shown, ancestors.length, numVisits);
           await enter(child, [...ancestors, inodeKey(stats)]);
         }
       }
@@ -118,18 +120,10 @@ async function entryAt(root: string, child: string): Promise<{ child: string; is
 }
 
 /** Throws DataUnreadableError if the folders nest too deeply, or if too many links lead to the same folder. */
-function assertWalkIsBounded(
-  root: string,
-  child: string,
-  depth: number,
-  folder: string,
-  visitCounts: Map<string, number>,
-): void {
+function assertWalkIsBounded(root: string, child: string, depth: number, numVisits: number): void {
   if (depth > MAX_FOLDER_DEPTH) {
     throw new DataUnreadableError(root, `${child} lies more than ${MAX_FOLDER_DEPTH} folders deep`);
   }
-  const numVisits = (visitCounts.get(folder) ?? 0) + 1;
-  visitCounts.set(folder, numVisits);
   if (numVisits > MAX_WAYS_TO_FOLDER) {
     throw new DataUnreadableError(root, `links lead to ${child} in more than ${MAX_WAYS_TO_FOLDER} ways`);
   }

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 
 export interface ProgressOptions {
   /** Receives the progress of slow indexing: the bytes scanned in containers that have no index, or the emoji rendered on first use. */
-  readonly onProgress?: (numDone: number, totalBytes: number) => void;
+  readonly onProgress?: (numDone: number, total: number) => void;
 }
 
 /** Returns a callback for scanning files in order. It takes a file's index and a byte offset, and reports the total progress. */

@@ -46,12 +46,8 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
   } finally {
     zip.close();
   }
-  assertNotArchivedBenchmark(
-    path,
-    'a zip file',
-    files.map((file) => file.path),
-    folders,
-  );
+  const fileNames = files.map((file) => file.path);
+  assertNotArchivedBenchmark(path, 'a zip file', fileNames, folders);
   const listing = { root: path, name: basename(path), files, folders, skipLog: new SkipLog() };
   return buildIndex({ ...listing, locate: ({ location }) => location }, options);
 }

@@ -36,12 +36,10 @@ export async function openPluginDataset(
   }));
   const sizeOf = (index: number): number => {
     const { path } = listed[index] as DatasetItem;
-    const size = path === undefined ? 0 : fileSize(resolve(folder, path));
+    if (path === undefined) return 0;
+    const size = fileSize(resolve(folder, path));
     if (size !== null) return size;
-    throw pluginFailure(
-      definition,
-      `lists ${resolve(folder, path ?? '')} as item ${index}, but there is no such file.`,
-    );
+    throw pluginFailure(definition, `lists ${resolve(folder, path)} as item ${index}, but there is no such file.`);
   };
   const classNames = [...classes.keys()];
   return imageDataset({
@@ -60,16 +58,11 @@ export async function openPluginDataset(
 }
 
 /**
- * Reads an image with an active plugin's `read`. An error that `read` throws passes through, so that the image counts
- * as corrupt.
+ * Reads an image with a plugin's `read`. An error that `read` throws passes through, so the image counts as corrupt.
  * @throws PluginError if `read` returns something that is not an image
  */
-export async function readPluginImage({
-  dataset,
-  id,
-  path,
-  options,
-}: Extract<ImageLocation, { kind: 'plugin' }>): Promise<StoredImage> {
+export async function readPluginImage(location: Extract<ImageLocation, { kind: 'plugin' }>): Promise<StoredImage> {
+  const { dataset, id, path, options } = location;
   const definition = findDefinition<DatasetDefinition>('dataset', dataset, []);
   const image: unknown = await definition.read?.(id, { source: path, options });
   if (image instanceof Uint8Array)
@@ -96,15 +89,10 @@ async function listItems(definition: DatasetDefinition, source: string, options:
   const ids = new Set<string>();
   await callPlugin(definition, async () => {
     const listing: unknown = await definition.open({ source, options });
-    if (
-      typeof listing !== 'object' ||
-      listing === null ||
-      !(Symbol.iterator in listing || Symbol.asyncIterator in listing)
-    ) {
-      throw pluginFailure(
-        definition,
-        `returned ${describeValue(listing)} from open. Return or yield items { path, label }.`,
-      );
+    const isObject = typeof listing === 'object' && listing !== null;
+    if (!isObject || !(Symbol.iterator in listing || Symbol.asyncIterator in listing)) {
+      const problem = `returned ${describeValue(listing)} from open. Return or yield items { path, label }.`;
+      throw pluginFailure(definition, problem);
     }
     for await (const item of listing as AsyncIterable<DatasetItem>) {
       const problem = validateItem(item, items[0] ?? item, definition.read !== undefined, ids);
@@ -119,12 +107,7 @@ async function listItems(definition: DatasetDefinition, source: string, options:
   return items;
 }
 
-function validateItem(
-  item: DatasetItem,
-  first: DatasetItem,
-  canRead: boolean,
-  ids: ReadonlySet<string>,
-): string | null {
+function validateItem(item: DatasetItem, first: DatasetItem, canRead: boolean, ids: Set<string>): string | null {
   if (typeof item !== 'object' || item === null) return `expected { path, label }, got ${describeValue(item)}`;
   const unknown = Object.keys(item).find((key) => !KEYS.includes(key));
   if (unknown !== undefined) return `unknown key ${unknown}; expected ${KEYS.join(', ')}`;

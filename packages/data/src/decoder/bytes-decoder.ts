@@ -44,6 +44,6 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
       if (broken !== undefined) throw new CorruptImageError(name, broken.reason);
       return pixels;
     },
-    [Symbol.asyncDispose]: async () => await pool[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: () => pool[Symbol.asyncDispose](),
   };
 }

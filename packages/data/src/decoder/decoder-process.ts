@@ -11,7 +11,6 @@ export interface DecoderProcess {
   send(message: ToDecoder): void;
   /** Sets whether the child keeps the parent's event loop alive. Enable it only while a reply is awaited. */
   keepAlive(enabled: boolean): void;
-  /** Kills the process with SIGKILL. */
   kill(): void;
   readonly exited: Promise<void>;
 }
@@ -50,17 +49,15 @@ export function startDecoder(
   child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderrTail = (stderrTail + text).slice(-2000)));
   child.on('message', (received) => {
     const message = received as FromDecoder;
-    if (message.kind === 'ready') {
-      events.ready();
-      return;
-    }
+    if (message.kind === 'ready') return events.ready();
     const { task, pixels, broken } = message;
     events.decoded(task, pixels instanceof Uint8Array ? pixels : (memory as SharedMemory).read(pixels), broken);
   });
   const exited = waitForExit(child).then((exitReason) => {
     child.removeAllListeners('message'); // A late message must not read the shared memory after it is closed.
     memory?.[Symbol.dispose]();
-    events.exit(stderrTail === '' ? exitReason : `${exitReason} saying "${lastLine(stderrTail)}"`);
+    const lastLine = stderrTail.trim().split('\n').at(-1) ?? '';
+    events.exit(stderrTail === '' ? exitReason : `${exitReason} saying "${lastLine}"`);
   });
   const send = (message: ToDecoder): void => {
     // A process that has just died cannot be written to; its exit is reported anyway.
@@ -97,8 +94,4 @@ function keepAlive(child: ChildProcess, enabled: boolean): void {
     if (enabled) handle?.ref();
     else handle?.unref();
   }
-}
-
-function lastLine(text: string): string {
-  return text.trim().split('\n').at(-1) ?? '';
 }

@@ -18,8 +18,7 @@ function main(): void {
   setSharpLoader((load) => {
     try {
       const sharp = load();
-      // Images are decoded in parallel, with one thread each. No image is decoded twice in a row, so a cache would only
-      // cost memory.
+      // Images are decoded in parallel, with one thread each. None is decoded twice in a row, so a cache is useless.
       sharp.concurrency(1);
       sharp.cache(false);
       return sharp;
@@ -86,11 +85,7 @@ async function decodeAll(
         pixels.set(values, jobIndex * imageBytes);
       } catch (error) {
         // A corrupt image is an ordinary result here. The loader counts and replaces it.
-        broken.push({
-          jobIndex,
-          reason: firstLine(error),
-          ...(isPluginError(error) ? { isPluginFault: true } : {}),
-        });
+        broken.push({ jobIndex, reason: firstLine(error), ...(isPluginError(error) && { isPluginFault: true }) });
       }
     }
   };
@@ -103,8 +98,7 @@ function imageBytesOf({ shape }: DecoderSettings): number {
 }
 
 function firstLine(error: unknown): string {
-  const text = messageOf(error);
-  return text.split('\n', 1)[0]?.trim() ?? '';
+  return messageOf(error).split('\n', 1)[0]?.trim() ?? '';
 }
 
 function reply(message: FromDecoder): void {

@@ -104,19 +104,14 @@ class Pool implements DecoderPool {
   }
 
   #startDecoder(): Decoder {
-    const decoder: Omit<Decoder, 'process'> = {
-      isReady: false,
-      inFlight: new Map(),
-      timer: undefined,
-      timedOut: false,
-    };
     const events: DecoderEvents = {
-      ready: () => this.#onReady(decoder as Decoder),
-      decoded: (task, pixels, broken) => this.#onDecoded(decoder as Decoder, task, pixels, broken),
-      exit: (exitReason) => this.#onExit(decoder as Decoder, exitReason),
+      ready: () => this.#onReady(decoder),
+      decoded: (task, pixels, broken) => this.#onDecoded(decoder, task, pixels, broken),
+      exit: (exitReason) => this.#onExit(decoder, exitReason),
     };
     const process = startDecoder(this.#options, events, this.#options.entry);
-    return Object.assign(decoder, { process });
+    const decoder: Decoder = { process, isReady: false, inFlight: new Map(), timer: undefined, timedOut: false };
+    return decoder;
   }
 
   #dispatch(): void {
@@ -168,8 +163,7 @@ class Pool implements DecoderPool {
     clearTimeout(decoder.timer);
     if (this.#failure !== null) return;
     if (!decoder.isReady && ++this.#failedStarts >= MAX_FAILED_STARTS) {
-      this.#fail(new DecoderStartError(`it ${exitReason}`));
-      return;
+      return this.#fail(new DecoderStartError(`it ${exitReason}`));
     }
     const reason = decoder.timedOut ? `did not answer for ${this.#options.decodeTimeoutMs} ms` : exitReason;
     const retries: Task[] = [];
@@ -185,8 +179,7 @@ class Pool implements DecoderPool {
     try {
       this.#decoders[this.#decoders.indexOf(decoder)] = this.#startDecoder();
     } catch (error) {
-      this.#fail(error as Error);
-      return;
+      return this.#fail(error as Error);
     }
     this.#dispatch();
   }

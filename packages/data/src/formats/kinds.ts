@@ -83,9 +83,8 @@ export function kindOfFile(path: string): DatasetKind | null {
 }
 
 /**
- * Detects a folder's format from its marker files, and defaults to class folders. An incomplete benchmark and the
- * parent folder of a benchmark are rejected, because they would be read as a few odd classes and give meaningless
- * metrics.
+ * Detects a folder's format from its marker files, and defaults to class folders. An incomplete benchmark and a
+ * benchmark's parent folder are rejected, because they would be read as a few odd classes, with meaningless metrics.
  *
  * @throws DataKindError in those two cases; DataUnreadableError
  */
@@ -107,10 +106,8 @@ export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSI
   const folders = entries.filter((entry) => !entry.isFile() && kindOfFile(entry.name) === null).map(({ name }) => name);
   const datasets = datasetsAmong(folders, (name) => existsSync(join(path, name)));
   if (datasets.length > 0) {
-    throw new DataKindError(
-      path,
-      `a folder above ${datasets.map(({ kind, folder }) => `${folder} (${kind})`).join(', ')}`,
-    );
+    const found = datasets.map(({ kind, folder }) => `${folder} (${kind})`);
+    throw new DataKindError(path, `a folder above ${found.join(', ')}`);
   }
   if (folders.length > 0 || entries.some(({ name }) => isImageName(name, version))) return 'folder';
   // A folder without subfolders or images may hold shards.
@@ -134,10 +131,7 @@ function kindByMarkers(exists: Exists): DatasetKind | null {
 }
 
 /** Returns the folders that are data sets, judged by their markers. */
-function datasetsAmong(
-  folders: readonly string[],
-  exists: Exists,
-): { readonly folder: string; readonly kind: DatasetKind }[] {
+function datasetsAmong(folders: readonly string[], exists: Exists): { folder: string; kind: DatasetKind }[] {
   if (folders.length > MAX_SUBFOLDERS_SEARCHED) return [];
   return folders.flatMap((folder) => {
     const kind = kindByMarkers((name) => exists(`${folder}/${name}`));

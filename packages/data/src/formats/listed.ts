@@ -1,11 +1,11 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { Item, Part } from '../contract.ts';
 import type { DataFolder } from '../core/data-folder.ts';
 import { describeParts } from '../core/describe.ts';
 import { FileFinder } from '../core/file-finder.ts';
 import { type DatasetList, fingerprintOf, imageDataset, type ImageDataset } from '../core/image-dataset.ts';
 import { SkipLog } from '../core/skipped-files.ts';
-import { DataError, FormatError, NoImagesError } from '../errors.ts';
+import { DataError, FormatError, type FormatFault, NoImagesError } from '../errors.ts';
 import { asDataError } from './folder.ts';
 
 /** This is an image with the labels that a list file or a naming scheme gives it. */
@@ -24,7 +24,8 @@ export interface ListedImage {
 export interface ListedImages {
   /** This is the path that the user gave, for messages. */
   readonly path: string;
-  readonly name: string;
+  /** Default: the folder's name. */
+  readonly name?: string;
   readonly folder: DataFolder;
   readonly images: readonly ListedImage[];
   readonly caveats?: readonly string[];
@@ -42,14 +43,12 @@ export interface ListedImages {
  * @throws NoImagesError, FormatError, OutsideLinkError
  */
 export function listedDataset(listed: ListedImages): ImageDataset {
-  const { path, name, images, caveats = [], numIgnored = 0, lists = [], folder } = listed;
+  const { path, folder, name = basename(folder.path), images, caveats = [], numIgnored = 0, lists = [] } = listed;
   const { skipLog = new SkipLog(), isLocated = false } = listed;
   if (images.length === 0) throw new NoImagesError(path, 'nothing is listed');
   const classes = [...new Set(images.map(({ className }) => className))].sort(compareNatural);
   const classIndexOf = new Map(classes.map((className, index) => [className, index]));
-  const sources = [...new Set(images.flatMap(({ source }) => (source === undefined ? [] : [source])))].sort(
-    compareNatural,
-  );
+  const sources = [...new Set(images.flatMap(({ source }) => source ?? []))].sort(compareNatural);
   const sourceIndexOf = new Map(sources.map((source, index) => [source, index]));
   const sizes = new Float64Array(images.length);
   const seen = new Set<string>();
@@ -112,12 +111,7 @@ function maybeSizeOf(folder: DataFolder, file: string): number | null {
   }
 }
 
-function listError(
-  path: string,
-  folder: DataFolder,
-  file: string,
-  fault: 'missing-file' | 'outside-folder',
-): FormatError {
+function listError(path: string, folder: DataFolder, file: string, fault: FormatFault): FormatError {
   const found = `it names ${file}, which is not ${fault === 'missing-file' ? 'there' : 'below it'}`;
   return new FormatError(path, `a list of images in ${folder.path}`, found, { fault });
 }

@@ -38,10 +38,7 @@ import { openTfRecord } from './tfrecord/open-tfrecord.ts';
 import { openWebDataset } from './webdataset/open-webdataset.ts';
 
 export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOptions, TableOptions {
-  /**
-   * A DatasetKind, or the name of an active plugin's data set. The default, `auto`, detects it from a file's extension
-   * or a folder's contents.
-   */
+  /** A DatasetKind, or the name of a plugin's data set. The default, `auto`, detects it from the path and its files. */
   readonly kind?: string;
   /** The options of a plugin's data set. */
   readonly pluginOptions?: OptionValues | undefined;
@@ -80,8 +77,7 @@ const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
 );
 
 /**
- * Opens a file or folder in any format of docs/data.md, or the built-in dataset `emoji`. Write `./emoji` for a folder of that
- * name.
+ * Opens a file or folder in any format of docs/data.md, or the built-in dataset `emoji` (a folder is `./emoji`).
  *
  * @param options - `kind` names the format, which is detected by default. The other options say how labels are read.
  * @throws DataMissingError, DataKindError, FormatError, or an error of the format's reader

@@ -75,15 +75,9 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
     throw cause instanceof DataError ? cause : new FormatError(path, FORMAT, (cause as Error).message, { cause });
   }
   assertNotArchivedBenchmark(path, FORMAT, files.keys(), folders);
+  const listing = { root: path, name: basename(path), files: [...files.values()], folders, skipLog };
   return buildIndex(
-    {
-      root: path,
-      name: basename(path),
-      files: [...files.values()],
-      folders,
-      skipLog,
-      locate: ({ offset, bytes }) => ({ kind: 'bytes', path: tar, offset, bytes }),
-    },
+    { ...listing, locate: ({ offset, bytes }) => ({ kind: 'bytes', path: tar, offset, bytes }) },
     options,
   );
 }

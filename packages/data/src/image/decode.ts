@@ -59,10 +59,7 @@ export async function decodeImage(
   if (isPilKernel(options.kernel)) return fitPixels(await decodePixels(bytes, decoding), shape, options);
   const small = await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction));
   if (small !== null) return fitPixels(small, shape, options);
-  return toChannels(
-    await withShortErrors(() => resizeWithSharp(openFlattened(bytes, decoding), shape, options)),
-    shape.channels,
-  );
+  return await withShortErrors(() => resizeWithSharp(openFlattened(bytes, decoding), shape, options));
 }
 
 /** From this file size on, a JPEG is worth decoding at a reduced scale for a crop. */
@@ -90,12 +87,14 @@ export async function decodeCrop(
     const [left, top, right, bottom] = chooseCrop(size);
     const [scaleX, scaleY] = [shape.width / (right - left), shape.height / (bottom - top)];
     const [width, height] = [Math.round(size.width * scaleX), Math.round(size.height * scaleY)];
-    image.resize(width, height, { fit: 'fill', kernel }).extract({
-      left: Math.min(Math.round(left * scaleX), width - shape.width),
-      top: Math.min(Math.round(top * scaleY), height - shape.height),
-      width: shape.width,
-      height: shape.height,
-    });
+    image
+      .resize(width, height, { fit: 'fill', kernel })
+      .extract({
+        left: Math.min(Math.round(left * scaleX), width - shape.width),
+        top: Math.min(Math.round(top * scaleY), height - shape.height),
+        width: shape.width,
+        height: shape.height,
+      });
     return toChannels(await toPixels(image), shape.channels);
   });
 }
@@ -223,10 +222,7 @@ export async function fitPixels(pixels: Pixels, shape: ImageShape, options: Resi
   const isSmall = values.length + size.height * size.width * channels <= MAX_JS_RESIZE_VALUES;
   if (isResized || isSmall || isPilKernel(kernel))
     return fitPixelsInJs(pixels, shape, { kernel, fit, cropFraction }).values;
-  return toChannels(
-    await resizeWithSharp(loadSharp()(values, { raw: { height, width, channels } }), shape, options),
-    shape.channels,
-  );
+  return await resizeWithSharp(loadSharp()(values, { raw: { height, width, channels } }), shape, options);
 }
 
 function isPilKernel(kernel: ResizeKernel | undefined): kernel is Extract<ResizeKernel, `pil-${string}`> {
@@ -234,21 +230,19 @@ function isPilKernel(kernel: ResizeKernel | undefined): kernel is Extract<Resize
 }
 
 /** Resizes to RGB even for grey targets, because libvips' conversion to grey differs from the usual luma (see `toChannels`). */
-async function resizeWithSharp(image: Sharp, shape: ImageShape, options: ResizeOptions): Promise<Pixels> {
+async function resizeWithSharp(image: Sharp, shape: ImageShape, options: ResizeOptions): Promise<Uint8Array> {
   const { height, width } = sizeBeforeCrop(shape, options.cropFraction);
   const kernel = (options.kernel ?? 'linear') as 'linear' | 'cubic' | 'lanczos3';
   const pixels = await toPixels(image.resize(width, height, { fit: options.fit ?? 'fill', kernel }));
   if (pixels.height !== height || pixels.width !== width) {
     throw new Error(`decoded to ${pixels.height}×${pixels.width}, expected ${height}×${width}`);
   }
-  return centerCrop(pixels, shape);
+  return toChannels(centerCrop(pixels, shape), shape.channels);
 }
 
 async function toPixels(image: Sharp): Promise<Pixels> {
-  const { data, info } = await image
-    .toColourspace('srgb')
-    .raw({ depth: 'uchar' })
-    .toBuffer({ resolveWithObject: true });
+  const raw = image.toColourspace('srgb').raw({ depth: 'uchar' });
+  const { data, info } = await raw.toBuffer({ resolveWithObject: true });
   const { height, width, channels } = info;
   if (channels !== 3 || data.length !== height * width * 3) {
     throw new Error(`decoded to ${height}×${width}×${channels}, expected three channels`);

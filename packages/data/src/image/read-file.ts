@@ -11,8 +11,7 @@ const NUM_ASYNC_READS = 64;
 
 /**
  * Returns a file reader that switches between synchronous and asynchronous reads. From the page cache, a synchronous
- * read takes 0.01 ms and one through libuv's pool 0.08 ms. On a disk or network the pool is faster, because it overlaps
- * the waits.
+ * read takes 0.01 ms and one through libuv's pool 0.08 ms. On a disk or network the pool wins, as it overlaps the waits.
  *
  * @param now Returns the time in milliseconds.
  */
@@ -47,13 +46,9 @@ function readBlocking(path: string): Buffer {
 }
 
 async function readAsync(path: string): Promise<Buffer> {
-  const file = await open(systemPath(path), 'r');
-  try {
-    assertImageSize((await file.stat()).size);
-    return await file.readFile();
-  } finally {
-    await file.close();
-  }
+  await using file = await open(systemPath(path), 'r');
+  assertImageSize((await file.stat()).size);
+  return await file.readFile();
 }
 
 /** @throws Error if this size exceeds the limit for one image */

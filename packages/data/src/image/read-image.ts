@@ -94,24 +94,18 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     cache?.set(location, values);
     return values;
   };
-  const readCropped = async (
-    location: ImageLocation,
-    shape: ImageShape,
-    chooseCrop: ChooseCrop,
-  ): Promise<Uint8Array> => {
+  const readCropped = async (location: ImageLocation, shape: ImageShape, crop: ChooseCrop): Promise<Uint8Array> => {
     const image = await stored(location);
-    if (image.kind === 'pixels') return resizeCrop(image.pixels, shape, options, chooseCrop);
+    if (image.kind === 'pixels') return resizeCrop(image.pixels, shape, options, crop);
     const { decoding } = location;
     return location.kind === 'file' && (location.landmarks ?? location.box) !== undefined
-      ? resizeCrop(cropRegion(await decodePixels(image.bytes, decoding), location), shape, options, chooseCrop)
-      : decodeCrop(image.bytes, shape, { ...options, decoding }, chooseCrop);
+      ? resizeCrop(cropRegion(await decodePixels(image.bytes, decoding), location), shape, options, crop)
+      : decodeCrop(image.bytes, shape, { ...options, decoding }, crop);
   };
   return {
     stored,
-    async read(location, shape, chooseCrop) {
-      const values = await (chooseCrop === undefined
-        ? readResized(location, shape)
-        : readCropped(location, shape, chooseCrop));
+    async read(location, shape, crop) {
+      const values = await (crop === undefined ? readResized(location, shape) : readCropped(location, shape, crop));
       return location.quarterTurns === undefined ? values : rotateQuarterTurns(values, shape, location.quarterTurns);
     },
     [Symbol.dispose]() {

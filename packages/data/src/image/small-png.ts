@@ -59,20 +59,7 @@ const FIRST_CHUNK = 8;
 const HEADER_BYTES = 13;
 const [GREY, RGB] = [0, 2];
 /** Palette and transparency chunks are deliberately missing. */
-const ALLOWED_CHUNKS: readonly string[] = [
-  'IHDR',
-  'IDAT',
-  'IEND',
-  'tIME',
-  'pHYs',
-  'tEXt',
-  'zTXt',
-  'iTXt',
-  'sRGB',
-  'gAMA',
-  'cHRM',
-  'iCCP',
-];
+const ALLOWED_CHUNKS: readonly string[] = 'IHDR IDAT IEND tIME pHYs tEXt zTXt iTXt sRGB gAMA cHRM iCCP'.split(' ');
 
 /** Unpacks grey values of 1, 2 or 4 bits to bytes. The highest bits come first, and each row starts at a byte boundary. */
 function unpackBits(packed: Uint8Array, { height, width, depth }: Header): Uint8Array {

@@ -104,13 +104,19 @@ export function imageLoader(
     return { images, labels: items.map((itemIndex) => itemAt(itemIndex).classIndex), items };
   }
 
+  /**
+   * Draws a candidate to replace a corrupt image. The first intact one is taken, so the replacement depends on the seed,
+   * the position and the files, and not on which corrupt images were found earlier.
+   */
   function replace(itemIndex: number, position: LoadRequest['augment'], slot: number, numDraws: Int32Array): number {
     const attempt = numDraws[slot] as number;
     if (attempt >= MAX_REPLACEMENT_DRAWS) throw new TooManyBrokenImagesError(maxBroken, skipped);
     numDraws[slot] = attempt + 1;
     byClass ??= indexByClass(dataset);
     const key = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
-    return drawReplacement(byClass, itemAt(itemIndex).classIndex, seed, key, attempt);
+    const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);
+    const candidates = attempt < DRAWS_FROM_SAME_CLASS && sameClass.length > 1 ? sameClass : byClass.items;
+    return candidates[keyedRandom(seed, randomUse.replacement, ...key, attempt).below(candidates.length)] as number;
   }
 
   function markCorrupt(itemIndex: number, reason: string): void {
@@ -149,17 +155,8 @@ async function withRecord(job: PoolJob): Promise<PoolJob> {
 function validateOptions(options: LoaderOptions): void {
   const { shape, seed, augment, processes, threads, prefetch, maxBroken, decodeTimeoutMs } = options;
   const check = checkOptions();
-  check.integer('shape.height', shape.height, 1, 16384);
-  check.integer('shape.width', shape.width, 1, 16384);
-  check.that(
-    shape.channels === 1 || shape.channels === 3,
-    `shape.channels must be 1 or 3, got ${shape.channels as number}`,
-  );
-  const cropFraction = options.resize?.cropFraction ?? 1;
-  check.that(
-    cropFraction >= 0.5 && cropFraction <= 1,
-    `resize.cropFraction must lie between 0.5 and 1, got ${cropFraction}`,
-  );
+  check.imageShape('shape', shape);
+  check.between('resize.cropFraction', options.resize?.cropFraction ?? 1, 0.5, 1);
   check.integer('seed', seed, 0);
   check.integer('processes', processes ?? 1, 1, 256);
   check.integer('threads', threads ?? 4, 1, 256);
@@ -174,22 +171,3 @@ function validateOptions(options: LoaderOptions): void {
 const DRAWS_FROM_SAME_CLASS = 16;
 /** Even if half the data set is corrupt, this many draws all fail for only 1 in 2^48 positions. */
 const MAX_REPLACEMENT_DRAWS = 64;
-
-/**
- * Draws a candidate to replace a corrupt image. The loader takes the first intact one, so the replacement depends on
- * the seed, the position and the files, and not on which corrupt images were found earlier.
- *
- * @param position The epoch, step, micro-batch and index in it. For evaluation it is the item index alone.
- * @param attempt The number of earlier draws for this position.
- */
-function drawReplacement(
-  byClass: ClassIndex,
-  itemClass: number,
-  seed: number,
-  position: readonly number[],
-  attempt: number,
-): number {
-  const sameClass = itemsOfClass(byClass, itemClass);
-  const pool = attempt < DRAWS_FROM_SAME_CLASS && sameClass.length > 1 ? sameClass : byClass.items;
-  return pool[keyedRandom(seed, randomUse.replacement, ...position, attempt).below(pool.length)] as number;
-}

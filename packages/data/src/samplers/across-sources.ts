@@ -12,9 +12,8 @@ export function sourcesOf({ name, items }: Pick<Dataset, 'name' | 'items'>): Int
 }
 
 /**
- * Orders a class's images so that each group of K covers as many sources (cameras) as possible. The next image comes
- * from the source with the most remaining images among those that the group lacks, since that source would otherwise be
- * left alone at the end.
+ * Orders a class's images so that each group of K covers as many sources (cameras) as possible. Of the sources that the
+ * group lacks, the one with the most remaining images comes next, since it would otherwise be left alone at the end.
  *
  * @param images The images in random order, which breaks ties.
  * @param sources The source of every item in the data set.
@@ -42,10 +41,7 @@ export function acrossSources(images: Int32Array, sources: Int32Array, imagesPer
 }
 
 /** Returns the first unused source with the most remaining images, or undefined if all unused sources are empty. */
-function largestUnusedSource(
-  remaining: ReadonlyMap<number, readonly number[]>,
-  used: ReadonlySet<number>,
-): number | undefined {
+function largestUnusedSource(remaining: Map<number, number[]>, used: Set<number>): number | undefined {
   let best: number | undefined;
   let maxLength = 0;
   for (const [source, { length }] of remaining) {

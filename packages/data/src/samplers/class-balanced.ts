@@ -7,8 +7,7 @@ import { checkBatch, type PlannedSampler, plannedSampler, memoizeEpochs, type Sh
 
 /**
  * Creates a sampler that draws all classes equally often, for long-tailed data. It cycles through random permutations
- * of the classes. Each visit takes the class's next image, and a class is reshuffled when all its images have been
- * taken.
+ * of the classes. Each visit takes the class's next image, and a class is reshuffled once all its images are taken.
  *
  * An epoch has as many steps as with the shuffled sampler. Small classes repeat their images, and large classes
  * contribute a different subset in each epoch.
@@ -24,15 +23,12 @@ export function classBalancedSampler(
   const stepsPerEpoch = Math.floor(dataset.items.length / globalBatch);
   if (stepsPerEpoch === 0) throw new TooFewImagesError(dataset.name, globalBatch, dataset.items.length);
   const byClass = indexByClass(dataset);
-  const nonEmptyClasses = dataset.classes
-    .map((_, index) => index)
-    .filter((index) => itemsOfClass(byClass, index).length > 0);
+  const nonEmptyClasses = [...dataset.classes.keys()].filter((index) => itemsOfClass(byClass, index).length > 0);
   const numPositions = stepsPerEpoch * globalBatch;
   const orderOf = memoizeEpochs((epoch) =>
     classOrder(nonEmptyClasses.length, 1, numPositions, keyedRandom(seed, randomUse.classOrder, epoch)),
   );
-  // Each class's latest order is cached, so that a large class is shuffled once for each pass over it, and not for each
-  // visit.
+  // Each class's latest order is cached, so that a large class is shuffled once per pass over it, and not per visit.
   const orders = new Map<number, { readonly epoch: number; readonly round: number; readonly images: Int32Array }>();
   const imagesOf = (epoch: number, classIndex: number, round: number): Int32Array => {
     const cached = orders.get(classIndex);

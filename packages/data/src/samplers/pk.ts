@@ -1,7 +1,7 @@
 import type { Dataset } from '../contract.ts';
-import { type ClassIndex, indexByClass, itemsOfClass } from '../core/class-index.ts';
+import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { OneImagePerClassError, TooFewClassesError } from '../errors.ts';
-import { keyedRandom, randomUse, shuffle } from '../random.ts';
+import { arange, keyedRandom, randomUse, shuffle } from '../random.ts';
 import { acrossSources, sourcesOf } from './across-sources.ts';
 import { classOrder, maxSteps, proportionalOrder, type Visits } from './class-order.ts';
 import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEpochs } from './plan.ts';
@@ -28,7 +28,7 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
   checkBatch({ classesPerBatch, imagesPerClass, shardSize, stepsPerEpoch: defaultSteps }, seed, globalBatch, shardSize);
 
   const byClass = indexByClass(dataset);
-  const usable = classesWithPairs(byClass, dataset.classes.length);
+  const usable = arange(dataset.classes.length).filter((c) => itemsOfClass(byClass, c).length >= 2);
   if (usable.length === 0) throw new OneImagePerClassError(dataset.name, dataset.classes.length);
   if (usable.length < classesPerBatch) {
     throw new TooFewClassesError(`sampler: P×K batches of ${dataset.name}`, classesPerBatch, usable.length);
@@ -46,68 +46,34 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
     // Every cycle of the order visits every class once, so the cycle's number is the number of the visit.
     return { classes, visits: classes.map((_, slot) => Math.floor(slot / usable.length)) };
   });
+  /** Returns the K images of a class's `visit`-th visit in an epoch. */
+  const imagesOfVisit = (classIndex: number, visit: number, epoch: number): Int32Array => {
+    const images = itemsOfClass(byClass, classIndex).slice();
+    const perRound = visitsPerRound(images.length, imagesPerClass);
+    const round = Math.floor(visit / perRound);
+    const from = (visit % perRound) * imagesPerClass;
+    shuffle(images, keyedRandom(seed, randomUse.imagesOfClass, epoch, classIndex, round));
+    const order = sources === null ? images : acrossSources(images, sources, imagesPerClass);
+    return Int32Array.from({ length: imagesPerClass }, (_, k) => order[(from + k) % order.length] as number);
+  };
   const globalBatchOf = (epoch: number, step: number): Int32Array => {
     const batch = new Int32Array(globalBatch);
     const { classes, visits } = orderOf(epoch);
     for (let p = 0; p < classesPerBatch; p++) {
       const slot = step * classesPerBatch + p;
       const classIndex = usable[classes[slot] as number] as number;
-      const visit = visits[slot] as number;
-      batch.set(
-        imagesOfVisit({ byClass, sources, seed }, classIndex, imagesPerClass, visit, epoch),
-        p * imagesPerClass,
-      );
+      batch.set(imagesOfVisit(classIndex, visits[slot] as number, epoch), p * imagesPerClass);
     }
     return batch;
   };
-  return plannedSampler(
-    { kind: 'pk', ...plan, stepsPerEpoch },
-    globalBatch,
-    stepsPerEpoch,
-    [describe()],
-    globalBatchOf,
-  );
-
-  function describe(): string {
-    const leftOut = dataset.classes.length - usable.length;
-    return (
-      `P×K: an epoch has ${stepsPerEpoch} steps of ${classesPerBatch} classes × ${imagesPerClass} images${sources === null ? '' : ' of different sources'}` +
-      (numVisits === null ? '' : '; classes are sampled in proportion to their size') +
-      (leftOut > 0 ? `; ${leftOut} classes with fewer than 2 images are left out` : '')
-    );
-  }
-}
-
-function classesWithPairs(byClass: ClassIndex, numClasses: number): Int32Array {
-  const usable: number[] = [];
-  for (let c = 0; c < numClasses; c++) if (itemsOfClass(byClass, c).length >= 2) usable.push(c);
-  return Int32Array.from(usable);
+  const leftOut = dataset.classes.length - usable.length;
+  const note =
+    `P×K: an epoch has ${stepsPerEpoch} steps of ${classesPerBatch} classes × ${imagesPerClass} images${sources === null ? '' : ' of different sources'}` +
+    (numVisits === null ? '' : '; classes are sampled in proportion to their size') +
+    (leftOut > 0 ? `; ${leftOut} classes with fewer than 2 images are left out` : '');
+  return plannedSampler({ kind: 'pk', ...plan, stepsPerEpoch }, globalBatch, stepsPerEpoch, [note], globalBatchOf);
 }
 
 function visitsPerRound(numImages: number, imagesPerClass: number): number {
   return Math.max(1, Math.floor(numImages / imagesPerClass));
-}
-
-interface ClassImages {
-  readonly byClass: ClassIndex;
-  /** This holds the source (camera) of each item, or is null if sampling ignores sources. */
-  readonly sources: Int32Array | null;
-  readonly seed: number;
-}
-
-/** Returns the K images of a class's `visit`-th visit in an epoch. */
-function imagesOfVisit(
-  { byClass, sources, seed }: ClassImages,
-  classIndex: number,
-  imagesPerClass: number,
-  visit: number,
-  epoch: number,
-): Int32Array {
-  const images = itemsOfClass(byClass, classIndex).slice();
-  const perRound = visitsPerRound(images.length, imagesPerClass);
-  const round = Math.floor(visit / perRound);
-  const from = (visit % perRound) * imagesPerClass;
-  shuffle(images, keyedRandom(seed, randomUse.imagesOfClass, epoch, classIndex, round));
-  const order = sources === null ? images : acrossSources(images, sources, imagesPerClass);
-  return Int32Array.from({ length: imagesPerClass }, (_, k) => order[(from + k) % order.length] as number);
 }

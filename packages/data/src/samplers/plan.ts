@@ -78,15 +78,10 @@ export function plannedSampler(
 }
 
 /** @throws DataOptionsError, BatchNotDivisibleError */
-export function checkBatch(
-  numbers: Readonly<Record<string, number>>,
-  seed: number,
-  globalBatch: number,
-  shardSize: number,
-): void {
+export function checkBatch(sizes: Record<string, number>, seed: number, globalBatch: number, shardSize: number): void {
   const check = checkOptions();
   check.integer('seed', seed, 0);
-  for (const [name, value] of Object.entries(numbers)) check.integer(name, value, 1);
+  for (const [name, value] of Object.entries(sizes)) check.integer(name, value, 1);
   check.throwIfInvalid();
   if (globalBatch % shardSize !== 0) throw new BatchNotDivisibleError(globalBatch, shardSize);
 }

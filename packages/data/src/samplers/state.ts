@@ -1,3 +1,4 @@
+import { isRecord } from '@circlet/common';
 import type { Dataset } from '../contract.ts';
 import { DataChangedError, DataOptionsError } from '../errors.ts';
 import { classBalancedSampler } from './class-balanced.ts';
@@ -47,17 +48,13 @@ export function samplerState(dataset: Dataset, sampler: PlannedSampler, step: nu
  * @throws DataChangedError if the data has changed, and the errors of `createSampler`
  */
 export function resumeSampler(dataset: Dataset, state: SamplerState): { sampler: PlannedSampler; step: number } {
-  const { fingerprint, plan, step } = fieldsOf(state);
+  // A saved state comes from a file, so it may not be an object. It then counts as having no fields.
+  const { fingerprint, plan }: Partial<SamplerState> = isRecord(state) ? state : {};
   if (dataset.fingerprint !== fingerprint) {
     throw new DataChangedError(dataset.name, String(fingerprint), dataset.fingerprint);
   }
   if (typeof plan !== 'object' || plan === null) throw new DataOptionsError(['plan: expected one in the saved state']);
-  return { sampler: createSampler(dataset, plan), step };
-}
-
-/** A saved state comes from a file, so it may not be an object. It then counts as having no fields. */
-function fieldsOf(state: SamplerState): Partial<SamplerState> & Pick<SamplerState, 'step'> {
-  return typeof state === 'object' && state !== null ? state : { step: 0 };
+  return { sampler: createSampler(dataset, plan), step: state.step };
 }
 
 /** Converts a global step to its epoch and its step within that epoch. */

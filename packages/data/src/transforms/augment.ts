@@ -1,6 +1,6 @@
 import { luma } from '@circlet/pixels';
 import type { ImageShape } from '../contract.ts';
-import { defineTransform, type TransformDefinition } from '../custom/define.ts';
+import { defineTransform, type RawImage, type TransformDefinition } from '../custom/define.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, type RandomStream, randomUse } from '../random.ts';
 import { COLOR_ADJUSTMENTS, type ColorJitterOptions, jitterColors } from './color-jitter.ts';
@@ -59,41 +59,33 @@ export function checkAugment(
 ): void {
   const check = checkOptions();
   if (resizedCrop !== undefined) {
-    const { scale, ratio } = resizedCrop;
-    check.that(
-      scale[0] > 0 && scale[0] <= scale[1] && scale[1] <= 1,
-      'augment.resizedCrop.scale needs 0 < min ≤ max ≤ 1',
-    );
-    check.that(
-      ratio[0] > 0 && ratio[0] <= ratio[1] && ratio[1] < Infinity,
-      'augment.resizedCrop.ratio needs 0 < min ≤ max',
-    );
+    const [[minScale, maxScale], [minRatio, maxRatio]] = [resizedCrop.scale, resizedCrop.ratio];
+    const isScaleValid = minScale > 0 && minScale <= maxScale && maxScale <= 1;
+    const isRatioValid = minRatio > 0 && minRatio <= maxRatio && maxRatio < Infinity;
+    check.that(isScaleValid, 'augment.resizedCrop.scale needs 0 < min ≤ max ≤ 1');
+    check.that(isRatioValid, 'augment.resizedCrop.ratio needs 0 < min ≤ max');
   }
   if (colorJitter !== undefined) {
     for (const name of COLOR_ADJUSTMENTS) {
-      const [strength = 0, max] = [colorJitter[name], name === 'hue' ? 0.5 : 10];
-      check.that(
-        strength >= 0 && strength <= max,
-        `augment.colorJitter.${name} must lie between 0 and ${max}, got ${strength}`,
-      );
+      check.between(`augment.colorJitter.${name}`, colorJitter[name] ?? 0, 0, name === 'hue' ? 0.5 : 10);
     }
-    check.fraction('augment.colorJitter.probability', colorJitter.probability ?? 1);
+    check.between('augment.colorJitter.probability', colorJitter.probability ?? 1, 0, 1);
   }
   if (warpOptions !== undefined) {
     const { degrees, scale, fill = 0 } = warpOptions;
-    check.that(degrees >= 0 && degrees <= 180, `augment.warp.degrees must lie between 0 and 180, got ${degrees}`);
-    check.that(scale >= 0 && scale <= 0.9, `augment.warp.scale must lie between 0 and 0.9, got ${scale}`);
+    check.between('augment.warp.degrees', degrees, 0, 180);
+    check.between('augment.warp.scale', scale, 0, 0.9);
     check.integer('augment.warp.fill', fill, 0, 255);
   }
   if (padCrop !== undefined) {
     check.integer('augment.padCrop.pixels', padCrop.pixels, 0, Math.min(height, width));
     check.integer('augment.padCrop.fill', padCrop.fill ?? 0, 0, 255);
   }
-  check.fraction('augment.flip', flip ?? 0);
-  check.fraction('augment.grey', grey ?? 0);
+  check.between('augment.flip', flip ?? 0, 0, 1);
+  check.between('augment.grey', grey ?? 0, 0, 1);
   if (erase !== undefined) {
     const { minArea = 0.02, maxArea = 0.4, minAspect = 0.3, fill } = erase;
-    check.fraction('augment.erase.share', erase.share);
+    check.between('augment.erase.share', erase.share, 0, 1);
     check.that(minArea > 0 && minArea <= maxArea && maxArea < 1, 'augment.erase needs 0 < minArea ≤ maxArea < 1');
     check.that(minAspect > 0 && minAspect <= 1, `augment.erase.minAspect must lie in (0, 1], got ${minAspect}`);
     check.that(fill === undefined || fill.length === channels, `augment.erase.fill needs ${channels} values`);
@@ -111,14 +103,9 @@ export function trainingCrop({ resizedCrop }: AugmentOptions, [seed, ...indices]
  * Augments one image of [height, width, channels] in place. The result depends only on the image, options and position.
  * Each augmentation has its own random stream, so enabling one does not change the others.
  */
-export function augmentImage(
-  values: Uint8Array,
-  shape: ImageShape,
-  options: AugmentOptions,
-  position: PositionKey,
-): void {
+export function augmentImage(values: Uint8Array, shape: ImageShape, options: AugmentOptions, key: PositionKey): void {
   const { colorJitter, warp: warpOptions, padCrop, flip = 0, grey = 0, erase } = options;
-  const [seed, ...indices] = position;
+  const [seed, ...indices] = key;
   const image = { ...shape, data: values };
   const apply = <Options>(transform: TransformDefinition<Options>, use: number, transformOptions: Options): void =>
     void transform.apply(image, { options: transformOptions, random: keyedRandom(seed, use, ...indices) });
@@ -145,7 +132,7 @@ const PAD_CROP = defineTransform<NonNullable<AugmentOptions['padCrop']>>({
   name: 'pad-crop',
   apply(image, { options: { pixels, fill = 0 }, random }) {
     const numOffsets = 2 * pixels + 1;
-    shift(image.data, image, random.below(numOffsets) - pixels, random.below(numOffsets) - pixels, fill);
+    shift(image, random.below(numOffsets) - pixels, random.below(numOffsets) - pixels, fill);
   },
 });
 
@@ -186,13 +173,7 @@ function randomWarp(
 }
 
 /** Padding and cropping back is a shift: out[y, x] = in[y + dy, x + dx], `fill` where that lies outside. */
-function shift(
-  values: Uint8Array,
-  { height, width, channels }: ImageShape,
-  dy: number,
-  dx: number,
-  fill: number,
-): void {
+function shift({ data: values, height, width, channels }: RawImage, dy: number, dx: number, fill: number): void {
   const rowBytes = width * channels;
   const byteShift = dy * rowBytes + dx * channels;
   values.copyWithin(Math.max(0, -byteShift), Math.max(0, byteShift));

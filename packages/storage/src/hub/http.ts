@@ -157,10 +157,8 @@ async function send<T>(
 
 function failureOf(response: Response): RequestFailure {
   const reason = header(response, 'x-error-message') ?? header(response, 'x-error-code');
-  return new RequestFailure(
-    `HTTP ${response.statusCode}${reason === undefined ? '' : `: ${reason}`}`,
-    response.statusCode,
-  );
+  const status = response.statusCode;
+  return new RequestFailure(`HTTP ${status}${reason === undefined ? '' : `: ${reason}`}`, status);
 }
 
 function networkFailure(cause: unknown): RequestFailure {

@@ -96,10 +96,8 @@ export class HubModel {
     } catch (error) {
       if (!(error instanceof RequestFailure) || fallback === undefined) throw this.#explain(error, file);
       this.#commit = lastCommit;
-      this.#log(
-        'warn',
-        `The request to ${this.#settings.endpoint} failed (${error.message}), so the cached ${this.url} is used.`,
-      );
+      const { endpoint } = this.#settings;
+      this.#log('warn', `The request to ${endpoint} failed (${error.message}), so the cached ${this.url} is used.`);
       return fallback;
     }
   }

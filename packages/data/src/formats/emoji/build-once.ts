@@ -11,7 +11,6 @@ const heartbeatMs = 5_000;
 const pollMs = 200;
 
 export interface BuildOnce {
-  /** This is the path of the finished file. */
   readonly path: string;
   /** Returns the file's contents, or null if it is missing or damaged. */
   readonly maybeRead: () => Promise<Uint8Array | null>;
@@ -43,14 +42,10 @@ export async function buildFileOnce(path: string, chunks: () => AsyncIterable<Ui
   );
 }
 
-async function buildUnderLock<T>(
-  path: string,
-  maybeRead: () => Promise<T | null>,
-  build: () => Promise<T>,
-): Promise<T> {
+async function buildUnderLock<T>(path: string, read: () => Promise<T | null>, build: () => Promise<T>): Promise<T> {
   const lockPath = `${path}.lock`;
   for (;;) {
-    const ready = await maybeRead();
+    const ready = await read();
     if (ready !== null) return ready;
     if (await takeLock(lockPath)) break;
     await wait(pollMs);
@@ -58,7 +53,7 @@ async function buildUnderLock<T>(
   const heartbeat = setInterval(() => void utimes(lockPath, new Date(), new Date()).catch(() => {}), heartbeatMs);
   try {
     // The previous holder may have finished between the read above and taking the lock.
-    return (await maybeRead()) ?? (await build());
+    return (await read()) ?? (await build());
   } finally {
     clearInterval(heartbeat);
     await rm(lockPath, { force: true });

@@ -21,12 +21,8 @@ export interface EmojiCatalogue {
   readonly drawings: readonly EmojiDrawing[];
 }
 
-interface IconSet {
+interface IconSet extends Partial<Omit<EmojiDrawing, 'body'>> {
   readonly icons: Readonly<Record<string, Partial<EmojiDrawing> & { readonly body: string }>>;
-  readonly left?: number;
-  readonly top?: number;
-  readonly width?: number;
-  readonly height?: number;
 }
 
 /**

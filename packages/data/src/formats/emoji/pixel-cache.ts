@@ -19,11 +19,7 @@ export function defaultCacheDir(): string {
   return join(isAbsolute(fromEnvironment) ? fromEnvironment : join(homedir(), '.cache'), 'circlet', 'data');
 }
 
-/**
- * Returns the path of the cache file with all rendered emoji, [N, 32, 32, 3], and builds it if necessary.
- *
- * @throws DataCacheError
- */
+/** Returns the path of the rendered emoji, [N, 32, 32, 3], and builds that file if needed. @throws DataCacheError */
 export async function cachedPixels(
   drawings: readonly EmojiDrawing[],
   cacheDir: string,
@@ -38,7 +34,7 @@ export async function cachedPixels(
       return contents !== null && isIntact(contents, numBytes) ? contents : null;
     },
     build: async () => {
-      const pixels = await rasterise(drawings, onProgress);
+      const pixels = await render(drawings, onProgress);
       return Buffer.concat([pixels, sha256(pixels)]);
     },
   });
@@ -47,11 +43,8 @@ export async function cachedPixels(
 
 /** Hashes the versions of the icon sets and the renderer, because they determine the pixels. */
 function cacheKey(): string {
-  const parts = [
-    ...emojiSets.map((set) => `${set.name}@${set.version}`),
-    `rsvg@${loadSharp().versions.rsvg ?? '?'}`,
-    'draw-1',
-  ];
+  const sets = emojiSets.map((set) => `${set.name}@${set.version}`);
+  const parts = [...sets, `rsvg@${loadSharp().versions.rsvg ?? '?'}`, 'draw-1'];
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, 16);
 }
 
@@ -67,15 +60,8 @@ function sha256(pixels: Uint8Array): Buffer {
 /** libuv's pool may run fewer at a time. */
 const MAX_CONCURRENT_RENDERS = 8;
 
-/**
- * Renders the drawings on white to [N, 32, 32, 3], which takes about 20 s on two cores.
- *
- * @param onProgress Receives the number of finished drawings after each one.
- */
-async function rasterise(
-  drawings: readonly EmojiDrawing[],
-  onProgress: (numDone: number) => void,
-): Promise<Uint8Array> {
+/** Renders the drawings on white to [N, 32, 32, 3], which takes about 20 s on two cores. */
+async function render(drawings: readonly EmojiDrawing[], onProgress: (numDone: number) => void): Promise<Uint8Array> {
   const pixels = new Uint8Array(drawings.length * emojiImageBytes);
   let next = 0;
   let numDone = 0;

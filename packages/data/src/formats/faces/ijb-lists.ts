@@ -42,11 +42,8 @@ export const IJB_LIST: RegExp = /^meta\/ijb[bc]_[\w.-]+$/;
 export function ijbPrefix(root: string): 'ijbb' | 'ijbc' {
   const prefix = (['ijbb', 'ijbc'] as const).find((name) => existsSync(join(root, 'meta', `${name}_face_tid_mid.txt`)));
   if (prefix !== undefined) return prefix;
-  throw new FormatError(
-    root,
-    'IJB-B or IJB-C',
-    'it has neither meta/ijbb_face_tid_mid.txt nor meta/ijbc_face_tid_mid.txt',
-  );
+  const found = 'it has neither meta/ijbb_face_tid_mid.txt nor meta/ijbc_face_tid_mid.txt';
+  throw new FormatError(root, 'IJB-B or IJB-C', found);
 }
 
 /**
@@ -58,38 +55,31 @@ export function ijbPrefix(root: string): 'ijbb' | 'ijbc' {
 export async function readIjbImages(root: string): Promise<IjbImages> {
   const prefix = ijbPrefix(root);
   const names: string[] = [];
-  const landmarks = column((length) => new Float64Array(length));
-  const scores = column((length) => new Float64Array(length));
+  const landmarks = column(Float64Array);
+  const scores = column(Float64Array);
   const points = join(root, 'meta', `${prefix}_name_5pts_score.txt`);
   for await (const { text, number } of textLines(points, 'a list of landmarks')) {
     const [name = '', ...fields] = text.trim().split(/\s+/);
     const numbers = fields.map(Number);
     if (numbers.length !== 11 || !numbers.every(Number.isFinite)) {
-      throw new FormatError(
-        points,
-        'a list of landmarks',
-        `line ${number}: expected a name and 11 numbers, got '${text}'`,
-      );
+      const found = `line ${number}: expected a name and 11 numbers, got '${text}'`;
+      throw new FormatError(points, 'a list of landmarks', found);
     }
     names.push(name);
     numbers.slice(0, 10).forEach((value) => landmarks.push(value));
     scores.push(numbers[10] as number);
   }
-  const templates = column((length) => new Int32Array(length));
-  const media = column((length) => new Int32Array(length));
+  const templates = column(Int32Array);
+  const media = column(Int32Array);
   const ids = join(root, 'meta', `${prefix}_face_tid_mid.txt`);
-  let row = 0;
-  for await (const [template, medium] of integerRows(ids, 3, 1)) {
+  for await (const [template, medium] of integerRows(ids, 1)) {
     templates.push(template as number);
     media.push(medium as number);
-    row++;
   }
-  if (row !== names.length) {
-    throw new FormatError(
-      ids,
-      'a list of templates and media',
-      `it has ${row} lines, the list of landmarks ${names.length}`,
-    );
+  const { length } = templates.values();
+  if (length !== names.length) {
+    const found = `it has ${length} lines, the list of landmarks ${names.length}`;
+    throw new FormatError(ids, 'a list of templates and media', found);
   }
   return {
     names,
@@ -103,10 +93,10 @@ export async function readIjbImages(root: string): Promise<IjbImages> {
 /** Reads `meta/ijbX_template_pair_label.txt`: two templates and 1 or 0 on each line. @throws FormatError, DataMissingError */
 export async function readTemplatePairs(root: string): Promise<TemplatePairs> {
   const path = join(root, 'meta', `${ijbPrefix(root)}_template_pair_label.txt`);
-  const first = column((length) => new Int32Array(length));
-  const second = column((length) => new Int32Array(length));
-  const same = column((length) => new Uint8Array(length));
-  for await (const [a, b, label] of integerRows(path, 3, 0)) {
+  const first = column(Int32Array);
+  const second = column(Int32Array);
+  const same = column(Uint8Array);
+  for await (const [a, b, label] of integerRows(path, 0)) {
     if (label !== 0 && label !== 1)
       throw new FormatError(path, 'a list of pairs of templates', `a label is ${label}, expected 0 or 1`);
     first.push(a as number);
@@ -114,12 +104,7 @@ export async function readTemplatePairs(root: string): Promise<TemplatePairs> {
     same.push(label);
   }
   const labels = same.values();
-  return {
-    first: first.values(),
-    second: second.values(),
-    same: labels,
-    notes: shortListNotes(path, labels.length),
-  };
+  return { first: first.values(), second: second.values(), same: labels, notes: shortListNotes(path, labels.length) };
 }
 
 /**
@@ -149,26 +134,23 @@ async function readTemplateSubjects(path: string): Promise<TemplateSubjects> {
   const subjectOf = new Map<number, number>();
   for await (const { text, number } of textLines(path, 'a list of templates')) {
     if (number === 1) continue;
-    const [template, subject] = text.split(',').map((field) => integer(field.trim()));
-    if (template === undefined || subject === undefined || template === null || subject === null) {
-      throw new FormatError(
-        path,
-        'a list of templates',
-        `line ${number}: expected template and subject, got '${text}'`,
-      );
+    const [template = null, subject = null] = text.split(',').map((field) => integer(field.trim()));
+    if (template === null || subject === null) {
+      const found = `line ${number}: expected template and subject, got '${text}'`;
+      throw new FormatError(path, 'a list of templates', found);
     }
     subjectOf.set(template, subject);
   }
   return { templates: Int32Array.from(subjectOf.keys()), subjects: Int32Array.from(subjectOf.values()) };
 }
 
-/** Reads rows of `columns` whitespace-separated fields, and parses those from `firstColumn` on as integers. */
-async function* integerRows(path: string, columns: number, firstColumn: number): AsyncGenerator<(number | null)[]> {
+/** Reads rows of three whitespace-separated fields, and parses those from `firstColumn` on as integers. */
+async function* integerRows(path: string, firstColumn: number): AsyncGenerator<(number | null)[]> {
   for await (const { text, number } of textLines(path, 'a list of numbers')) {
     const fields = text.trim().split(/\s+/);
     const row = fields.slice(firstColumn).map(integer);
-    if (fields.length !== columns || row.includes(null)) {
-      throw new FormatError(path, 'a list of numbers', `line ${number}: expected ${columns} columns, got '${text}'`);
+    if (fields.length !== 3 || row.includes(null)) {
+      throw new FormatError(path, 'a list of numbers', `line ${number}: expected 3 columns, got '${text}'`);
     }
     yield row;
   }

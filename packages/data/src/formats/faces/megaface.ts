@@ -31,11 +31,8 @@ export async function readMegafaceList(
     const path = text.trim();
     const parts = path.split('/');
     if (parts.length <= numFolders) {
-      throw new FormatError(
-        list,
-        'a list of faces',
-        `line ${number}: expected ${numFolders} folders and a file, got '${text}'`,
-      );
+      const found = `line ${number}: expected ${numFolders} folders and a file, got '${text}'`;
+      throw new FormatError(list, 'a list of faces', found);
     }
     const file = parts.at(-1) as string;
     const person = parts.slice(-1 - numFolders, -1).join('/');

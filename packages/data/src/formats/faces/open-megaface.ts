@@ -13,21 +13,15 @@ import { type MegafaceImage, readMegafaceList } from './megaface.ts';
  * @throws FormatError, DataMissingError, NoImagesError, OutsideLinkError
  */
 export async function openMegaface(path: string, options: LinkOptions): Promise<ImageDataset> {
-  const data = dataFolder(path, options);
-  const name = basename(data.path);
+  const folder = dataFolder(path, options);
+  const name = basename(folder.path);
   const readList = async (collection: 'facescrub' | 'megaface'): Promise<MegafaceImage[]> => {
     const noises = `${collection}_noises.txt`;
-    const images = await readMegafaceList(
-      collection,
-      data.pathOf(`${collection}_lst`),
-      data.has(noises) ? data.pathOf(noises) : null,
-    );
-    const folder = `${collection}_images/`;
-    if (!data.has(folder)) return images;
-    return images.map((image) => ({
-      ...image,
-      path: image.path.startsWith(folder) ? image.path : folder + image.path,
-    }));
+    const list = folder.pathOf(`${collection}_lst`);
+    const images = await readMegafaceList(collection, list, folder.has(noises) ? folder.pathOf(noises) : null);
+    const prefix = `${collection}_images/`;
+    if (!folder.has(prefix)) return images;
+    return images.map((image) => (image.path.startsWith(prefix) ? image : { ...image, path: prefix + image.path }));
   };
   const [probes, distractors] = [await readList('facescrub'), await readList('megaface')];
   const all = [...probes, ...distractors];
@@ -37,12 +31,6 @@ export async function openMegaface(path: string, options: LinkOptions): Promise<
     return [{ id, className: `${isProbe ? 'facescrub' : 'megaface'}/${person}`, part: isProbe ? 'query' : 'gallery' }];
   });
   const numNoisy = all.length - images.length;
-  return listedDataset({
-    path,
-    name,
-    folder: data,
-    images,
-    caveats: numNoisy > 0 ? [`${name}: ${numNoisy} noisy images are skipped`] : [],
-    numIgnored: numNoisy,
-  });
+  const caveats = numNoisy > 0 ? [`${name}: ${numNoisy} noisy images are skipped`] : [];
+  return listedDataset({ path, name, folder, images, caveats, numIgnored: numNoisy });
 }

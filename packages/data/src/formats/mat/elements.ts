@@ -1,8 +1,7 @@
 import { inflateSync } from 'node:zlib';
 import { MAX_MAT_BYTES } from '../../limits.ts';
 
-// A MATLAB 5 file consists of elements: a tag with type and length, then data padded to 8 bytes. Source: MathWorks,
-// "MAT-File Format".
+// A MATLAB 5 file consists of elements: a tag (type, length) and data padded to 8 bytes (MathWorks, "MAT-File Format").
 
 export const MI_MATRIX = 14;
 const MI_COMPRESSED = 15;

@@ -27,10 +27,7 @@ const LAST_NUMERIC = 15;
  */
 export function readMat(path: string): Map<string, MatValue> {
   const bytes = readWholeFile(path, FORMAT, MAX_MAT_BYTES);
-  if (
-    bytes.subarray(0, 10).toString('latin1') === 'MATLAB 7.3' ||
-    bytes.subarray(512, 516).toString('latin1') === '\x89HDF'
-  ) {
+  if (bytes.toString('latin1', 0, 10) === 'MATLAB 7.3' || bytes.toString('latin1', 512, 516) === '\x89HDF') {
     throw new FormatUnsupportedError(path, 'a MATLAB 7.3 file (HDF5)', 'save it with -v7, or extract its images');
   }
   if (bytes.length < HEADER_BYTES || bytes.toString('latin1', 126, 128) !== 'IM') {

@@ -32,9 +32,7 @@ export interface ReadPickle {
 
 /**
  * Parses a pickle of protocol 1 to 5 as plain data, without executing anything. It supports the opcodes that data files
- * need, and only the globals that the caller passes. Any other global is an error or an inert placeholder
- * (`unknownNames`).
- * Source: CPython Lib/pickletools.py.
+ * need, and only the globals that the caller passes (see `unknownNames`). Source: CPython Lib/pickletools.py.
  *
  * @throws Error that names the fault and its byte offset
  */
@@ -270,10 +268,8 @@ function textInteger(digits: string): boolean | number {
 }
 
 function littleEndian(digits: Buffer): number | bigint {
-  const value =
-    digits.length === 0
-      ? 0n
-      : BigInt.asIntN(8 * digits.length, BigInt(`0x${Buffer.from(digits).reverse().toString('hex')}`));
+  const hex = Buffer.from(digits).reverse().toString('hex');
+  const value = digits.length === 0 ? 0n : BigInt.asIntN(8 * digits.length, BigInt(`0x${hex}`));
   return value >= Number.MIN_SAFE_INTEGER && value <= Number.MAX_SAFE_INTEGER ? Number(value) : value;
 }
 

@@ -1,6 +1,6 @@
 import type { Part } from '../../contract.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
-import { NO_SOURCE, numberOfPart, partOf } from './record.ts';
+import { NO_SOURCE, PARTS, type RecordHeader } from './record.ts';
 
 // A prepared set's index has one little-endian entry for each image:
 //
@@ -11,15 +11,13 @@ import { NO_SOURCE, numberOfPart, partOf } from './record.ts';
 
 export const ENTRY_BYTES = 32;
 
-export interface IndexEntry {
-  readonly contentHash: Buffer;
-  readonly offset: number;
-  readonly classIndex: number;
-  readonly bytes: number;
-  readonly place: number;
-  readonly sourceIndex: number | undefined;
+export interface IndexEntry extends Pick<
+  RecordHeader,
+  'contentHash' | 'classIndex' | 'place' | 'sourceIndex' | 'part'
+> {
   readonly shard: number;
-  readonly part: Part | undefined;
+  readonly offset: number;
+  readonly bytes: number;
 }
 
 export function encodeEntry(entry: IndexEntry): Buffer {
@@ -30,7 +28,7 @@ export function encodeEntry(entry: IndexEntry): Buffer {
   bytes.writeUInt32LE(entry.bytes, 20);
   bytes.writeUInt32LE(entry.place, 24);
   bytes.writeUInt16LE(entry.sourceIndex ?? NO_SOURCE, 28);
-  bytes.writeUInt16LE(entry.shard | (numberOfPart(entry.part) << 13), 30);
+  bytes.writeUInt16LE(entry.shard | (PARTS.indexOf(entry.part) << 13), 30);
   return bytes;
 }
 
@@ -53,7 +51,7 @@ export function entryTable(entries: Buffer): EntryTable {
       const source = entries.readUInt16LE(index * ENTRY_BYTES + 28);
       return source === NO_SOURCE ? undefined : source;
     },
-    partOf: (index) => partOf(entries.readUInt16LE(index * ENTRY_BYTES + 30) >> 13),
+    partOf: (index) => PARTS[entries.readUInt16LE(index * ENTRY_BYTES + 30) >> 13],
     shardOf: (index) => entries.readUInt16LE(index * ENTRY_BYTES + 30) & (MAX_PREPARED_SHARDS - 1),
     offsetOf(index) {
       const position = index * ENTRY_BYTES + 8;

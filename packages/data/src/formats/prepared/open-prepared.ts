@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto';
 import { closeSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
-import { type DatasetPairs, imageDataset, type ImageDataset, type ImageLocation } from '../../core/image-dataset.ts';
+import type { DatasetPairs, ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
+import { digestOf, imageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
 import { MAX_PREPARED_NAME_BYTES } from '../../limits.ts';
@@ -25,9 +26,8 @@ export interface ShardAccess {
 }
 
 /**
- * Opens a prepared set, which is the sharded format that `circlet prepare` writes. It keeps the class names and 32
- * bytes for each image in memory, and image names stay in the shards. Its fingerprint covers the images' contents, not
- * just their names and sizes.
+ * Opens a prepared set, the sharded format of `circlet prepare`. It keeps the class names and 32 bytes for each image in
+ * memory, and image names stay in the shards. Its fingerprint covers the images' contents, not just names and sizes.
  *
  * @param remote - Reads the shards if they are not in the folder.
  * @throws DataMissingError, DataUnreadableError, FormatError, FormatUnsupportedError, NoImagesError, OutsideLinkError
@@ -94,8 +94,7 @@ function localShards(source: string, paths: ReadonlyMap<string, string>): ShardA
 }
 
 export function fingerprintOfPrepared({ sha256 }: Pick<Manifest, 'sha256'>): string {
-  const all = `circlet-prepared-1\n${sha256.index}\n${sha256.classes}\n${sha256.pairs ?? ''}`;
-  return createHash('sha256').update(all).digest('hex').slice(0, 32);
+  return digestOf(`circlet-prepared-1\n${sha256.index}\n${sha256.classes}\n${sha256.pairs ?? ''}`);
 }
 
 function readVerified(root: string, name: string, sha256: string | null): Buffer {

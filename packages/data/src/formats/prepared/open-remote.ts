@@ -5,7 +5,7 @@ import type { ImageDataset } from '../../core/image-dataset.ts';
 import { DataStorageError } from '../../errors.ts';
 import { IJB_LIST } from '../faces/ijb-lists.ts';
 import { CLASSES, INDEX, MANIFEST, PAIRS } from './manifest.ts';
-import { openPrepared } from './open-prepared.ts';
+import { openPrepared, type ShardAccess } from './open-prepared.ts';
 import { isIntactRecord } from './record.ts';
 
 /**
@@ -27,23 +27,20 @@ export async function openRemotePrepared(url: string): Promise<ImageDataset> {
     );
   }
   const sizes = new Map(folder.objects.map(({ name, bytes }) => [name, bytes]));
-  return openPrepared(
-    folder.path,
-    {},
-    {
-      source: url,
-      sizeOf: (file) => sizes.get(file),
-      readSync(file, offset, bytes) {
-        try {
-          return folder.readSync(file, offset, bytes);
-        } catch (error) {
-          return fail(error);
-        }
-      },
-      locate: (file, offset, bytes) => ({
-        ...{ kind: 'prepared', path: `${url}/${file}`, offset, bytes },
-        fetch: () => folder.read(file, offset, bytes, isIntactRecord).catch(fail),
-      }),
+  const shards: ShardAccess = {
+    source: url,
+    sizeOf: (file) => sizes.get(file),
+    readSync(file, offset, bytes) {
+      try {
+        return folder.readSync(file, offset, bytes);
+      } catch (error) {
+        return fail(error);
+      }
     },
-  );
+    locate: (file, offset, bytes) => ({
+      ...{ kind: 'prepared', path: `${url}/${file}`, offset, bytes },
+      fetch: () => folder.read(file, offset, bytes, isIntactRecord).catch(fail),
+    }),
+  };
+  return openPrepared(folder.path, {}, shards);
 }

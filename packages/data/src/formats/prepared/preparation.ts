@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { isAlive, writeWhole } from '@circlet/common';
@@ -56,9 +56,8 @@ export async function openPreparation(dataset: ImageDataset, options: PrepareOpt
     if (existsSync(join(folder, MANIFEST))) return finishedPreparation(folder, settings);
     await assertResumable(folder, settings);
     const owner = { host: hostname(), process: process.pid };
-    await writeFile(join(folder, IN_PROGRESS_FILE), `${JSON.stringify({ ...settings, owner }, null, 2)}\n`, {
-      flush: true,
-    });
+    const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;
+    await writeFile(join(folder, IN_PROGRESS_FILE), text, { flush: true });
     return await unfinishedPreparation(folder, dataset, settings);
   } catch (error) {
     throw asWriteError(folder, error);
@@ -140,15 +139,12 @@ async function assertResumable(folder: string, settings: Settings): Promise<void
   }
 }
 
-async function unfinishedPreparation(
-  folder: string,
-  dataset: ImageDataset,
-  { pixels, shardBytes, decoding }: Settings,
-): Promise<Preparation> {
+async function unfinishedPreparation(folder: string, dataset: ImageDataset, settings: Settings): Promise<Preparation> {
+  const { pixels, shardBytes, decoding } = settings;
   const index = await open(join(folder, INDEX), 'w');
   const duplicatesFile = await open(join(folder, DUPLICATES_LOG), 'w');
   const duplicates = findDuplicates();
-  const itemIndices = column((length) => new Uint32Array(length));
+  const itemIndices = column(Uint32Array);
   let [numImages, numBroken, numDuplicates, numAcross] = [0, 0, 0, 0];
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
@@ -212,7 +208,8 @@ async function unfinishedPreparation(
         if (numImages === 0) throw new PrepareError(folder, `all ${numBroken} images of the source are corrupt`);
         const shards = await writer.finish();
         await index.sync();
-        await writeFile(join(folder, CLASSES), classLines(dataset), { flush: true });
+        const classLines = dataset.classes.map((name) => `${JSON.stringify(name)}\n`);
+        await writeFile(join(folder, CLASSES), classLines.join(''), { flush: true });
         const pairs = pairsOf(dataset, itemIndices.values());
         if (pairs !== null) await writeFile(join(folder, PAIRS), pairs, { flush: true });
         const manifest: Manifest = {
@@ -241,14 +238,10 @@ async function unfinishedPreparation(
         return manifest;
       }),
     async [Symbol.asyncDispose]() {
-      await Promise.all([index, duplicatesFile, broken].map((file: FileHandle) => file.close()));
+      await Promise.all([index, duplicatesFile, broken].map((file) => file.close()));
       await writer[Symbol.asyncDispose]();
     },
   };
-}
-
-function classLines({ classes }: ImageDataset): string {
-  return classes.map((name) => `${JSON.stringify(name)}\n`).join('');
 }
 
 async function copyLists({ lists }: ImageDataset, folder: string): Promise<PreparedList[]> {
@@ -272,10 +265,8 @@ function pairsOf({ pairs, items }: ImageDataset, itemIndices: Uint32Array): Buff
   itemIndices.forEach((itemIndex, preparedIndex) => (preparedIndexOf[itemIndex] = preparedIndex));
   const kept: number[] = [];
   pairs.same.forEach((same, pair) => {
-    const [a, b] = [0, 1].map((side) => preparedIndexOf[pairs.items[2 * pair + side] as number] as number) as [
-      number,
-      number,
-    ];
+    const a = preparedIndexOf[pairs.items[2 * pair] as number] as number;
+    const b = preparedIndexOf[pairs.items[2 * pair + 1] as number] as number;
     if (a >= 0 && b >= 0) kept.push(a, b, same);
   });
   const bytes = Buffer.alloc(4 * kept.length);

@@ -1,7 +1,7 @@
-import type { ImageShape, Item } from '../../contract.ts';
-import type { ImageDataset } from '../../core/image-dataset.ts';
+import type { Item } from '../../contract.ts';
+import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
 import { DataStorageError, PrepareError } from '../../errors.ts';
-import { decodeImage, decodePixels, fitPixels, type ResizeOptions } from '../../image/decode.ts';
+import { decodeImage, decodePixels, fitPixels } from '../../image/decode.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
 import { checkOptions } from '../../options.ts';
 import { cropRegion } from '../../transforms/crop-region.ts';
@@ -24,12 +24,14 @@ const BATCH_SIZE = 64;
  */
 export async function prepareDataset(dataset: ImageDataset, options: PrepareOptions): Promise<Manifest | null> {
   validateOptions(dataset, options);
-  const { pixels = null, resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
+  const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
   await using preparation = await openPreparation(dataset, options);
   if (preparation.finished !== null) return preparation.finished;
   using reader = imageReader(resize);
   const numItems = dataset.items.length;
   const numBefore = preparation.nextItemIndex;
+  const read = async (itemIndex: number): Promise<StoredImage> =>
+    imageToStore(reader, dataset.locate(itemIndex), options);
   const reportProgress = (numDone: number): void => {
     const { numBroken, numDuplicates } = preparation;
     onProgress({ numDone, numItems, numBroken, numDuplicates, numBefore });
@@ -37,50 +39,42 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   reportProgress(numBefore);
   for (let begin = numBefore; begin < numItems; begin += BATCH_SIZE) {
     if (signal?.aborted === true) return null;
-    const itemIndices = Array.from({ length: Math.min(BATCH_SIZE, numItems - begin) }, (_, i) => begin + i);
-    const images = await readAll(dataset, itemIndices, { reader, pixels, resize, atOnce });
-    throwOnIoError(dataset, itemIndices, images);
-    await writeBatch(dataset, itemIndices, images, preparation);
-    reportProgress(begin + itemIndices.length);
+    const end = Math.min(begin + BATCH_SIZE, numItems);
+    const images = await readBatch(begin, end, atOnce, read);
+    throwOnIoError(dataset, images);
+    await writeBatch(dataset, images, preparation);
+    reportProgress(end);
   }
   return await preparation.finish();
 }
 
-interface ReadContext {
-  readonly reader: ImageReader;
-  readonly pixels: ImageShape | null;
-  readonly resize: ResizeOptions;
-  readonly atOnce: number;
-}
+/** Each entry is an item's index, and the image to store or the error that reading it caused. */
+type Batch = [itemIndex: number, image: StoredImage | Error][];
 
-/** Returns, for each item, the image to store or the error that reading it caused. */
-async function readAll(
-  dataset: ImageDataset,
-  itemIndices: readonly number[],
-  context: ReadContext,
-): Promise<(StoredImage | Error)[]> {
-  const results = new Array<StoredImage | Error>(itemIndices.length);
-  let next = 0;
+async function readBatch(
+  begin: number,
+  end: number,
+  atOnce: number,
+  read: (itemIndex: number) => Promise<StoredImage>,
+): Promise<Batch> {
+  const batch: Batch = [];
+  let next = begin;
   const readNext = async (): Promise<void> => {
-    while (next < itemIndices.length) {
-      const position = next++;
-      try {
-        results[position] = await imageToStore(dataset, itemIndices[position] as number, context);
-      } catch (error) {
-        results[position] = error as Error;
-      }
+    while (next < end) {
+      const itemIndex = next++;
+      batch[itemIndex - begin] = [itemIndex, await read(itemIndex).catch((error: unknown) => error as Error)];
     }
   };
-  await Promise.all(Array.from({ length: context.atOnce }, readNext));
-  return results;
+  await Promise.all(Array.from({ length: atOnce }, readNext));
+  return batch;
 }
 
 async function imageToStore(
-  dataset: ImageDataset,
-  itemIndex: number,
-  { reader, pixels: shape, resize }: ReadContext,
+  reader: ImageReader,
+  location: ImageLocation,
+  options: PrepareOptions,
 ): Promise<StoredImage> {
-  const location = dataset.locate(itemIndex);
+  const { pixels: shape = null, resize = {} } = options;
   const stored = await reader.stored(location);
   let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, location.decoding);
   const hasRegion = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
@@ -96,38 +90,22 @@ async function imageToStore(
   return hasRegion ? { kind: 'pixels', pixels } : stored;
 }
 
-/**
- * Throws if a read failed because a file has vanished or the storage failed. That does not make the image corrupt, and
- * may affect others.
- * @throws DataMissingError, DataUnreadableError
- */
-function throwOnIoError(
-  dataset: ImageDataset,
-  itemIndices: readonly number[],
-  images: readonly (StoredImage | Error)[],
-): void {
-  for (const [position, image] of images.entries()) {
+/** Throws if a file has vanished or the storage failed. That does not make the image corrupt, and may affect others. */
+function throwOnIoError(dataset: ImageDataset, images: Batch): void {
+  for (const [itemIndex, image] of images) {
     if (image instanceof DataStorageError) throw image;
-    const isIoError = image instanceof Error && 'syscall' in image;
-    if (isIoError) throw asDataError(dataset.locate(itemIndices[position] as number).path, image);
+    if (image instanceof Error && 'syscall' in image) throw asDataError(dataset.locate(itemIndex).path, image);
   }
 }
 
-async function writeBatch(
-  dataset: ImageDataset,
-  itemIndices: readonly number[],
-  images: readonly (StoredImage | Error)[],
-  preparation: Preparation,
-): Promise<void> {
+async function writeBatch(dataset: ImageDataset, images: Batch, preparation: Preparation): Promise<void> {
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
   // Corrupt images are logged first, because a resume takes a written record to mean that all earlier items are done.
-  for (const [position, image] of images.entries()) {
-    const itemIndex = itemIndices[position] as number;
+  for (const [itemIndex, image] of images) {
     if (image instanceof Error) await preparation.addCorrupt(itemIndex, itemAt(itemIndex).id, image.message);
   }
-  for (const [position, image] of images.entries()) {
+  for (const [itemIndex, image] of images) {
     if (image instanceof Error) continue;
-    const itemIndex = itemIndices[position] as number;
     const { id, classIndex, sourceIndex, part } = itemAt(itemIndex);
     await preparation.addRecord(encodeRecord({ name: id, image, place: itemIndex, classIndex, sourceIndex, part }));
   }
@@ -137,14 +115,7 @@ function validateOptions(dataset: ImageDataset, { folder, pixels, shardBytes, at
   const check = checkOptions();
   check.integer('shardBytes', shardBytes ?? 2 ** 30, 1, 2 ** 40);
   check.integer('atOnce', atOnce ?? 8, 1, 256);
-  if (pixels !== undefined) {
-    check.integer('pixels.height', pixels.height, 1, 16384);
-    check.integer('pixels.width', pixels.width, 1, 16384);
-    check.that(
-      pixels.channels === 1 || pixels.channels === 3,
-      `pixels.channels must be 1 or 3, got ${pixels.channels as number}`,
-    );
-  }
+  if (pixels !== undefined) check.imageShape('pixels', pixels);
   check.throwIfInvalid();
   if (dataset.sources.length >= NO_SOURCE)
     throw new PrepareError(folder, `it has ${dataset.sources.length} sources, at most ${NO_SOURCE - 1} are kept`);

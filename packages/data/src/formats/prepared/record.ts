@@ -19,7 +19,7 @@ export const RECORD_HEADER_BYTES = 40;
 export const NO_SOURCE = 0xffff;
 
 /** A split is stored as its index in this list. */
-const PARTS: readonly (Part | undefined)[] = [undefined, 'train', 'validation', 'test', 'query', 'gallery'];
+export const PARTS: readonly (Part | undefined)[] = [undefined, 'train', 'validation', 'test', 'query', 'gallery'];
 
 export interface RecordHeader {
   readonly imageBytes: number;
@@ -37,13 +37,9 @@ export interface RecordHeader {
   readonly contentHash: Buffer;
 }
 
-export interface RecordToWrite {
+export interface RecordToWrite extends Pick<RecordHeader, 'place' | 'classIndex' | 'sourceIndex' | 'part'> {
   readonly name: string;
   readonly image: StoredImage;
-  readonly place: number;
-  readonly classIndex: number;
-  readonly sourceIndex: number | undefined;
-  readonly part: Part | undefined;
 }
 
 export function recordBytes({ imageBytes, nameBytes }: Pick<RecordHeader, 'imageBytes' | 'nameBytes'>): number {
@@ -81,7 +77,7 @@ export function maybeRecordHeader(bytes: Buffer): RecordHeader | null {
     imageBytes: bytes.readUInt32LE(8),
     nameBytes: bytes.readUInt16LE(12),
     isPixels: bytes[14] === 1,
-    part: partOf(bytes[15] as number),
+    part: PARTS[bytes[15] as number],
     place: bytes.readUInt32LE(16),
     classIndex: bytes.readUInt32LE(20),
     sourceIndex: sourceIndex === NO_SOURCE ? undefined : sourceIndex,
@@ -90,14 +86,6 @@ export function maybeRecordHeader(bytes: Buffer): RecordHeader | null {
     channels: bytes.readUInt16LE(30),
     contentHash: Buffer.from(bytes.subarray(32, 40)),
   };
-}
-
-export function partOf(number: number): Part | undefined {
-  return PARTS[number];
-}
-
-export function numberOfPart(part: Part | undefined): number {
-  return PARTS.indexOf(part);
 }
 
 /** Returns whether the bytes are one complete record with a matching checksum. */

@@ -5,20 +5,14 @@ import type { PreparedShard } from './manifest.ts';
 import { shardFile } from './shard-writer.ts';
 import { type WalkedRecord, walkShard } from './walk-shard.ts';
 
-export interface RecoveredShards {
-  readonly shards: readonly PreparedShard[];
-  /** This is the index of the first item that has not been processed. */
-  readonly nextItemIndex: number;
-}
-
 /**
- * Scans the shards of an interrupted preparation, and truncates an incomplete last record.
+ * Scans the shards of an interrupted preparation, truncates an incomplete last record, and finds the item to resume at.
  * @param onRecord Receives each complete record, in order.
  */
 export async function recoverShards(
   folder: string,
   onRecord: (record: WalkedRecord, shard: number) => Promise<void>,
-): Promise<RecoveredShards> {
+): Promise<{ shards: PreparedShard[]; nextItemIndex: number }> {
   const shards: PreparedShard[] = [];
   let nextItemIndex = 0;
   for (let shard = 0; existsSync(join(folder, shardFile(shard))); shard++) {

@@ -2,14 +2,9 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PreparedShard } from './manifest.ts';
 
-export interface RecordLocation {
-  readonly shard: number;
-  readonly offset: number;
-}
-
 /** This appends records to shard files of about equal size. A full shard is flushed to disk before the next one starts. */
 export interface ShardWriter extends AsyncDisposable {
-  append(record: Buffer): Promise<RecordLocation>;
+  append(record: Buffer): Promise<{ shard: number; offset: number }>;
   /** Flushes the last shard, and returns the list of all shards. */
   finish(): Promise<readonly PreparedShard[]>;
 }
@@ -19,12 +14,8 @@ export function shardFile(shard: number): string {
 }
 
 /** Opens a writer that continues the last of the `written` shards, if there are any. */
-export async function shardWriter(
-  folder: string,
-  shardBytes: number,
-  written: readonly PreparedShard[],
-): Promise<ShardWriter> {
-  const shards: { file: string; bytes: number; images: number }[] = written.map((shard) => ({ ...shard }));
+export async function shardWriter(folder: string, shardBytes: number, written: PreparedShard[]): Promise<ShardWriter> {
+  const shards = written.map((shard) => ({ ...shard }));
   if (shards.length === 0) shards.push({ file: shardFile(0), bytes: 0, images: 0 });
   const openLast = (): Promise<FileHandle> => open(join(folder, (shards.at(-1) as PreparedShard).file), 'a');
   let handle: FileHandle | null = await openLast();

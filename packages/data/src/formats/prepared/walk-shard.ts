@@ -23,7 +23,7 @@ export interface WalkOptions {
  */
 export async function* walkShard(path: string, options: WalkOptions = {}): AsyncGenerator<WalkedRecord> {
   await using file = await openWindow(path);
-  const { from = 0, to = file.bytes, verifyChecksums: isChecked = false } = options;
+  const { from = 0, to = file.bytes, verifyChecksums = false } = options;
   const maybeRecordAt = async (offset: number, verifiesChecksum: boolean): Promise<WalkedRecord | null> => {
     const header = maybeRecordHeader(await file.read(offset, RECORD_HEADER_BYTES));
     if (header === null || header.imageBytes > MAX_IMAGE_BYTES || header.nameBytes > MAX_PREPARED_NAME_BYTES)
@@ -38,7 +38,7 @@ export async function* walkShard(path: string, options: WalkOptions = {}): Async
     while (offset < to && (await maybeRecordAt(offset, true)) === null) offset += 8;
   }
   while (offset < to) {
-    const record = await maybeRecordAt(offset, isChecked);
+    const record = await maybeRecordAt(offset, verifyChecksums);
     if (record === null) return;
     yield record;
     offset += record.bytes;

@@ -40,19 +40,10 @@ function argsort(offsets: Float64Array): Int32Array | null {
   return Int32Array.from(offsets.keys()).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
 }
 
-/** A RecordIO file's index maps keys to byte offsets, in the order of its lines. */
-interface RecordIndex {
-  readonly keys: Float64Array;
-  readonly offsets: Float64Array;
-}
-
-/**
- * Reads an .idx file: `key TAB offset` on each line, in the order of writing.
- * @throws FormatError, DataMissingError
- */
-async function readIdx(path: string): Promise<RecordIndex> {
-  const keys = column((length) => new Float64Array(length));
-  const offsets = column((length) => new Float64Array(length));
+/** Reads an .idx file, which has `key TAB offset` on each line, in the order of writing. */
+async function readIdx(path: string): Promise<{ keys: Float64Array; offsets: Float64Array }> {
+  const keys = column(Float64Array);
+  const offsets = column(Float64Array);
   for await (const { text, number } of textLines(path, 'a RecordIO index')) {
     const tab = text.indexOf('\t');
     const [key, offset] = [parseCount(text.slice(0, tab)), parseCount(text.slice(tab + 1))];

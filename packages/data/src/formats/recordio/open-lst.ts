@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
-import { classOfFloat } from '../../core/number-classes.ts';
+import { classOfFloat } from '../../core/labels.ts';
 import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
@@ -23,10 +23,5 @@ export async function openLst(path: string, options: LinkOptions): Promise<Image
     }
     images.push({ id: fields.at(-1) as string, className: String(classNumber) });
   }
-  return listedDataset({
-    path,
-    name: basename(path),
-    folder: dataFolder(dirname(path), options),
-    images,
-  });
+  return listedDataset({ path, name: basename(path), folder: dataFolder(dirname(path), options), images });
 }

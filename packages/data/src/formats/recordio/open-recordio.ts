@@ -5,7 +5,7 @@ import { column } from '../../core/columns.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
-import { classOfFloat, numberClasses } from '../../core/number-classes.ts';
+import { classOfFloat, numberClasses } from '../../core/labels.ts';
 import { textLines } from '../../core/text-lines.ts';
 import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
@@ -24,11 +24,11 @@ import { type WalkedRecord, walkRecords } from './walk.ts';
  */
 export async function openRecordIO(path: string, options: LinkOptions & ProgressOptions = {}): Promise<ImageDataset> {
   const files = await recordFiles(path, options);
-  const offsets = column((length) => new Float64Array(length));
-  const sizes = column((length) => new Uint32Array(length));
-  const labels = column((length) => new Int32Array(length));
-  const fileOf = column((length) => new Uint16Array(length));
-  const keys = column((length) => new Float64Array(length));
+  const offsets = column(Float64Array);
+  const sizes = column(Uint32Array);
+  const labels = column(Int32Array);
+  const fileOf = column(Uint16Array);
+  const keys = column(Float64Array);
   const caveats: string[] = [];
   const ranges: ClassRange[] = [];
   const reportProgress = walkProgress(files, options);
@@ -158,12 +158,7 @@ function lowerBound(keys: Float64Array, key: number): number {
   return low;
 }
 
-/**
- * Compares the number of classes with InsightFace's `property` file, whose first line is `classes,height,width`. If
- * they disagree, the records count.
- *
- * @returns Warnings for the user.
- */
+/** Warns if InsightFace's `property` file, which starts with `classes,height,width`, has another number of classes. */
 async function readProperty(path: string, numClasses: number): Promise<string[]> {
   const property = join(extname(path) === '.rec' ? dirname(path) : path, 'property');
   if (!existsSync(property)) return [];

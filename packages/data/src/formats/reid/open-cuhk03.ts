@@ -7,7 +7,6 @@ import { FormatError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 import { type MatValue, readMat } from '../mat/read-mat.ts';
 import { openCuhk03Splits } from './cuhk03-splits.ts';
-import { cuhk03Name } from './person-names.ts';
 
 const FORMAT = 'CUHK03';
 
@@ -42,18 +41,15 @@ export function openCuhk03(path: string, options: LinkOptions): ImageDataset {
     indicesOf(file, split.get(variable), variable, names.values.length).map((index): ListedImage => {
       const name = names.values[index];
       const id = name?.kind === 'text' ? name.text : '';
-      const found = cuhk03Name(id);
-      if (found === null) throw new FormatError(file, FORMAT, `expected names such as 2_037_1_04.png, got '${id}'`);
+      // The fields of a name are the camera pair, the person within that pair, the camera and the image.
+      const camera = /^\d_\d{1,4}_([12])_\d{1,3}\./.exec(id)?.[1];
+      if (camera === undefined)
+        throw new FormatError(file, FORMAT, `expected names such as 2_037_1_04.png, got '${id}'`);
       const className = `${part === 'train' ? 'train' : 'test'}/${String(labels.values[index]).padStart(4, '0')}`;
-      return { id, className, source: String(found.camera), part };
+      return { id, className, source: camera, part };
     }),
   );
-  return listedDataset({
-    path,
-    name: `CUHK03 ${boxes}`,
-    folder,
-    images,
-  });
+  return listedDataset({ path, name: `CUHK03 ${boxes}`, folder, images });
 }
 
 /** Validates MATLAB's 1-based indices, and converts them to 0-based ones. */

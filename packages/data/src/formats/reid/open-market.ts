@@ -9,7 +9,6 @@ import { SkipLog } from '../../core/skipped-files.ts';
 import { FormatError } from '../../errors.ts';
 import { asDataError } from '../folder.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
-import { marketName } from './person-names.ts';
 
 const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
   bounding_box_train: 'train',
@@ -21,10 +20,9 @@ const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
  * Opens Market-1501, DukeMTMC-reID or another re-ID data set in their layout: the folders `bounding_box_train`, `query`
  * and `bounding_box_test`, with person and camera in each file name. Class names are like `train/0002` and `test/0001`,
  * but a number that occurs in both is one person. Junk (person −1) is skipped. Distractors (person 0) stay in the
- * gallery as the class `test/0000`.
+ * gallery as the class `test/0000`. Source: JDAI-CV/fast-reid fastreid/data/datasets/market1501.py, dukemtmcreid.py.
  *
- * @throws FormatError if a folder is missing or a name does not follow the scheme; DataUnreadableError,
- * OutsideLinkError
+ * @throws FormatError for a missing folder or a name outside the scheme; DataUnreadableError, OutsideLinkError
  */
 export function openMarket(path: string, options: LinkOptions & ReaderOptions): ImageDataset {
   const { readerVersion = READER_VERSION } = options;
@@ -41,29 +39,23 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
         skipLog.add(reason, `${folder}/${fileName}`);
         continue;
       }
-      const parsed = marketName(fileName);
+      const parsed = /^(-?\d{1,9})_c(\d{1,3})/.exec(fileName);
       if (parsed === null) {
         const expected = `expected names such as 0002_c1s1_000451_03.jpg in ${folder}, got ${fileName}; --name-pattern reads other names`;
         throw new FormatError(path, 'a folder like Market-1501', expected);
       }
-      if (parsed.person === -1) {
+      const [person, camera] = [Number(parsed[1]), Number(parsed[2])];
+      if (person === -1) {
         numJunk++;
         continue;
       }
-      if (part === 'train' && readerVersion > 1) trained.add(parsed.person);
-      const className = `${part === 'train' || trained.has(parsed.person) ? 'train' : 'test'}/${String(parsed.person).padStart(4, '0')}`;
-      images.push({ id: `${folder}/${fileName}`, className, source: String(parsed.camera), part });
+      if (part === 'train' && readerVersion > 1) trained.add(person);
+      const className = `${part === 'train' || trained.has(person) ? 'train' : 'test'}/${String(person).padStart(4, '0')}`;
+      images.push({ id: `${folder}/${fileName}`, className, source: String(camera), part });
     }
   }
-  return listedDataset({
-    path,
-    name,
-    folder: data,
-    images,
-    caveats: numJunk > 0 ? [`${name}: ${numJunk} junk images (person −1) are skipped`] : [],
-    numIgnored: numJunk,
-    skipLog,
-  });
+  const caveats = numJunk > 0 ? [`${name}: ${numJunk} junk images (person −1) are skipped`] : [];
+  return listedDataset({ path, folder: data, images, caveats, numIgnored: numJunk, skipLog });
 }
 
 function filesOf(path: string, folder: string, name: string): string[] {

@@ -1,4 +1,3 @@
-import { basename } from 'node:path';
 import type { Part } from '../../contract.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
@@ -9,7 +8,6 @@ import { shortListNotes } from '../published-lists.ts';
 
 const FORMAT = 'MSMT17';
 
-/** This maps each list file to its split. */
 const MSMT17_LISTS: Readonly<Record<string, Part>> = {
   'list_train.txt': 'train',
   'list_val.txt': 'validation',
@@ -56,11 +54,5 @@ export async function openMsmt17(path: string, options: LinkOptions): Promise<Im
     }
     caveats.push(...shortListNotes(list, images.length - numBefore));
   }
-  return listedDataset({
-    path,
-    name: basename(data.path),
-    folder: data,
-    images,
-    caveats,
-  });
+  return listedDataset({ path, folder: data, images, caveats });
 }

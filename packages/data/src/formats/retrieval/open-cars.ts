@@ -1,4 +1,3 @@
-import { basename } from 'node:path';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { FormatError } from '../../errors.ts';
@@ -32,19 +31,11 @@ export function openCars(path: string, options: LinkOptions): ImageDataset {
   const folder = dataFolder(path, options);
   const layout = LAYOUTS.find((files) => files.every(([annotations]) => folder.has(annotations)));
   if (layout === undefined) {
-    throw new FormatError(
-      path,
-      FORMAT,
-      'it has neither cars_annos.mat nor devkit/cars_train_annos.mat and cars_test_annos_withlabels.mat',
-    );
+    const found = 'it has neither cars_annos.mat nor devkit/cars_train_annos.mat and cars_test_annos_withlabels.mat';
+    throw new FormatError(path, FORMAT, found);
   }
   const images = layout.flatMap(([annotations, images]) => readAnnotations(folder.pathOf(annotations), images));
-  return listedDataset({
-    path,
-    name: basename(folder.path),
-    folder,
-    images,
-  });
+  return listedDataset({ path, folder, images });
 }
 
 function readAnnotations(file: string, folder: string): ListedImage[] {

@@ -1,4 +1,3 @@
-import { basename } from 'node:path';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { textLines } from '../../core/text-lines.ts';
@@ -33,18 +32,10 @@ export async function openCub(path: string, options: LinkOptions): Promise<Image
   }
   // Only this comparison reveals a list that was truncated at a line end.
   if (images.length !== classOf.size) {
-    throw new FormatError(
-      path,
-      FORMAT,
-      `images.txt has ${images.length} images, image_class_labels.txt ${classOf.size}`,
-    );
+    const found = `images.txt has ${images.length} images, image_class_labels.txt ${classOf.size}`;
+    throw new FormatError(path, FORMAT, found);
   }
-  return listedDataset({
-    path,
-    name: basename(folder.path),
-    folder,
-    images,
-  });
+  return listedDataset({ path, folder, images });
 }
 
 async function* readTwoColumns(list: string, pattern: RegExp): AsyncGenerator<[string, string]> {

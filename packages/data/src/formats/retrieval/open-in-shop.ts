@@ -1,5 +1,3 @@
-import { basename } from 'node:path';
-import type { Part } from '../../contract.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { textLines } from '../../core/text-lines.ts';
@@ -13,7 +11,7 @@ const IN_SHOP_LIST = 'list_eval_partition.txt';
 /** The list is beside the images, or in `Eval` as in the original archive. */
 const LIST_PATHS = [IN_SHOP_LIST, `Eval/${IN_SHOP_LIST}`];
 
-const PARTS: Readonly<Record<string, Part>> = { train: 'train', query: 'query', gallery: 'gallery' };
+const PARTS = ['train', 'query', 'gallery'] as const;
 
 /**
  * Opens DeepFashion's In-Shop Clothes Retrieval benchmark. `list_eval_partition.txt` has the number of images, a
@@ -36,7 +34,7 @@ export async function openInShop(path: string, options: LinkOptions): Promise<Im
       if (!Number.isSafeInteger(numDeclared)) throw formatError('the number of images');
     } else if (number > 2) {
       const [id = '', className = '', status = '', extra] = text.trim().split(/\s+/);
-      const part = Object.hasOwn(PARTS, status) ? PARTS[status] : undefined;
+      const part = PARTS.find((name) => name === status);
       if (part === undefined || extra !== undefined) throw formatError("'image_name item_id train|query|gallery'");
       images.push({ id, file: prefix + id, className, part });
     }
@@ -44,10 +42,5 @@ export async function openInShop(path: string, options: LinkOptions): Promise<Im
   if (images.length !== numDeclared) {
     throw new FormatError(list, FORMAT, `its first line says ${numDeclared} images, it has ${images.length}`);
   }
-  return listedDataset({
-    path,
-    name: basename(folder.path),
-    folder,
-    images,
-  });
+  return listedDataset({ path, folder, images });
 }

@@ -1,4 +1,3 @@
-import { basename } from 'node:path';
 import type { Part } from '../../contract.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
@@ -37,11 +36,5 @@ export async function openStanfordProducts(path: string, options: LinkOptions): 
     if (images.at(-1)?.part !== part) throw new FormatError(path, FORMAT, `no image is listed for ${part}`);
     caveats.push(...shortListNotes(list, images.length - numBefore));
   }
-  return listedDataset({
-    path,
-    name: basename(folder.path),
-    folder,
-    images,
-    caveats,
-  });
+  return listedDataset({ path, folder, images, caveats });
 }

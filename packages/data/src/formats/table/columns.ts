@@ -75,17 +75,11 @@ export interface Columns {
 }
 
 function keyOf(name: string): string {
-  return name
-    .normalize('NFC')
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N}]/gu, '');
+  const lowerCase = name.normalize('NFC').toLowerCase();
+  return lowerCase.replace(/[^\p{L}\p{N}]/gu, '');
 }
 
-/**
- * Returns the names by role, also for the text of `--columns`, such as `path=file,label=sku`.
- *
- * @throws DataOptionsError
- */
+/** Returns the names by role, also for `--columns` text such as `path=file,label=sku`. @throws DataOptionsError */
 export function columnNamesOf(names: ColumnNames | string = {}): ColumnNames {
   if (typeof names !== 'string') return names;
   const entries = names.split(/,(?=[^,]*=)/).map((entry) => {

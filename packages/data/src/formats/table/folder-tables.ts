@@ -44,12 +44,8 @@ export async function openFolderOrTables<File extends FoundFile>(
   const untouched = { ...listing, skipLog: listing.skipLog.copy() };
   const readTables = (names: readonly string[]): Promise<ImageDataset> => {
     assertSingleDataset(root, names);
-    return openTables(
-      root,
-      names.map((name) => join(root, name)),
-      options,
-      untouched,
-    );
+    const paths = names.map((name) => join(root, name));
+    return openTables(root, paths, options, untouched);
   };
   const metadata = labeled.filter((name) => METADATA.test(fileNameOf(name)));
   if (metadata.length > 0 && metadata.every((name) => certain.has(name))) return await readTables(metadata);

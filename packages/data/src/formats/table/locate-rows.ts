@@ -42,15 +42,11 @@ export function locateRows(rows: readonly TableRow[], search: ImageSearch): stri
   const { table, root, finder } = search;
   const rules = new Map<Part | undefined, PathRule>();
   const missing: TableRow[] = [];
+  const rowsOf = (part: Part | undefined): TableRow[] => rows.filter((row) => row.part === part);
   const files = rows.map((row) => {
     const outside = outsidePath(row, search);
     if (outside !== null) return outside;
-    const rule =
-      rules.get(row.part) ??
-      chooseRule(
-        rows.filter(({ part }) => part === row.part),
-        search,
-      );
+    const rule = rules.get(row.part) ?? chooseRule(rowsOf(row.part), search);
     rules.set(row.part, rule);
     const file = applyRule(rule, row, root, finder);
     if (file === null) missing.push(row);

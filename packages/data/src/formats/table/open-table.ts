@@ -1,13 +1,12 @@
 import { basename, dirname, relative, resolve } from 'node:path';
 import type { Part } from '../../contract.ts';
 import type { FoundFile, IndexOptions, Listing } from '../../core/build-index.ts';
-import { checkCameraPattern } from '../../core/camera-pattern.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import { similarClassWarnings, withoutZeroFraction } from '../../core/describe.ts';
 import { FileFinder } from '../../core/file-finder.ts';
 import { isUnsupportedImageName, parentOf, printablePath } from '../../core/file-names.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
-import { patternReader } from '../../core/name-labels.ts';
+import { checkCameraPattern, patternReader } from '../../core/name-labels.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
 import { isFullTrainingSet, parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
 import { DataTableError, NoImagesError } from '../../errors.ts';
@@ -54,25 +53,16 @@ export async function openTables(
   const descriptions = new Set<string>();
   let located: LocatedRow[] = [];
   for (const table of tables) {
-    const { rows, description, warnings } = await readRows(
-      await openLabelTable(table, columns),
-      columns,
-      skipLog,
-      allowLooseImages,
-    );
+    const opened = await openLabelTable(table, columns);
+    const { rows, description, warnings } = await readRows(opened, columns, skipLog, allowLooseImages);
     descriptions.add(description);
     caveats.push(...warnings);
     hasSplitColumn ||= rows.some(({ part }) => part !== undefined);
     const tablePart = partOfTable(relative(sourceFolder, resolve(table)));
     for (const row of rows) row.part ??= tablePart;
-    const tableFolder = relative(root, dirname(resolve(table)));
-    const files = locateRows(rows, {
-      table,
-      root,
-      tableFolder: tableFolder.startsWith('..') ? '' : tableFolder,
-      finder,
-      outsideLinks,
-    });
+    const belowRoot = relative(root, dirname(resolve(table)));
+    const tableFolder = belowRoot.startsWith('..') ? '' : belowRoot;
+    const files = locateRows(rows, { table, root, tableFolder, finder, outsideLinks });
     located = located.concat(rows.map((row, index) => ({ table, row, file: files[index] as string })));
   }
   if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
@@ -96,14 +86,8 @@ export async function openTables(
     logUnusedFiles(outside, usedBelow(sourceFolder), skipLog);
   }
   const folder = dataFolder(root, options);
-  const dataset = listedDataset({
-    path: source,
-    name: basename(resolve(source)),
-    folder,
-    images,
-    skipLog,
-    isLocated: true,
-  });
+  const name = basename(resolve(source));
+  const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true });
   const names = usedBelow(sourceFolder).slice(0, 6);
   const layout = `table ${names.join(', ')} (${[...descriptions].join('; ')})`;
   return {
@@ -124,11 +108,7 @@ export function partOfTable(path: string): Part | undefined {
   return partOfName(basename(dirname(path))) ?? parseSplitName(basename(path))?.part;
 }
 
-/**
- * Gives the rows the splits of their paths, if every path is in a folder such as `train` or `val`.
- *
- * @returns A warning if only some are.
- */
+/** Takes the rows' splits from their paths if all are in folders such as `train`, and warns if only some are. */
 function takePartsFromFolders(located: readonly LocatedRow[]): string[] {
   const partOfFolder = new Map<string, Part | undefined>();
   for (const folder of new Set(located.map(({ file }) => parentOf(file)))) {
@@ -147,11 +127,7 @@ function takePartsFromFolders(located: readonly LocatedRow[]): string[] {
   ];
 }
 
-/**
- * Makes `1.0` in one split the class `1` of another. Where one split has both spellings, they stay apart.
- *
- * @returns A note if any label was changed.
- */
+/** Merges `1.0` in one split with the class `1` of another, and returns a note. Within a split they stay apart. */
 function mergeFloatLabels(located: readonly LocatedRow[]): string[] {
   const floats = located.filter(({ row }) => withoutZeroFraction(row.label) !== row.label);
   if (floats.length === 0) return [];

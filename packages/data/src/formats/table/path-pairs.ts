@@ -45,12 +45,8 @@ export function parsePathPairs(path: string, text: string): PathPair[] | null {
     let problem = null as DataTableError | null;
     forEachRow(sourceFor(delimiter), { delimiter }, (cells, line) => {
       const pair = pairOf(cellsOf(cells), line);
-      const isTitle =
-        pairs.length === 0 &&
-        !cells
-          .join(' ')
-          .split(/[\s,;|]/)
-          .some(isImage);
+      const words = cells.join(' ').split(/[\s,;|]/);
+      const isTitle = pairs.length === 0 && !words.some(isImage);
       if (pair !== null) pairs.push(pair);
       else if (!isTitle && cells[0]?.startsWith('#') !== true) {
         problem ??= new DataTableError(path, `Line ${line} is "${cells.join(' ')}". Write each pair as PATH PATH 0|1.`);
@@ -66,9 +62,8 @@ export function parsePathPairs(path: string, text: string): PathPair[] | null {
 /** Where spaces separate the cells, a path with spaces ends at its extension. */
 function joinSpacedPaths(cells: readonly string[]): readonly string[] {
   if (cells.length <= 3) return cells;
-  const joined: string[] = [];
   let start = isImage(cells.at(-1) ?? '') ? 1 : 0;
-  joined.push(...cells.slice(0, start));
+  const joined = cells.slice(0, start);
   cells.forEach((cell, index) => {
     if (index < start || !isImage(cell)) return;
     joined.push(cells.slice(start, index + 1).join(' '));
@@ -100,11 +95,8 @@ function pairOf(cells: readonly string[], line: number): PathPair | null {
  * @throws DataTableError if no image fits a path, or several do
  */
 export function locatePathPairs(path: string, pairs: readonly PathPair[], dataset: ImageDataset): Int32Array {
-  const clean = (text: string): string =>
-    `/${text
-      .normalize('NFC')
-      .replaceAll('\\', '/')
-      .replace(/^(?:\.\/)+/, '')}`;
+  const withSlashes = (text: string): string => text.normalize('NFC').replaceAll('\\', '/');
+  const clean = (text: string): string => `/${withSlashes(text).replace(/^(?:\.\/)+/, '')}`;
   const ids = dataset.items.map(({ id }) => clean(id));
   const exact = new Map(ids.map((id, index) => [id, index]));
   // This maps every path suffix of every id, in lower case, to the images that have it.

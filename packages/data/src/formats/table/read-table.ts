@@ -1,4 +1,4 @@
-import { decodeText } from '@circlet/common';
+import { decodeText, isRecord } from '@circlet/common';
 import { readWholeFile } from '../../core/whole-file.ts';
 import { DataError, DataTableError } from '../../errors.ts';
 import { MAX_TABLE_BYTES } from '../../limits.ts';
@@ -83,9 +83,7 @@ function jsonLinesTable(path: string, text: string): Table {
   return {
     path,
     header,
-    read(columns, visit) {
-      forEachRecord((record, row) => visit(cellsOf(path, header, columns, record, row), row));
-    },
+    read: (columns, visit) => forEachRecord((record, row) => visit(cellsOf(path, header, columns, record, row), row)),
   };
 }
 
@@ -97,7 +95,7 @@ function parseRecord(path: string, line: string, row: number): Readonly<Record<s
   } catch {
     // The message below covers this too.
   }
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
+  if (isRecord(value)) return value;
   throw new DataTableError(path, `Line ${row} is not a JSON object. JSON Lines has one whole object on each line.`);
 }
 

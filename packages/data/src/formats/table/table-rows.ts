@@ -85,10 +85,8 @@ export async function readRows(
       const values = texts.length === 1 ? numbersInList(texts[0] as string) : texts.map(numberOf);
       if (values.length === count && values.every(Number.isFinite)) return values;
       const found = `"${texts.join(' ')}" in ${roles.map((role) => header[byRole.get(role) ?? -1]).join(', ')}`;
-      throw new DataTableError(
-        path,
-        `Row ${row} has ${found}. Give ${count} numbers there, without thousands separators, or none.`,
-      );
+      const remedy = `Give ${count} numbers there, without thousands separators, or none.`;
+      throw new DataTableError(path, `Row ${row} has ${found}. ${remedy}`);
     };
     // A label in a list of one is a single label.
     const label = cell('label').replace(/^\['?([^\s,']*)'?\]$/, '$1');
@@ -131,11 +129,8 @@ export async function readRows(
     if (hasSplits || !columns.isSplitTentative) throw new DataTableError(path, problem);
     warnings.push(`the column ${nameOf('split')} of ${basename(path)} is not used as the split. ${problem}`);
   }
-  if (
-    isSplitByFlags &&
-    byRole.has('isvalid') &&
-    rows.filter(({ part }) => part === 'validation').length > rows.length / 2
-  ) {
+  const isMostlyValidation = rows.filter(({ part }) => part === 'validation').length > rows.length / 2;
+  if (isSplitByFlags && byRole.has('isvalid') && isMostlyValidation) {
     warnings.push(
       `the column ${nameOf('isvalid')} of ${basename(path)} puts most rows into the validation split. ` +
         'If it means something else, ignore it with --columns=isvalid=',
@@ -203,9 +198,7 @@ function cornersOf(path: string, row: number, box: readonly number[], roles: rea
   const [left = 0, top = 0, third = 0, fourth = 0] = box;
   const hasSize = roles.includes('xywh') || roles.includes('width');
   const [right, bottom] = hasSize ? [left + third, top + fourth] : [third, fourth];
-  if (right - left > 1 || bottom - top > 1) {
-    if (right > left && bottom > top) return [left, top, right, bottom];
-  }
+  if (right > left && bottom > top && (right - left > 1 || bottom - top > 1)) return [left, top, right, bottom];
   const remedy = 'Give boxes in pixels, not as fractions, and leave the cells empty to use the whole image.';
   throw new DataTableError(path, `The box in row ${row} (${box.join(' ')}) covers less than a pixel. ${remedy}`);
 }
@@ -226,8 +219,5 @@ function numberReader(): (text: string) => number {
 }
 
 function numbersInList(text: string): number[] {
-  return text
-    .split(/[\s,;()[\]]+/)
-    .filter((entry) => entry !== '')
-    .map(Number);
+  return (text.match(/[^\s,;()[\]]+/g) ?? []).map(Number);
 }

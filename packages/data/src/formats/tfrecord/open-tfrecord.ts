@@ -32,10 +32,10 @@ const HEADER_BYTES = 12;
  */
 export async function openTfRecord(path: string, options: LinkOptions & ProgressOptions): Promise<ImageDataset> {
   const files = recordFiles(path, options);
-  const offsets = column((length) => new Float64Array(length));
-  const sizes = column((length) => new Uint32Array(length));
-  const fileOf = column((length) => new Uint16Array(length));
-  const recordOf = column((length) => new Float64Array(length));
+  const offsets = column(Float64Array);
+  const sizes = column(Uint32Array);
+  const fileOf = column(Uint16Array);
+  const recordOf = column(Float64Array);
   const labels = labelledClasses();
   const reportProgress = walkProgress(files, options);
   for (const [file, filePath] of files.entries()) {
@@ -85,16 +85,11 @@ function recordFiles(path: string, options: LinkOptions): string[] {
   }
 }
 
-interface ByteRange {
-  readonly offset: number;
-  readonly bytes: number;
-}
-
 interface FoundImage {
   /** This is the record's offset in the file. */
   readonly offset: number;
   /** This is the encoded image's byte range in the file. */
-  readonly image: ByteRange;
+  readonly image: { readonly offset: number; readonly bytes: number };
   readonly label: string;
 }
 
@@ -108,21 +103,15 @@ async function* examplesOf(path: string): AsyncGenerator<FoundImage> {
     if (header.readUInt32LE(8) !== maskedCrc32c(header.subarray(0, 8))) {
       // These are the signatures of gzip and zlib.
       if (offset === 0 && [0x1f8b, 0x7801, 0x789c, 0x78da].includes(header.readUInt16BE(0))) {
-        throw new FormatUnsupportedError(
-          path,
-          'a compressed TFRecord file',
-          'decompress it, because images are read by their offset',
-        );
+        const remedy = 'decompress it, because images are read by their offset';
+        throw new FormatUnsupportedError(path, 'a compressed TFRecord file', remedy);
       }
       throw formatError(offset, 'a record length has a wrong checksum', 'length-checksum');
     }
     const length = Number(header.readBigUInt64LE());
     if (length > MAX_IMAGE_BYTES || offset + HEADER_BYTES + length + 4 > file.bytes) {
-      throw formatError(
-        offset,
-        `a record of ${length} bytes where ${file.bytes - offset - HEADER_BYTES} are left`,
-        'truncated',
-      );
+      const found = `a record of ${length} bytes where ${file.bytes - offset - HEADER_BYTES} are left`;
+      throw formatError(offset, found, 'truncated');
     }
     const record = await file.read(offset + HEADER_BYTES, length + 4);
     const data = record.subarray(0, length);
@@ -134,10 +123,7 @@ async function* examplesOf(path: string): AsyncGenerator<FoundImage> {
   }
 }
 
-function parseExample(
-  example: Buffer,
-  formatError: (reason: string) => FormatError,
-): { readonly image: ByteRange; readonly label: string } {
+function parseExample(example: Buffer, formatError: (reason: string) => Error): Omit<FoundImage, 'offset'> {
   let features: Map<string, FeatureValue>;
   try {
     features = firstValuesOf(example);

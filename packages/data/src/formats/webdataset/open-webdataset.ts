@@ -23,17 +23,16 @@ const LABEL_KEYS = ['label', 'class', 'cls', 'identity'];
 /**
  * Opens WebDataset shards: tar archives in which the members with the same name up to the first dot form a sample. Its
  * image is a field such as `jpg` or `png`, and its class is the content of `cls`, or `label` in `json`. Only headers
- * and labels are read here, and images are later read by offset. The index takes about 45 bytes of memory for each
- * image.
+ * and labels are read here, and images later by offset. The index takes about 45 bytes of memory for each image.
  * Source: webdataset/webdataset src/webdataset/tariterators.py.
  *
  * @throws FormatError, FormatUnsupportedError, DataMissingError, DataUnreadableError, NoImagesError, OutsideLinkError
  */
 export async function openWebDataset(path: string, options: LinkOptions & ProgressOptions): Promise<ImageDataset> {
   const shards = shardsOf(path, options);
-  const offsets = column((length) => new Float64Array(length));
-  const sizes = column((length) => new Uint32Array(length));
-  const shardOf = column((length) => new Uint16Array(length));
+  const offsets = column(Float64Array);
+  const sizes = column(Uint32Array);
+  const shardOf = column(Uint16Array);
   const keys = textColumn();
   const labels = labelledClasses();
   const reportProgress = walkProgress(shards, options);
@@ -140,9 +139,7 @@ function splitMemberName(name: string): { readonly key: string; readonly field: 
 
 async function readLabel(file: FileWindow, { name, offset, bytes }: TarMember, field: string): Promise<string | null> {
   if (bytes > MAX_MEMBER_BYTES) throw new Error(`${name} has ${bytes} bytes, expected at most ${MAX_MEMBER_BYTES}`);
-  const text = Buffer.from(await file.read(offset, bytes))
-    .toString('utf8')
-    .trim();
+  const text = (await file.read(offset, bytes)).toString('utf8').trim();
   if (field === 'cls') return text;
   let found: unknown;
   try {

@@ -12,14 +12,9 @@ import { asDataError } from '../folder.ts';
 export function shardsOf(path: string, options: LinkOptions): string[] {
   const shards = expandPath(path, options);
   const compressed = shards.find((shard) => /\.(tgz|tar\.(gz|bz2|xz|zst))$/i.test(shard));
-  if (compressed !== undefined) {
-    throw new FormatUnsupportedError(
-      compressed,
-      'a compressed tar archive',
-      'decompress each shard to a .tar, or unpack class folders into one folder',
-    );
-  }
-  return shards;
+  if (compressed === undefined) return shards;
+  const remedy = 'decompress each shard to a .tar, or unpack class folders into one folder';
+  throw new FormatUnsupportedError(compressed, 'a compressed tar archive', remedy);
 }
 
 function expandPath(path: string, options: LinkOptions): string[] {

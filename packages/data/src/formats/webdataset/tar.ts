@@ -1,8 +1,7 @@
 import type { FileWindow } from '../../core/window.ts';
 import { MAX_MEMBER_BYTES } from '../../limits.ts';
 
-// This reads ustar, GNU and pax archives. Sources: POSIX.1-2017 pax, "ustar Interchange Format"; GNU tar manual, "Basic
-// Tar Format".
+// This reads ustar, GNU and pax archives (POSIX.1-2017 pax, "ustar Interchange Format"; GNU tar, "Basic Tar Format").
 
 const BLOCK = 512;
 
@@ -20,10 +19,7 @@ export interface TarMember {
   readonly link: { readonly target: string; readonly isSymbolic: boolean } | null;
 }
 
-/**
- * Yields the members of a tar archive, reading only their headers.
- * @throws Error that names the fault and its byte offset
- */
+/** Yields the members of a tar archive, reading only their headers. @throws Error with the fault's byte offset */
 export async function* tarMembers(
   file: FileWindow,
   decode: NameDecoder = (bytes) => bytes.toString('utf8'),
@@ -53,14 +49,8 @@ export async function* tarMembers(
       const name = pax.get('path') ?? longName ?? nameOf(header, decode);
       const target = (): string => pax.get('linkpath') ?? longLink ?? textOf(header.subarray(157, 257), decode);
       const link = type === '1' || type === '2' ? { target: target(), isSymbolic: type === '2' } : null;
-      yield {
-        name,
-        offset,
-        bytes,
-        isFile: type === '0' || type === '\0' || type === '7',
-        isFolder: type === '5',
-        link,
-      };
+      const isFile = type === '0' || type === '\0' || type === '7';
+      yield { name, offset, bytes, isFile, isFolder: type === '5', link };
       longName = null;
       longLink = null;
       pax = new Map();
@@ -76,10 +66,9 @@ function assertChecksum(header: Buffer, headerOffset: number): void {
   const stored = octal(header.subarray(148, 156));
   let sum = 8 * 32;
   for (let i = 0; i < BLOCK; i++) if (i < 148 || i >= 156) sum += header[i] as number;
-  if (stored !== sum)
-    throw new Error(
-      `at byte ${headerOffset}: no header of a tar archive (its checksum is ${stored ?? 'no number'}, expected ${sum})`,
-    );
+  if (stored === sum) return;
+  const found = `its checksum is ${stored ?? 'no number'}, expected ${sum}`;
+  throw new Error(`at byte ${headerOffset}: no header of a tar archive (${found})`);
 }
 
 function sizeOf(header: Buffer, headerOffset: number): number {
