@@ -107,8 +107,8 @@ export async function pruneCheckpoints(directory: string, options: RetentionOpti
 
 /**
  * Removes the temporary files of other writers, and restores checkpoints whose replacement never arrived. Only the
- * folder's current writer may call this. A worker that was declared lost but is still writing can then no longer
- * publish its checkpoint.
+ * folder's current writer may call this. A worker that was dropped from the run but is still writing can then no
+ * longer publish its checkpoint.
  */
 export async function removeLeftovers(directory: string): Promise<void> {
   for (const { name, path } of await listCheckpoints(directory)) {

@@ -6,7 +6,8 @@ import { MAX_HEADER_BYTES } from './limits.ts';
 import { decodeHeader, frameHeader } from './safetensors-header.ts';
 import { writeFlushed } from './safetensors-write.ts';
 
-// The threshold lives in the metadata of the model's safetensors header, so it cannot be separated from the weights that it belongs to.
+// A model's threshold is the cosine similarity from which two images count as the same. It is stored in the metadata of
+// the safetensors header, so it cannot be separated from the weights that it belongs to.
 
 /** Reads a model's threshold without reading its weights, or returns null if it has none. @throws CheckpointDamagedError */
 export function readModelThreshold(path: string): Threshold | null {

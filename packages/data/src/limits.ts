@@ -5,7 +5,7 @@
 export const MAX_IMAGE_BYTES: number = 256 * 2 ** 20;
 
 /**
- * The maximum height × width of an image before resizing, such as 8,192 × 8,192. A larger one is skipped as corrupt.
+ * The maximum height × width of an image before resizing, such as 8,192 × 8,192. A larger image is skipped as corrupt.
  */
 export const MAX_IMAGE_PIXELS: number = 2 ** 26;
 

@@ -26,7 +26,7 @@ export interface CachedFolderOptions {
 }
 
 const DEFAULT_CACHE_GB = 10;
-/** A read gives up long before this, so only a thread that has crashed reaches it. */
+/** A failing read reports its error much sooner, so this timeout only detects a crashed reader thread. */
 const THREAD_TIMEOUT_MS = 600_000;
 
 /** Returns the folder for what is downloaded from S3: `$XDG_CACHE_HOME/circlet/s3`, by default `~/.cache/circlet/s3`. */

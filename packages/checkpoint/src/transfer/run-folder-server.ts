@@ -73,6 +73,7 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
     return result;
   };
 
+  /** Returns the temporary path that an upload has until it is committed. */
   const draftOf = ({ upload = 0, isCheckpoint = false, step = 0, name = '' }: FileRequest): string =>
     isCheckpoint
       ? join(checkpoints, `.${checkpointName(step)}.partial-${upload}`)
@@ -125,7 +126,7 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       return await offer(path, step);
     },
     async read({ step = 0, name = '', offset = 0 }) {
-      // A coordinator that takes over in the middle of a download has offered nothing.
+      // A coordinator that replaces a failed one during a download has not located this checkpoint yet.
       if (offered?.step !== step) offered = { step, path: await locate(step) };
       await using file = await open(join(offered.path, allowedName(name, true)), 'r');
       const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);

@@ -62,8 +62,10 @@ const NEEDS_NEW_READER =
 const anyFolder: Labeling = { ...classFolders, labelOf: (path) => ({ className: parentOf(path) }) };
 
 /**
- * Makes a data set of the files in a folder or an archive, labeled as their layout says. Classes and the files in them are sorted by
- * UTF-16 code unit, not by a locale, so that item indices are the same everywhere.
+ * Makes a data set of the files in a folder or an archive. Their layout, such as `CLASS/x.jpg` or `train/CLASS/x.jpg`,
+ * gives each image's class and its `part` (split). Classes and the files in them are sorted by UTF-16 code unit, not by
+ * a locale, so that item indices are the same everywhere. Reader version 1 keeps the simpler rules that older runs
+ * used.
  *
  * @throws NoImagesError, EmptyClassError, DataLayoutError, DataOptionsError
  */
@@ -157,7 +159,7 @@ function labelingOf(root: string, images: readonly FoundFile[], options: IndexOp
   }
   const paths = images.map(({ path }) => path);
   if (!allowLooseImages || isExplicit) return chooseLayout(root, paths, options);
-  // Where labels are optional, a layout is used only if it costs no image.
+  // Where labels are optional, a layout is used only if it skips no image.
   try {
     const labeling = chooseLayout(root, paths, options);
     return paths.every((path) => typeof labeling.labelOf(path) !== 'string') ? labeling : anyFolder;

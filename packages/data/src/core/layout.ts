@@ -36,7 +36,7 @@ export interface Labeling {
   readonly labelOf: (path: string) => ImageLabel | SkipReason;
 }
 
-/** This is an image folder's split, and its path below that split, which is '' for the split folder itself. */
+/** This is an image folder's split (`part`), and its path below that split, which is '' for the split folder itself. */
 interface Placement {
   readonly part: Part | undefined;
   readonly below: string;
@@ -67,7 +67,7 @@ export const classFolders: Labeling = {
  * Decides how the images below a root are labeled.
  *
  * @param paths - The path of every image below the root, with `/` separators.
- * @throws DataLayoutError if the paths have several readings or lack the requested one; DataOptionsError
+ * @throws DataLayoutError if several layouts fit the paths, or the requested one does not; DataOptionsError
  */
 export function chooseLayout(root: string, paths: readonly string[], options: LayoutOptions): Labeling {
   const { namePattern, layout = namePattern === undefined ? 'classes' : 'auto' } = options;
@@ -138,7 +138,7 @@ function byFolders(placements: Placements, labeled: Placements, readName: NameRe
 /**
  * Finds splits as `SPLIT/CLASS` or `CLASS/SPLIT`, below any folders that wrap the whole data set.
  *
- * @param isForced - Whether folders beside the splits are skipped without asking.
+ * @param isForced - Whether folders beside the splits are skipped. Otherwise they are an error.
  * @returns null if the folders are not splits
  */
 function findSplits(root: string, folders: readonly string[], isForced: boolean): Placements | null {
@@ -156,7 +156,7 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
   if (evalFolder !== undefined && names.some((name) => /test/i.test(name))) splits.set(evalFolder, 'validation');
 
   const others = [...trees.keys()].filter((name) => !splits.has(name) && !isExtra(name, splits));
-  // A lone split is divided by class, so that half of it would be trained.
+  // A single split counts as none, so training would divide its classes and train on half of these evaluation images.
   const wouldTrainOnEvaluation = new Set(splits.values()).size === 1 && ![...splits.values()].includes('train');
   const isTrainingLeftOut = wouldTrainOnEvaluation && others.some((name) => /train/i.test(name));
   if (others.length > 0 && (!isForced || isTrainingLeftOut)) {
@@ -188,7 +188,7 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
   );
 }
 
-/** Tells whether a folder beside the splits is skipped without asking. `val` is no split where `trainval` holds its images. */
+/** Tells whether a folder beside the splits is skipped without an error, as `val` is if `trainval` has its images. */
 function isExtra(name: string, splits: ReadonlyMap<string, Part>): boolean {
   const isTrainingCopy = isFullTrainingSet(name) || partOfName(name) === 'validation';
   return EXTRA_FOLDER.test(name) || (isTrainingCopy && [...splits.values()].includes('train'));

@@ -3,6 +3,7 @@ import { readable } from '@circlet/common';
 
 export type IgnoredReason = 'hidden' | 'notAnImage' | 'outsideClasses' | 'duplicate';
 
+/** This says why a file is left out. `litter` means hidden and system files, such as `.DS_Store`. */
 export type SkipReason =
   | 'litter'
   | 'litterFolder'

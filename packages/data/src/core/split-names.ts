@@ -1,5 +1,6 @@
 import type { Part } from '../contract.ts';
 
+/** A `Part` is one of a data set's predefined splits. Folders and table cells may call it by these names. */
 const SPELLINGS: Readonly<Record<Part, readonly string[]>> = {
   train: ['train', 'training'],
   validation: ['val', 'valid', 'validation', 'validate', 'dev'],

@@ -149,6 +149,7 @@ function heldOutPredicate(
   const unseen = new Set(folders.filter(isNth));
   return (name) => unseen.has(parentOf(name));
 }
+
 function describe(rule: HoldOutSplitRule): string {
   if (rule.kind === 'unseen-folders') return `classes below ${rule.folders.join(', ')} are held out`;
   return `one ${rule.by === 'class' ? 'class' : 'folder of classes'} in ${rule.every} of the sorted names is held out`;

@@ -11,7 +11,10 @@ export interface TransformEntry {
   readonly options: OptionValues;
 }
 
-/** Applies transforms of the active plugins to one image, in place. Each has its own random stream. @throws PluginError */
+/**
+ * Applies users' transforms to one image, in place. Each has its own random stream, which depends on the seed and on
+ * the image's position: its epoch, step, micro-batch and index in that. @throws PluginError
+ */
 export async function applyTransforms(
   data: Uint8Array,
   shape: ImageShape,

@@ -17,7 +17,7 @@ export interface DecoderProcess {
 
 export interface DecoderEvents {
   ready(): void;
-  /** Receives a finished task. `pixels` has the shape [jobs, height, width, channels]. */
+  /** Receives a finished task, which is a group of images. `pixels` has the shape [images, height, width, channels]. */
   decoded(task: number, pixels: Uint8Array, broken: readonly FailedJob[]): void;
   /** `exitReason` completes a message, such as `exited with code 1` or `was killed by SIGKILL`. */
   exit(exitReason: string): void;

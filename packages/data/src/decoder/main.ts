@@ -10,9 +10,9 @@ import type { FailedJob, DecodeJob, DecoderSettings, FromDecoder, ToDecoder } fr
 import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
 
 /**
- * Runs a decoder process, which reads, decodes and augments images like a `DataLoader` worker. It is a separate process
- * because sharp uses libuv's thread pool, for which it would compete with blocking TensorFlow calls in the training
- * worker.
+ * Runs a decoder process, which reads, decodes and augments images like a `DataLoader` worker. Each message is a task:
+ * a list of jobs of one image each. It is a separate process because sharp uses libuv's thread pool, for which it would
+ * compete with blocking TensorFlow calls in the training worker.
  */
 function main(): void {
   setSharpLoader((load) => {

@@ -20,9 +20,10 @@ export interface DecoderSettings {
   readonly cachesImages: boolean;
 }
 
+/** A job is one image to decode. A task is the group of jobs in one message from the loader to a decoder process. */
 export interface DecodeJob {
   readonly location: ImageLocation;
-  /** This position in the training order seeds the augmentation. Null disables augmentation. */
+  /** These numbers seed the augmentation, and null disables it. `shard` is the micro-batch, which `index` indexes. */
   readonly position: readonly [epoch: number, step: number, shard: number, index: number] | null;
 }
 

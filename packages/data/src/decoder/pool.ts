@@ -16,7 +16,11 @@ interface CorruptImage {
   readonly reason: string;
 }
 
-/** A pool runs decoder processes behind one queue, and restarts those that crash or hang. The results do not depend on their number. */
+/**
+ * A pool runs decoder processes, like `DataLoader` workers, and restarts those that crash or hang. It cuts a batch into
+ * tasks of up to 32 images, each of which is one message to one process. The results do not depend on the number of
+ * processes.
+ */
 export interface DecoderPool extends AsyncDisposable {
   /** Decodes each job into its slot of `pixels`, and returns the corrupt images. */
   decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<CorruptImage[]>;
@@ -115,7 +119,7 @@ class Pool implements DecoderPool {
   }
 
   #dispatch(): void {
-    // A late answer must not unreference a process whose end is being awaited.
+    // After a failure, `keepAlive(false)` below could let Node exit while disposal still waits for the processes.
     if (this.#failure !== null) return;
     for (const decoder of this.#decoders) {
       while (decoder.isReady && this.#queue.length > 0 && canAccept(decoder, this.#queue[0] as Task)) {

@@ -87,14 +87,12 @@ export async function decodeCrop(
     const [left, top, right, bottom] = chooseCrop(size);
     const [scaleX, scaleY] = [shape.width / (right - left), shape.height / (bottom - top)];
     const [width, height] = [Math.round(size.width * scaleX), Math.round(size.height * scaleY)];
-    image
-      .resize(width, height, { fit: 'fill', kernel })
-      .extract({
-        left: Math.min(Math.round(left * scaleX), width - shape.width),
-        top: Math.min(Math.round(top * scaleY), height - shape.height),
-        width: shape.width,
-        height: shape.height,
-      });
+    image.resize(width, height, { fit: 'fill', kernel }).extract({
+      left: Math.min(Math.round(left * scaleX), width - shape.width),
+      top: Math.min(Math.round(top * scaleY), height - shape.height),
+      width: shape.width,
+      height: shape.height,
+    });
     return toChannels(await toPixels(image), shape.channels);
   });
 }

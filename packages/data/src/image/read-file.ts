@@ -11,7 +11,7 @@ const NUM_ASYNC_READS = 64;
 
 /**
  * Returns a file reader that switches between synchronous and asynchronous reads. From the page cache, a synchronous
- * read takes 0.01 ms and one through libuv's pool 0.08 ms. On a disk or network the pool wins, as it overlaps the waits.
+ * read takes 0.01 ms and one through libuv's pool 0.08 ms. On a disk or network the pool wins by overlapping waits.
  *
  * @param now Returns the time in milliseconds.
  */

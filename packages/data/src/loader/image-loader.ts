@@ -15,7 +15,7 @@ import { prefetchQueue } from './prefetch-queue.ts';
 export interface LoaderOptions {
   /** Every image leaves with exactly this height, width and number of channels. */
   readonly shape: ImageShape;
-  /** The seed and an image's position decide its augmentation and its replacement. It is a non-negative integer. */
+  /** This non-negative integer seeds augmentation and replacement, with the epoch, step, micro-batch and batch index. */
   readonly seed: number;
   readonly resize?: ResizeOptions;
   /** This augmentation applies to training requests. Default: none. */
@@ -105,8 +105,8 @@ export function imageLoader(
   }
 
   /**
-   * Draws a candidate to replace a corrupt image. The first intact one is taken, so the replacement depends on the seed,
-   * the position and the files, and not on which corrupt images were found earlier.
+   * Draws a candidate to replace a corrupt image. The first intact one is taken, so the replacement depends on the
+   * seed, the epoch, the step and the files, and not on which corrupt images were found earlier.
    */
   function replace(itemIndex: number, position: LoadRequest['augment'], slot: number, numDraws: Int32Array): number {
     const attempt = numDraws[slot] as number;

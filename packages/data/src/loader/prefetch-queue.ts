@@ -37,7 +37,7 @@ export function prefetchQueue(maxAhead: number, start: (request: LoadRequest) =>
       const key = keyOf(request);
       const index = queue.findIndex((queued) => queued.key === key);
       if (index < 0) return start(request);
-      // Batches are taken in order, so earlier entries belong to an abandoned plan and would only block the queue.
+      // Batches are taken in order, so the caller has skipped the earlier entries, which would only block the queue.
       const taken = queue.splice(0, index + 1).at(-1) as QueuedBatch;
       const batch = taken.batch ?? start(request);
       startAhead();

@@ -10,7 +10,7 @@ import { checkBatch, type PlannedSampler, plannedSampler, memoizeEpochs, type Sh
  * of the classes. Each visit takes the class's next image, and a class is reshuffled once all its images are taken.
  *
  * An epoch has as many steps as with the shuffled sampler. Small classes repeat their images, and large classes
- * contribute a different subset in each epoch.
+ * contribute a different subset in each epoch. `shardSize` is the micro-batch size.
  *
  * @throws DataOptionsError, BatchNotDivisibleError, TooFewImagesError
  */

@@ -1,8 +1,8 @@
 import { arange, type RandomStream, shuffle } from '../random.ts';
 
 /**
- * Chooses P classes for each step of an epoch, by concatenating random permutations (cycles) of all C classes. The
- * visit counts of any two classes therefore never differ by more than one.
+ * Chooses the P classes of each P×K batch in an epoch, by concatenating random permutations (cycles) of all C classes.
+ * The numbers of batches in which any two classes appear therefore differ by at most one.
  *
  * If C is not a multiple of P, a batch may span two cycles. To keep its classes distinct, the new cycle's first entries
  * are swapped with later ones that the batch lacks. There are always enough: the batch has t < P classes of the old
@@ -27,7 +27,7 @@ export function classOrder(
   return order;
 }
 
-/** For each of an epoch's steps × P batch slots, this gives the class and the number of that class's visit. */
+/** A batch has P slots, and a visit puts a class into one. This gives each slot's class and the visit's number. */
 export interface Visits {
   readonly classes: Int32Array;
   readonly visits: Int32Array;

@@ -8,7 +8,7 @@ import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEp
 
 /**
  * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level
- * losses find positives. A class's images are adjacent, so a micro-batch holds complete classes if K divides its size.
+ * losses find positives. A class's images are adjacent, so a micro-batch holds whole classes if K divides `shardSize`.
  *
  * - The P classes of a batch are distinct, and all classes are visited equally often, give or take one (`classOrder`).
  * - With `everyImage`, an epoch is one round of every class instead, as in reid-strong-baseline (`proportionalOrder`).

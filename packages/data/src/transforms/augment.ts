@@ -94,13 +94,13 @@ export function checkAugment(
   check.throwIfInvalid();
 }
 
-/** Returns the random resized crop of a position, if there is one. The reader applies it, before `augmentImage`. */
+/** Returns the random resized crop for an image's key, if it is enabled. It is applied before `augmentImage`. */
 export function trainingCrop({ resizedCrop }: AugmentOptions, [seed, ...indices]: PositionKey): ChooseCrop | undefined {
   return resizedCrop && randomResizedCrop(resizedCrop, keyedRandom(seed, randomUse.resizedCrop, ...indices));
 }
 
 /**
- * Augments one image of [height, width, channels] in place. The result depends only on the image, options and position.
+ * Augments one image of [height, width, channels] in place. The result depends only on the image, options and key.
  * Each augmentation has its own random stream, so enabling one does not change the others.
  */
 export function augmentImage(values: Uint8Array, shape: ImageShape, options: AugmentOptions, key: PositionKey): void {

@@ -5,7 +5,10 @@ import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 import { shortListNotes } from '../published-lists.ts';
 
-/** This is the metadata of the images of the IJB-B or IJB-C face benchmark, in list order. A template is a set of images of one person. */
+/**
+ * This is the metadata of the images of the IJB-B or IJB-C face benchmark, in list order. The benchmark compares
+ * templates, which are sets of photos and video frames of one person.
+ */
 export interface IjbImages {
   /** The file names are relative to `loose_crop`. */
   readonly names: readonly string[];
@@ -15,7 +18,7 @@ export interface IjbImages {
   readonly scores: Float64Array;
   /** These are the template IDs, [N]. */
   readonly templates: Int32Array;
-  /** These are the media IDs, [N]. The frames of one video share an ID. */
+  /** These are the media IDs, [N]. A medium is one photo or one video, so the frames of a video share an ID. */
   readonly media: Int32Array;
 }
 

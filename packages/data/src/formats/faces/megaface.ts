@@ -1,7 +1,7 @@
 import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 
-/** This is a MegaFace distractor or a FaceScrub probe. */
+/** This is a FaceScrub probe (a query), or a MegaFace distractor (a gallery face that matches no query). */
 export interface MegafaceImage {
   /** This is the path as the list spells it. */
   readonly path: string;

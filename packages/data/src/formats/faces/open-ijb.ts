@@ -7,8 +7,8 @@ import { IJB_LIST, ijbPrefix, readIjbImages } from './ijb-lists.ts';
 
 /**
  * Opens the IJB-B or IJB-C face benchmark, with its folders `loose_crop` and `meta`. Each image is aligned by its
- * landmarks. A class is a template, and one person may have several. `readIjbImages` and `readTemplatePairs` give the
- * metadata in the same order.
+ * landmarks. A class is a template: a set of images of one person, who may have several such sets. `readIjbImages` and
+ * `readTemplatePairs` give the metadata in the same order.
  *
  * @throws FormatError, DataMissingError, NoImagesError, OutsideLinkError
  */

@@ -26,7 +26,10 @@ export interface PreparedList {
   readonly sha256: string;
 }
 
-/** This is the content of `prepared.json`. It is written last, so a set that has it is complete. */
+/**
+ * This is `prepared.json`, which describes a prepared set: the shard files and index that `circlet prepare` packs a
+ * data set into. It is written last, so a set that has it is complete.
+ */
 export interface Manifest {
   readonly version: number;
   readonly name: string;
@@ -36,6 +39,7 @@ export interface Manifest {
   readonly decoding?: Decoding;
   readonly images: number;
   readonly classes: number;
+  /** These are the names of the cameras. */
   readonly sources: readonly string[];
   /** This is the number of verification pairs, which may be 0. */
   readonly pairs: number;

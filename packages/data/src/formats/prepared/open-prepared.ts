@@ -26,7 +26,7 @@ export interface ShardAccess {
 }
 
 /**
- * Opens a prepared set, the sharded format of `circlet prepare`. It keeps the class names and 32 bytes for each image in
+ * Opens a prepared set, the sharded format of `circlet prepare`. It keeps the class names and 32 bytes per image in
  * memory, and image names stay in the shards. Its fingerprint covers the images' contents, not just names and sizes.
  *
  * @param remote - Reads the shards if they are not in the folder.

@@ -31,7 +31,7 @@ const IN_PROGRESS_FILE = 'preparing.json';
 const CORRUPT_LOG = 'broken.jsonl';
 const DUPLICATES_LOG = 'duplicates.jsonl';
 
-/** This writes the files of a prepared set, and can resume an interrupted run of `circlet prepare`. */
+/** This writes a prepared set, the shard files and index of `circlet prepare`, and can resume after an interruption. */
 export interface Preparation extends AsyncDisposable {
   /** This is the manifest if the set was already complete, and null otherwise. */
   readonly finished: Manifest | null;

@@ -14,8 +14,8 @@ import { encodeRecord, NO_SOURCE, type StoredImage } from './record.ts';
 const BATCH_SIZE = 64;
 
 /**
- * Converts any data set to a prepared set. Every image is decoded once, so corrupt ones are found and left out.
- * Byte-identical duplicates are counted and kept. The same call resumes after an abort, a kill or an I/O error.
+ * Packs any data set into a prepared set: shard files with an index. Every image is decoded once, so corrupt ones are
+ * left out. Identical files are counted and kept. The same call resumes after an abort, a kill or an I/O error.
  *
  * Besides the original index, it needs 16 bytes of memory for each image, and twice that while its tables grow.
  *

@@ -6,7 +6,8 @@ import { shardFile } from './shard-writer.ts';
 import { type WalkedRecord, walkShard } from './walk-shard.ts';
 
 /**
- * Scans the shards of an interrupted preparation, truncates an incomplete last record, and finds the item to resume at.
+ * Scans the shard files that an interrupted `circlet prepare` has left, truncates an incomplete last record (one
+ * image), and finds the item to resume at. A record's `place` is its item index in the original data set.
  * @param onRecord Receives each complete record, in order.
  */
 export async function recoverShards(

@@ -18,8 +18,8 @@ export interface WalkOptions {
 }
 
 /**
- * Yields the records of a shard, or of a byte range of it. Readers that divide a file's bytes among them get each
- * record once. The scan ends before the first incomplete record, which is where an interrupted writer stopped.
+ * Yields the image records in a shard file of `circlet prepare`, or in a byte range of it. Readers that divide a file's
+ * bytes among them get each record once. The scan ends at an incomplete record, where an interrupted writer stopped.
  */
 export async function* walkShard(path: string, options: WalkOptions = {}): AsyncGenerator<WalkedRecord> {
   await using file = await openWindow(path);

@@ -2,7 +2,7 @@ import { isImageName } from '../../core/file-names.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { DataOptionsError, DataTableError } from '../../errors.ts';
 
-/** Maps a role, such as `label`, to the name of its column or to its number from 1. An empty name switches the role off. */
+/** Maps a role (a column's meaning, such as `label`) to a column's name or number from 1. '' switches the role off. */
 export type ColumnNames = Readonly<Record<string, string | number>>;
 
 const LANDMARKS = [

@@ -69,7 +69,7 @@ function cleanPath(written: string, root: string): string {
   return path.startsWith(`${root}/`) ? path.slice(root.length + 1) : path;
 }
 
-/** Like a link, a table leads out of its folder only if the user allows it. */
+/** Resolves an absolute or `../` path. As for symbolic links, leaving the root needs `outsideLinks`. */
 function outsidePath(row: TableRow, { table, root, tableFolder, outsideLinks }: ImageSearch): string | null {
   const path = cleanPath(row.path, root);
   if (!isAbsolute(path) && !path.startsWith('../')) return null;

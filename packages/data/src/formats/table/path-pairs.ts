@@ -21,7 +21,7 @@ const MAX_TITLE_ROWS = 50;
 const isImage = (cell: string): boolean => isImageName(cell, READER_VERSION);
 
 /**
- * Parses a list with `PATH PATH 0|1` on each line. The answer may come first, cells may be separated as in any table, and there may
+ * Parses a list with `PATH PATH 0|1` on each line. The 0|1 may come first, cells may be separated as in any table, and there may
  * be a header.
  *
  * @param path - The list's file, for messages.

@@ -20,6 +20,7 @@ export interface TableRow {
   /** The path as it is written. */
   readonly path: string;
   label: string;
+  /** The row's split, such as `train`. */
   part: Part | undefined;
   readonly camera: string | undefined;
   /** Left, top, right and bottom in pixels. */
@@ -52,7 +53,8 @@ export function openLabelTable(path: string, names: ColumnNames): Promise<Table>
 }
 
 /**
- * Reads the images that a table lists. Rows without a path or a label go to the log.
+ * Reads the images that a table lists. A column's role is its meaning, such as `path` or `label`. Rows without a path
+ * or a label are skipped and logged.
  *
  * @param isLabelOptional - Whether rows without a label are kept, with '' as their label.
  * @throws DataTableError, DataOptionsError
