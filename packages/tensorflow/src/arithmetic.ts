@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { cudaFacts } from './cuda.ts';
 import { processorFlags } from './hardware/cpu-flags.ts';
 import { gpusOf, type Runtime } from './runtime.ts';
+import { tryOr } from './try-or.ts';
 
 /** oneDNN and Eigen choose their kernels by these flags of /proc/cpuinfo. */
 const VECTOR_INSTRUCTIONS = /^(sse4|ssse3|avx|fma|f16c|amx|asimd|sve|bf16|i8mm)/;
@@ -74,18 +75,5 @@ function gpuModels(): string[] {
     .sort();
 }
 
-function listFolderOrEmpty(folder: string): string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
-}
-
-function readTextOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
+const listFolderOrEmpty = (folder: string): string[] => tryOr(() => readdirSync(folder), []);
+const readTextOrEmpty = (path: string): string => tryOr(() => readFileSync(path, 'utf8'), '');

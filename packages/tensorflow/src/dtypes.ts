@@ -1,19 +1,9 @@
 import type { ElementType } from './engine.ts';
 
+export { numElements } from '@circlet/common/values';
+
 /** The values of TensorFlow's TF_DataType (tensorflow/c/tf_datatype.h) that Circlet uses. */
-export const DT: {
-  readonly FLOAT: 1;
-  readonly DOUBLE: 2;
-  readonly INT32: 3;
-  readonly UINT8: 4;
-  readonly STRING: 7;
-  readonly COMPLEX64: 8;
-  readonly INT64: 9;
-  readonly BOOL: 10;
-  readonly BFLOAT16: 14;
-  readonly HALF: 19;
-  readonly RESOURCE: 20;
-} = {
+export const DT = {
   FLOAT: 1,
   DOUBLE: 2,
   INT32: 3,
@@ -25,7 +15,7 @@ export const DT: {
   BFLOAT16: 14,
   HALF: 19,
   RESOURCE: 20,
-};
+} as const;
 
 const BYTES_PER_ELEMENT: Readonly<Record<number, number>> = {
   [DT.FLOAT]: 4,
@@ -48,11 +38,7 @@ export function bytesPerElement(dtype: number): number {
   return bytes;
 }
 
-export function numElements(shape: readonly number[]): number {
-  return shape.reduce((product, dimension) => product * dimension, 1);
-}
-
-export function toDims(shape: readonly number[]): BigInt64Array {
+export function toDims(shape: ArrayLike<number>): BigInt64Array {
   return BigInt64Array.from(shape, BigInt);
 }
 

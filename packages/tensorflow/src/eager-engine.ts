@@ -156,10 +156,8 @@ function runBody(
         Object.entries(variables).map(([name, { tensor }]) => [name, tf.clone(tensor)]),
       );
       for (const [vector, parts] of Object.entries(definition.parts ?? {})) {
-        const pieces = tf.split(
-          values[vector] as tf.Tensor,
-          parts.map(({ shape }) => tf.util.sizeFromShape([...shape])),
-        );
+        const lengths = parts.map(({ shape }) => tf.util.sizeFromShape([...shape]));
+        const pieces = tf.split(values[vector] as tf.Tensor, lengths);
         parts.forEach(({ name, shape }, index) => {
           if (name !== null) values[name] = tf.reshape(pieces[index] as tf.Tensor, [...shape]);
         });
@@ -217,18 +215,9 @@ function scopeOf(
       assign(accumulator, sum);
       assign(variable, tf.sub(value(variable), tf.mul(learningRate, direction)));
     },
-    applyAdam({
-      variable,
-      firstMoment,
-      secondMoment,
-      gradient,
-      learningRate,
-      step,
-      beta1,
-      beta2,
-      epsilon,
-      weightDecay = 0,
-    }) {
+    applyAdam(update) {
+      const { variable, firstMoment, secondMoment, gradient, learningRate, step } = update;
+      const { beta1, beta2, epsilon, weightDecay = 0 } = update;
       const first = tf.add(tf.mul(value(firstMoment), beta1), tf.mul(gradient, 1 - beta1));
       const second = tf.add(tf.mul(value(secondMoment), beta2), tf.mul(tf.square(gradient), 1 - beta2));
       // This computes 1 − βᵗ without cancellation in float32.

@@ -22,10 +22,7 @@ export interface DeviceTensor extends Disposable {
   read(): Promise<HostArray>;
 }
 
-/**
- * State on the device, such as a weight. It changes only through `write`, or through a program's `assign`,
- * `applyMomentum` and the like.
- */
+/** State on the device, such as a weight. Only `write` or a program's `assign`, `applyMomentum`, … change it. */
 export interface Variable extends Disposable {
   readonly name: string;
   readonly spec: TensorSpec;
@@ -36,10 +33,7 @@ export interface Variable extends Disposable {
   write(value: HostArray): void;
 }
 
-/**
- * The precision of convolutions and matrix products. fp16 has no values above 65,504, so its gradients need loss
- * scaling.
- */
+/** The precision of convolutions and matrix products. fp16 ends at 65,504, so its gradients need loss scaling. */
 export type Precision = 'fp32' | 'bf16' | 'fp16';
 
 /** The argument of a program's function. Its tensors are ordinary tfjs tensors, and uint8 inputs arrive as float32. */
@@ -49,18 +43,11 @@ export interface ProgramScope {
   readonly variables: Readonly<Record<string, Tensor>>;
   /** Replaces a variable's value when the run succeeds. `variables` keeps showing the old value. */
   assign(variable: string, value: Tensor): void;
-  /**
-   * Reads K rows of a variable as they were at the start of the run, without touching the other rows.
-   *
-   * @param rows_K - int32 indices along the first axis.
-   */
+  /** Reads rows (int32 indices along axis 0) of a variable as they were at the run's start, touching no others. */
   rowsOf(variable: string, rows_K: Tensor1D): Tensor;
   /** Replaces rows of a variable in place. `rows_K` holds int32 indices, each at most once. */
   assignRows(variable: string, rows_K: Tensor1D, value: Tensor): void;
-  /**
-   * Takes one step of PyTorch's SGD without dampening, in place: a ← µ·a + g, then w ← w − lr·a, or with Nesterov w ← w
-   * − lr·(g + µ·a).
-   */
+  /** Takes a step of PyTorch's SGD in place, undampened: a ← µ·a + g, w ← w − lr·a (Nesterov: − lr·(g + µ·a)). */
   applyMomentum(update: MomentumUpdate): void;
   /** Takes one step of PyTorch's Adam in place: w ← w − lr·m̂ / (√v̂ + ε), with the bias corrections for `step`. */
   applyAdam(update: AdamUpdate): void;
@@ -99,10 +86,7 @@ export interface ProgramDefinition {
   /** The variables that `body` may read or update, by the names that it uses. */
   readonly variables: Readonly<Record<string, Variable>>;
   readonly precision: Precision;
-  /**
-   * Whether `allReduce` and `allGather` of `@circlet/ops` communicate with other ranks. With false they return their
-   * inputs.
-   */
+  /** Whether `allReduce` and `allGather` of `@circlet/ops` reach other ranks. If not, they return their inputs. */
   readonly ports: boolean;
   /**
    * Whether an abandoned run stops early. Default: true. Short programs set it to false, because the checks for
@@ -183,22 +167,13 @@ export interface Program extends Disposable {
   readonly ports: readonly Port[];
   /** A hash of the inputs, outputs, ops and collective ops. Ranks compare it before the first step. */
   readonly hash: string;
-  /**
-   * The floating-point operations of one run's convolutions and matrix products, without recomputed ones. It is null
-   * without a graph.
-   */
+  /** The FLOPs of one run's convolutions and matrix products, without recomputed ones, or null without a graph. */
   readonly flops: number | null;
   /** The estimated peak memory of one execution's intermediate tensors. It is absent where no graph is known. */
   readonly peakBytes?: number;
-  /**
-   * Starts to optimize the graph and choose its kernels in the background, which the first run would otherwise do. A
-   * run waits for it.
-   */
+  /** Optimizes the graph and picks its kernels in the background, instead of in the first run. Runs wait for it. */
   prepare(): void;
-  /**
-   * Executes the graph once. Typed arrays are uploaded. Device tensors are used in place, and the caller still owns
-   * them.
-   */
+  /** Executes the graph once. Typed arrays are uploaded; device tensors are used in place and stay the caller's. */
   run(
     inputs: Readonly<Record<string, HostArray | DeviceTensor>>,
     options?: RunOptions,

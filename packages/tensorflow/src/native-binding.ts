@@ -1,20 +1,17 @@
 import { DT } from './dtypes.ts';
 
-/**
- * The types of op attributes, numbered as in the native add-on of `@tensorflow/tfjs-node-gpu`, which this package
- * replaces.
- */
-export const ATTRIBUTE: {
-  readonly STRING: 0;
-  readonly INT: 1;
-  readonly FLOAT: 2;
-  readonly BOOL: 3;
-  readonly TYPE: 4;
-  readonly SHAPE: 5;
-  readonly RESOURCE: 6;
+/** The types of op attributes, numbered as in tfjs-node-gpu's native add-on, which this package replaces. */
+export const ATTRIBUTE = {
+  STRING: 0,
+  INT: 1,
+  FLOAT: 2,
+  BOOL: 3,
+  TYPE: 4,
+  SHAPE: 5,
+  RESOURCE: 6,
   /** Circlet adds this type for the name of a function. It works only in graphs. */
-  readonly FUNCTION: 7;
-} = { STRING: 0, INT: 1, FLOAT: 2, BOOL: 3, TYPE: 4, SHAPE: 5, RESOURCE: 6, FUNCTION: 7 };
+  FUNCTION: 7,
+} as const;
 
 export interface OpAttribute {
   readonly name: string;
@@ -67,20 +64,11 @@ export const BINDING_CONSTANTS: Readonly<Record<string, number>> = {
   TF_ATTR_RESOURCE: ATTRIBUTE.RESOURCE,
 };
 
-/** Returns the range [start, end) of the inputs that form an op's list argument, or null if the op takes no list. */
-export function inputGroups(name: string, numInputs: number): { readonly list: readonly [number, number] } | null {
-  switch (name) {
-    case 'Pack':
-    case 'AddN':
-    case 'IdentityN':
-    case 'Einsum':
-    case 'Concat':
-    case 'EncodePngVariableV2':
-    case 'PartitionedCall':
-      return { list: [0, numInputs] };
-    case 'ConcatV2':
-      return { list: [0, numInputs - 1] };
-    default:
-      return null;
-  }
+/** Returns how many leading inputs form an op's list argument, or null if the op takes no list. */
+export function listLength(name: string, numInputs: number): number | null {
+  if (name === 'ConcatV2') return numInputs - 1;
+  return LIST_OPS.has(name) ? numInputs : null;
 }
+
+/** All inputs of these ops form one list. */
+const LIST_OPS = new Set(['Pack', 'AddN', 'IdentityN', 'Einsum', 'Concat', 'EncodePngVariableV2', 'PartitionedCall']);

@@ -22,10 +22,7 @@ export interface RuntimeOptions extends SessionOptions {
    * (docs/design-notes.md#mixed-precision).
    */
   readonly emulateBf16?: boolean;
-  /**
-   * Makes every op give the same bits from run to run, and fails for an op that cannot. CPU kernels are deterministic
-   * anyway. Default: false.
-   */
+  /** Makes ops give the same bits in every run, as CPU kernels do anyway, or fail if they cannot. Default: false. */
   readonly deterministic?: boolean;
   /** The level below which TensorFlow's C++ code prints nothing to stderr. Default: TF_CPP_MIN_LOG_LEVEL, or else 3. */
   readonly logLevel?: LogLevel;
@@ -50,10 +47,7 @@ export interface Runtime {
   readonly context: Pointer;
   readonly version: string;
   readonly devices: readonly Device[];
-  /**
-   * The serialized ConfigProto. A function call needs it again as an attribute, because the context's does not apply
-   * there.
-   */
+  /** The serialized ConfigProto. A function call needs it as an attribute, because the context's does not apply. */
   readonly configProto: Uint8Array;
   readonly options: RuntimeOptions;
   /** Whether bf16 graphs are computed in fp32, on operands rounded to bf16. */
@@ -125,18 +119,12 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   return started;
 }
 
-/**
- * Cancels running graphs at exit. Node joins its pool threads then, so a graph that waits for its peers would hang the
- * process.
- */
+/** Cancels running graphs at exit. Node joins its pool threads then, so a graph waiting for peers would hang it. */
 function cancelAtExit({ api, blocking }: Runtime): void {
   process.once('exit', () => blocking.forEach((cancellation) => api.TFE_CancellationManagerStartCancel(cancellation)));
 }
 
-/**
- * Sets the options that TensorFlow and CUDA's libraries read only from the environment. The user's own values win over
- * defaults.
- */
+/** Sets the options that TensorFlow and CUDA read only from the environment. A user's values win over defaults. */
 function setEnvironment({ xla, tf32, deterministic }: RuntimeOptions): void {
   if (xla === true) {
     // Without this flag, automatic clustering applies only to GPUs.

@@ -6,13 +6,10 @@ import { gpusOf, type Runtime } from './runtime.ts';
 
 let numEngines = 0;
 
-/**
- * Returns the engine that compiles tfjs functions into TensorFlow graphs, and runs them on the runtime's GPU or CPU.
- */
+/** Returns the engine that compiles tfjs functions into TensorFlow graphs, and runs them on the GPU or CPU. */
 export function tensorflowEngine(runtime: Runtime): Engine {
   const tfjs = registerTfjsBackend(runtime);
-  // All engines of a process share one eager context, so the names of their functions, variables and queues need a
-  // prefix.
+  // All engines of a process share one eager context, so their functions, variables and queues need a name prefix.
   const prefix = `circlet${numEngines++}`;
   let numNames = 0;
   return {
@@ -27,12 +24,8 @@ export function tensorflowEngine(runtime: Runtime): Engine {
   };
 }
 
-function describe({
-  version,
-  devices,
-  emulatesBf16,
-  options: { intraOpThreads, tf32, xla, deterministic },
-}: Runtime): string {
+function describe({ version, devices, emulatesBf16, options }: Runtime): string {
+  const { intraOpThreads, tf32, xla, deterministic } = options;
   const gpus = gpusOf({ devices }).length;
   return [
     `TensorFlow ${version} on ${gpus > 0 ? `${gpus} GPU` : emulatesBf16 ? 'CPU without bf16' : 'CPU'}`,

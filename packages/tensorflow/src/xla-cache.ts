@@ -6,10 +6,7 @@ import protobuf from 'protobufjs/minimal.js';
 import { cacheDirectory } from './install/location.ts';
 import { processorFlags } from './hardware/cpu-flags.ts';
 
-/**
- * XLA fails the step if it cannot write, so the cache is used only with far more free space than it needs (20 kB for
- * each kernel).
- */
+/** XLA fails the step if it cannot write, so the cache needs far more free space than its 20 kB for each kernel. */
 const MIN_FREE_BYTES = 256 * 2 ** 20;
 /** A network needs some hundred entries. Beyond this number, the oldest ones are removed. */
 const MAX_ENTRIES = 4_000;

@@ -28,9 +28,7 @@ interface TensorEntry {
   values: tf.BackendValues | null;
 }
 
-/**
- * The graph that is being traced. Without `ports`, collective ops return their inputs, as in a process group of one.
- */
+/** The graph that is being traced. Without `ports`, collective ops return their inputs, as with a single rank. */
 export interface ActiveProgram {
   readonly trace: Trace;
   readonly ports?: PortGraph;

@@ -85,8 +85,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     }
   }
 
-  // tfjs may call the factory again when it picks a backend, and must get the same instance, because tensors belong to
-  // one.
+  // tfjs may call the factory again, and must then get the same instance, because tensors belong to one.
   const instance = new TensorFlowBackend(binding, '@tensorflow/tfjs-node-gpu');
   tf.registerBackend(BACKEND_NAME, () => instance, 3);
   const backend: TfjsBackend = {

@@ -333,10 +333,7 @@ export function declareCApi(declare: Declare): CApi {
     TF_GraphOperationByName: [p, [p, s]],
     TF_SessionRun: ['void', [p, p, outputs, pointers, i, outputs, outPointers, i, pointers, i, p, p]],
   };
-  const api: Partial<Record<keyof CApi, NativeFunction>> = {};
-  for (const [name, [result, parameters]] of Object.entries(table) as [keyof CApi, [TypeSpec, TypeSpec[]]][]) {
-    api[name] = declare(name, result, parameters);
-  }
-  // The table is keyed by CApi and the C signatures above match its types: koffi cannot express that to the compiler.
-  return api as unknown as CApi;
+  const entries = Object.entries(table).map(([name, signature]) => [name, declare(name, ...signature)]);
+  // The table's C signatures match the types of CApi, but koffi cannot express that to the compiler.
+  return Object.fromEntries(entries) as CApi;
 }

@@ -22,10 +22,7 @@ export function detachView(view: Float32Array | Uint8Array): void {
   if (view.length > 0) transfer.call(view.buffer as ArrayBuffer, 0);
 }
 
-/**
- * Returns ArrayBuffer.prototype.transfer (ECMAScript 2024). Node 20 has it behind a flag that affects only new
- * contexts.
- */
+/** Returns ArrayBuffer.prototype.transfer (ES2024). Node 20 has it behind a flag that affects only new contexts. */
 function arrayBufferTransfer(): Transfer {
   const builtIn = (ArrayBuffer.prototype as { transfer?: Transfer }).transfer;
   if (builtIn !== undefined) return builtIn;

@@ -26,10 +26,8 @@ const RTLD_GLOBAL_MAC = 0x8;
 const RTLD_NODELETE_MAC = 0x80;
 
 /**
- * Opens TensorFlow's C API.
- *
- * The libraries are opened with RTLD_NODELETE before koffi sees them, because unloading TensorFlow at exit, while its
- * threads still run, crashes the process.
+ * Opens TensorFlow's C API. The libraries are opened with RTLD_NODELETE before koffi sees them, because unloading
+ * TensorFlow at exit, while its threads still run, crashes the process.
  *
  * @param directory - The folder with `libtensorflow_cc` and `libtensorflow_framework`.
  * @param logLevel - The level below which the C++ code prints nothing, from the moment it is loaded.
@@ -67,6 +65,7 @@ export function setTf32Switch(libraries: readonly LibraryHandle[], isAllowed: bo
     return false;
   }
 }
+
 /**
  * TensorFlow ignores all GPUs unless it can open each CUDA library by name. The run path of libtensorflow_framework names every
  * NVIDIA wheel except cuSOLVER's, so on a host with only a driver that library must already be open when TensorFlow asks for it.

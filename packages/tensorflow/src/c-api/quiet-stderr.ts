@@ -2,20 +2,20 @@ import { closeSync, fstatSync, mkdtempSync, openSync, readSync, rmSync, writeSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import koffi from 'koffi';
+import { tryOr } from '../try-or.ts';
 import type { LogLevel } from './log-level.ts';
 
 const STDERR = 2;
 const SEVERITIES = 'IWEF';
 
 /**
- * Runs `body` with stderr redirected to a file, and then prints that output without TensorFlow's log lines below
- * `level`.
- *
+ * Runs `body`, which must be synchronous and short, and drops TensorFlow's log lines below `level` from its stderr.
  * libtensorflow_framework logs from a constructor ("oneDNN custom operations are on") before Abseil's log level can be
- * set, so only the file descriptor can silence it. `body` must be synchronous and short.
+ * set, so only redirecting the file descriptor can silence it.
  */
 export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
-  const folder = level === 0 ? null : maybeTemporaryFolder();
+  // Without a writable temporary folder, the log lines are simply printed.
+  const folder = level === 0 ? null : tryOr(() => mkdtempSync(join(tmpdir(), 'circlet-')), null);
   if (folder === null) {
     return body();
   }
@@ -40,10 +40,7 @@ export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
   }
 }
 
-/**
- * Removes the log lines below `level`, which look like `I0000 00:00:1795.12 42 port.cc:153] …`, and Abseil's warning
- * about early logging.
- */
+/** Removes log lines (`I0000 00:00:1795.12 42 port.cc:153] …`) below `level`, and Abseil's early-logging warning. */
 export function filterLogLines(text: string, level: LogLevel): string {
   return text
     .split(/(?<=\n)/)
@@ -55,15 +52,6 @@ export function filterLogLines(text: string, level: LogLevel): string {
       return severity === undefined || SEVERITIES.indexOf(severity) >= level;
     })
     .join('');
-}
-
-function maybeTemporaryFolder(): string | null {
-  try {
-    return mkdtempSync(join(tmpdir(), 'circlet-'));
-  } catch {
-    // Without a writable temporary folder, the log lines are simply printed.
-    return null;
-  }
 }
 
 function readAll(file: number): string {

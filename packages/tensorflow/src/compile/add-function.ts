@@ -12,10 +12,7 @@ interface FunctionBody {
   readonly effects: readonly Pointer[];
 }
 
-/**
- * Registers a graph as a function of TensorFlow's eager context, which can then be called by name. The graph may be
- * deleted afterwards.
- */
+/** Registers a graph as a function that the eager context can call by name. The graph may be deleted afterwards. */
 export function addFunction({ api, context }: Runtime, name: string, body: FunctionBody): void {
   const inputs = body.inputs.map(({ output }) => output);
   const outputs = body.outputs.map(({ output }) => output);

@@ -15,9 +15,7 @@ export interface CallOptions {
   readonly listFrom?: number;
 }
 
-/**
- * Runs an op or a function of the eager context on a libuv pool thread. The caller owns the returned tensor handles.
- */
+/** Runs an op or a function of the eager context on a libuv pool thread. The caller owns the returned handles. */
 export async function callAsync(
   runtime: Runtime,
   name: string,

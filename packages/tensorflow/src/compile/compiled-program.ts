@@ -53,10 +53,7 @@ export function compileProgram(
   const threads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
   const variables = Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
   let running = false;
-  /**
-   * This settles when TensorFlow returns from the last call, which may be long after an abandoned run has rejected. It
-   * is null when idle.
-   */
+  /** This settles when TensorFlow's last call returns, maybe long after an abandoned run rejected. Idle is null. */
   let pendingCall: Promise<void> | null = null;
 
   return {
@@ -119,10 +116,7 @@ export function compileProgram(
     },
   };
 
-  /**
-   * Calls the function already cancelled, so that TensorFlow optimizes the graph and creates its kernels without
-   * running them.
-   */
+  /** Calls the function already cancelled, so TensorFlow optimizes the graph and creates kernels, but runs none. */
   async function instantiate(): Promise<void> {
     const dummyInputs = Object.values(definition.inputs).map((spec) => uploadTensor(runtime, spec, zerosOf(spec)));
     const release = await runtime.threadBudget.take(1, new AbortController().signal);
@@ -142,10 +136,7 @@ export function compileProgram(
     return new RunAbandonedError(definition.name, traced.updatesVariables, { cause: signal?.reason });
   }
 
-  /**
-   * Starts a run. The promise rejects as soon as the run fails or is abandoned, and only the next run waits for
-   * TensorFlow to return.
-   */
+  /** Starts a run. It rejects at once on failure or abandonment; only the next run waits for TensorFlow's return. */
   function start(inputs: readonly Pointer[], options: RunOptions): Promise<Pointer[]> {
     const cancellation = api.TFE_NewCancellationManager();
     const stop = new AbortController();
@@ -236,13 +227,8 @@ function programHash(definition: ProgramDefinition, traced: TracedProgram): stri
     inputs: definition.inputs,
     variables: Object.entries(definition.variables).map(([name, { spec }]) => [name, spec]),
     outputs: traced.outputs.map(({ name, spec }) => [name, spec]),
-    ports: traced.ports.map(({ name, kind, lane, lengths, counts }) => [
-      name,
-      kind,
-      lane,
-      // An all-gather's local length differs between ranks, but the list of all ranks' counts does not.
-      counts ?? lengths,
-    ]),
+    // An all-gather's local length differs between ranks, but the list of all ranks' counts does not.
+    ports: traced.ports.map(({ name, kind, lane, lengths, counts }) => [name, kind, lane, counts ?? lengths]),
     body: traced.hash,
   };
   return createHash('sha256').update(JSON.stringify(signature)).digest('hex');

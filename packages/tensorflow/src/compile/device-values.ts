@@ -44,10 +44,7 @@ export function uploadTensor(runtime: Runtime, spec: TensorSpec, value: HostArra
   return new NativeTensor(runtime, spec, newHandle(runtime, spec.shape, dtypeOf(spec.dtype), value));
 }
 
-/**
- * Copies values to the first GPU, if there is one. int32 and bool tensors stay on the host, where TensorFlow's GPU
- * kernels expect them.
- */
+/** Copies values to the first GPU, if any. int32 and bool tensors stay on the host, where GPU kernels expect them. */
 export function placeTensor(runtime: Runtime, spec: TensorSpec, value: HostArray): NativeTensor {
   const { api, context } = runtime;
   const [gpu] = gpusOf(runtime);

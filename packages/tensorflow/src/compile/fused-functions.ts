@@ -21,11 +21,7 @@ export class FusedFunctions {
     this.#tfjs = tfjs;
   }
 
-  /**
-   * Returns the function for a float32 input of this shape, and traces `body` if it is new.
-   *
-   * @param name - Together with the shape, the name must determine the body.
-   */
+  /** Returns the function for a float32 input, and traces `body` if it is new. Name and shape must determine it. */
   get(name: string, shape: readonly number[], body: (x: tf.Tensor) => tf.Tensor): FusedFunction {
     const key = `${name}_${shape.join('x')}`;
     const fused = this.#cache.get(key) ?? this.#trace(`circlet_${key}`, shape, body);
@@ -38,10 +34,7 @@ export class FusedFunctions {
     const trace = new Trace(
       this.#runtime.api,
       { precision: 'fp32', emulatesBf16: false, cancellable: false },
-      {
-        where: () => `in ${name}`,
-        readEager: (id) => readEager(this.#runtime, this.#tfjs, id),
-      },
+      { where: () => `in ${name}`, readEager: (id) => readEager(this.#runtime, this.#tfjs, id) },
     );
     try {
       const input = trace.graph.placeholder('x', inputShape, DT.FLOAT);

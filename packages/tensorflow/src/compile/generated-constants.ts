@@ -22,9 +22,9 @@ export function generatedConstant(
   if (dtype === DT.STRING || dtype === DT.COMPLEX64 || values.length < MIN_FILL_ELEMENTS) {
     return null;
   }
-  const numbers = values as ArrayLike<number>;
+  const numbers = values as readonly number[];
   const scalar = (value: number) => graph.constant([], dtype, [value]);
-  if (allEqual(numbers)) {
+  if (numbers.every((value) => value === numbers[0])) {
     return fill(graph, shape, dtype, scalar(numbers[0] as number));
   }
   if (!isLarge || (dtype !== DT.FLOAT && dtype !== DT.INT32)) {
@@ -48,36 +48,16 @@ function fill(graph: Graph, shape: readonly number[], dtype: number, value: Grap
   return graph.add1('Fill', [dims, value], [typeAttribute('T', dtype), typeAttribute('index_type', DT.INT32)]);
 }
 
-function allEqual(values: ArrayLike<number>): boolean {
-  const first = values[0];
-  for (let index = 1; index < values.length; index++) {
-    if (values[index] !== first) {
-      return false;
-    }
-  }
-  return values.length > 0;
-}
-
 /** Only integer steps count, because TensorFlow adds the steps up, and fractions would round differently. */
-function isRange(values: ArrayLike<number>): boolean {
+function isRange(values: readonly number[]): boolean {
   const start = values[0] as number;
   const step = (values[1] as number) - start;
   if (!Number.isInteger(start) || !Number.isInteger(step) || Math.abs(start + step * values.length) > 2 ** 24) {
     return false;
   }
-  for (let index = 2; index < values.length; index++) {
-    if (values[index] !== start + index * step) {
-      return false;
-    }
-  }
-  return true;
+  return values.every((value, index) => value === start + index * step);
 }
 
-function isIdentity(values: ArrayLike<number>, size: number): boolean {
-  for (let index = 0; index < values.length; index++) {
-    if (values[index] !== (index % (size + 1) === 0 ? 1 : 0)) {
-      return false;
-    }
-  }
-  return true;
+function isIdentity(values: readonly number[], size: number): boolean {
+  return values.every((value, index) => value === (index % (size + 1) === 0 ? 1 : 0));
 }

@@ -14,14 +14,9 @@ export interface GraphNode {
   readonly shape: readonly number[];
   /** Whether TensorFlow could infer the size of every axis. */
   readonly isStatic: boolean;
-  /**
-   * Whether the value depends only on constants. TensorFlow may then compute it once and reuse its memory in every run.
-   */
+  /** Whether the value depends only on constants. TensorFlow may then compute it once and reuse its memory. */
   readonly isConstant: boolean;
-  /**
-   * The number of ops on the longest path from the inputs, control edges included. Collective ops start in the order of
-   * their depths.
-   */
+  /** The number of ops on the longest path from the inputs, with control edges. It orders the collective ops. */
   readonly depth: number;
 }
 
@@ -72,8 +67,7 @@ export class Graph {
 
   /** Adds an op with one output. */
   add1(type: string, inputs: readonly InputGroup[], attributes: readonly OpAttribute[]): GraphNode {
-    const [node] = this.add(type, inputs, attributes, 1);
-    return node as GraphNode;
+    return this.add(type, inputs, attributes, 1)[0] as GraphNode;
   }
 
   /** Adds an op and returns the op itself, for ops that run for their side effects. */
@@ -103,10 +97,7 @@ export class Graph {
     return checked(api, type, (status) => api.TF_FinishOperation(description, status));
   }
 
-  /**
-   * Adds a constant. Small equal ones share a node, because tfjs's kernels create the same axes, shapes and zeros
-   * thousands of times.
-   */
+  /** Adds a constant. Small equal ones share a node, because tfjs creates the same ones thousands of times. */
   constant(shape: readonly number[], dtype: number, values: TensorValues): GraphNode {
     if (dtype === DT.STRING || values.length > MAX_SHARED_ELEMENTS) {
       return this.#addConstant(shape, dtype, values);
@@ -138,11 +129,8 @@ export class Graph {
 
   placeholder(name: string, shape: readonly number[], dtype: number): GraphNode {
     const { api } = this;
-    const description = api.TF_NewOperation(
-      this.pointer,
-      'Placeholder',
-      `${name.replaceAll(/[^A-Za-z0-9_]/g, '_')}_${this.#names++}`,
-    );
+    const validName = name.replaceAll(/[^A-Za-z0-9_]/g, '_');
+    const description = api.TF_NewOperation(this.pointer, 'Placeholder', `${validName}_${this.#names++}`);
     api.TF_SetAttrType(description, 'dtype', dtype);
     api.TF_SetAttrShape(description, 'shape', toDims(shape), shape.length);
     const operation = checked(api, 'Placeholder', (status) => api.TF_FinishOperation(description, status));
@@ -163,31 +151,19 @@ export class Graph {
     const parts = nodes.map((node) => this.reshape(node, [numElements(node.shape)]));
     const [first] = parts as [GraphNode];
     if (parts.length === 1) return first;
-    return this.add1(
-      'ConcatV2',
-      [parts, this.constant([], DT.INT32, Int32Array.of(0))],
-      [
-        intAttribute('N', parts.length),
-        typeAttribute('T', first.dtype),
-        typeAttribute('Tidx', DT.INT32),
-        ...attributes,
-      ],
-    );
+    const axis = this.constant([], DT.INT32, Int32Array.of(0));
+    const types = [typeAttribute('T', first.dtype), typeAttribute('Tidx', DT.INT32)];
+    return this.add1('ConcatV2', [parts, axis], [intAttribute('N', parts.length), ...types, ...attributes]);
   }
 
   /** Cuts a vector into parts. TensorFlow copies nothing if every part starts at an aligned address. */
   split(vector: GraphNode, lengths: readonly number[]): GraphNode[] {
     if (lengths.length === 1) return [vector];
-    return this.add(
-      'SplitV',
-      [
-        vector,
-        this.constant([lengths.length], DT.INT32, Int32Array.from(lengths)),
-        this.constant([], DT.INT32, Int32Array.of(0)),
-      ],
-      [intAttribute('num_split', lengths.length), typeAttribute('T', vector.dtype), typeAttribute('Tlen', DT.INT32)],
-      lengths.length,
-    );
+    const count = lengths.length;
+    const sizes = this.constant([count], DT.INT32, Int32Array.from(lengths));
+    const axis = this.constant([], DT.INT32, Int32Array.of(0));
+    const types = [typeAttribute('T', vector.dtype), typeAttribute('Tlen', DT.INT32)];
+    return this.add('SplitV', [vector, sizes, axis], [intAttribute('num_split', count), ...types], count);
   }
 
   /** Returns the same bytes as another type. The last axis holds the values that share one element of the wider type. */
@@ -268,12 +244,7 @@ function setGraphAttribute(api: CApi, description: Pointer, attribute: OpAttribu
     }
     case ATTRIBUTE.INT:
       return isList(value)
-        ? api.TF_SetAttrIntList(
-            description,
-            name,
-            BigInt64Array.from(Array.from(value as ArrayLike<number>), BigInt),
-            value.length,
-          )
+        ? api.TF_SetAttrIntList(description, name, toDims(value as ArrayLike<number>), value.length)
         : api.TF_SetAttrInt(description, name, BigInt(value as number));
     case ATTRIBUTE.FLOAT:
       return isList(value)

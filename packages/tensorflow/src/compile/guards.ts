@@ -107,8 +107,7 @@ function forbidRandomness(position: TracePosition): () => void {
   };
   const { random } = Math;
   Math.random = () => refuse('Math.random');
-  // With a seed, tfjs never calls Math.random. But each op opens a scope with its name, before it starts to catch
-  // errors.
+  // With a seed, tfjs never calls Math.random. But each op opens a scope with its name before it catches errors.
   const engine = tf.engine() as unknown as GuardedEngine;
   const startScope = engine.startScope.bind(engine);
   engine.startScope = (name) => {
@@ -134,10 +133,7 @@ function forbidAssignment(position: TracePosition): () => void {
   };
 }
 
-/**
- * Returns `file:line:column` of the innermost stack frame outside tfjs and Circlet, or undefined if the stack has no
- * such frame.
- */
+/** Returns `file:line:column` of the innermost stack frame outside tfjs and Circlet, if there is one. */
 function userLocation(stack: string): string | undefined {
   const frames = stack.split('\n').filter((line) => line.trimStart().startsWith('at '));
   const frame = frames.find((line) => !LIBRARY_FRAME.test(line));

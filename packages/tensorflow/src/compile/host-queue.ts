@@ -5,10 +5,7 @@ import type { Runtime } from '../runtime.ts';
 import { call, callAsync } from './call.ts';
 import { intAttribute, stringAttribute, typeListAttribute } from './graph.ts';
 
-/**
- * A FIFO queue in host memory, through which a running graph and JavaScript pass tensors. Each element is a list of
- * tensors.
- */
+/** A FIFO queue in host memory, through which a running graph and JavaScript pass lists of tensors. */
 export interface HostQueue extends Disposable {
   /** The graph takes this handle as an input. */
   readonly resource: Pointer;

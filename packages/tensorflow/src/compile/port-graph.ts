@@ -30,10 +30,7 @@ export interface PortRequest {
   readonly bf16Pairs?: boolean;
 }
 
-/**
- * Tensors with fewer elements are concatenated before they are sent. The host spends some 15 µs on each tensor, in
- * which it could copy 64 KiB twice.
- */
+/** Smaller tensors are sent concatenated, because each costs the host 15 µs, as much as copying 64 KiB twice. */
 const MIN_UNCOPIED_ELEMENTS = 16_384;
 
 /** Adds collective ops (ports) to a graph. */
@@ -94,25 +91,14 @@ export class PortGraph {
     const enqueue = graph.addOperation(
       'QueueEnqueueV2',
       [outbound, sent],
-      queueAttributes(
-        'Tcomponents',
-        sent.map(() => DT.FLOAT),
-      ),
+      queueAttributes('Tcomponents', floats(sent)),
     );
-    const received = graph.add(
-      'QueueDequeueV2',
-      [inbound],
-      queueAttributes(
-        'component_types',
-        resultLengths.map(() => DT.FLOAT),
-      ),
-      resultLengths.length,
-    );
+    const resultTypes = queueAttributes('component_types', floats(resultLengths));
+    const received = graph.add('QueueDequeueV2', [inbound], resultTypes, resultLengths.length);
     const depth = Math.max(...sent.map((node) => node.depth));
     const lengths = sent.map(lengthOf);
     this.ports.push({ ...request, lengths, resultLengths, outbound, inbound, enqueue, depth });
-    // A dequeued tensor has no static shape. Its only input is the queue, so its depth is set from that of the sent
-    // tensors.
+    // A dequeued tensor has no static shape. Its only input is the queue, so it takes its depth from those sent.
     return received.map((node, result) => graph.reshape({ ...node, depth: depth + 1 }, [resultLengths[result] ?? 0]));
   }
 
@@ -138,10 +124,7 @@ export class PortGraph {
   }
 }
 
-/**
- * Sorts ports by depth, and then by creation. All ranks start them in this order, in which no port depends on a later
- * one, so they cannot deadlock.
- */
+/** Sorts ports by depth, then by creation. No port then depends on a later one, so the ranks cannot deadlock. */
 export function startOrder(ports: readonly PortNode[]): PortNode[] {
   return [...ports].sort((a, b) => a.depth - b.depth || ports.indexOf(a) - ports.indexOf(b));
 }
@@ -154,4 +137,9 @@ function isSentUncopied(value: GraphNode): boolean {
 
 function lengthOf({ shape }: GraphNode): number {
   return numElements(shape);
+}
+
+/** Returns the types of a queue's element that holds one float32 tensor for each item. */
+export function floats(items: readonly unknown[]): number[] {
+  return items.map(() => DT.FLOAT);
 }

@@ -5,7 +5,7 @@ import type { Collectives, Port, PortTimes } from '../engine.ts';
 import type { Runtime } from '../runtime.ts';
 import { type HostQueue, hostQueue } from './host-queue.ts';
 import { type HostView, hostView } from './host-view.ts';
-import type { PortNode } from './port-graph.ts';
+import { floats, type PortNode } from './port-graph.ts';
 
 /**
  * The JavaScript side of a graph's collective ops (see `PortNode`). It takes each op's tensors from the outbound queue,
@@ -58,8 +58,7 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     onPort: (times: PortTimes) => void = () => undefined,
   ): Promise<void>[] => {
     const lanePorts = ports.filter((port) => port.lane === lane);
-    // Tensors are dequeued ahead of the communication, but for one port at a time, so that each lane blocks only one
-    // pool thread.
+    // Tensors are dequeued ahead of the communication, one port at a time, so a lane blocks only one pool thread.
     const outbounds: Promise<OutboundTensors>[] = [];
     let lastDequeue: Promise<unknown> = Promise.resolve();
     for (const port of lanePorts) {
@@ -159,10 +158,6 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
     signal.addEventListener('abort', abort, { once: true });
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
   });
-}
-
-function floats(lengths: readonly number[]): number[] {
-  return lengths.map(() => DT.FLOAT);
 }
 
 function noop(): void {}

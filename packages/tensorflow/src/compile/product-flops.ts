@@ -2,12 +2,7 @@ import { numElements } from '../dtypes.ts';
 
 type Shape = readonly number[];
 
-/**
- * Counts the floating-point operations of a convolution or matrix product, with a multiply-add as two. Any other op
- * counts as 0.
- *
- * @param inputs - The shapes of the op's inputs, in TensorFlow's order.
- */
+/** Counts the FLOPs of a convolution or matrix product from its shapes. A multiply-add is 2; other ops count 0. */
 export function productFlops(op: string, inputs: readonly Shape[], output: Shape): number {
   const [first = [], second = [], third = []] = inputs;
   switch (op) {

@@ -12,10 +12,7 @@ export interface AddedOp {
 
 /** One checkpointed part of the forward pass. */
 interface Section {
-  /**
-   * Starts the section's backward pass. From now on its activations are recomputed, but not before `gradient` has been
-   * computed.
-   */
+  /** Starts the section's backward pass. Its activations are now recomputed, but only once `gradient` exists. */
   begin(gradient: GraphNode): void;
 }
 
@@ -52,10 +49,7 @@ export class Recomputation {
     this.#addCopy = addCopy;
   }
 
-  /**
-   * Makes the ops that `body` adds one section, whose output `resultOf` returns. A section inside another one is part
-   * of it.
-   */
+  /** Makes the ops that `body` adds one section, whose output `resultOf` returns. Nested sections count as one. */
   scope<T>(body: () => T, resultOf: (value: T) => GraphNode): { readonly value: T; readonly section: Section } {
     const outer = this.#open;
     const state: SectionState = outer ?? { result: null, trigger: null };
@@ -93,10 +87,7 @@ export class Recomputation {
   }
 }
 
-/**
- * Vectors such as a batch norm's statistics are kept too. They are small, and the batch norm then need not run again
- * for them alone.
- */
+/** Vectors such as a batch norm's statistics are kept too: they are small, and no op need run again just for them. */
 function isKept({ output, shape, isStatic }: GraphNode, { result }: SectionState): boolean {
   const isVector = isStatic && shape.length <= 1;
   return isVector || (output.oper === result?.output.oper && output.index === result.output.index);

@@ -4,7 +4,7 @@ import { bytesPerElement, DT, numElements } from '../dtypes.ts';
 import { TraceConstantError, TraceRandomError, TraceValueError } from '../errors.ts';
 import type { ProgramDefinition } from '../engine.ts';
 import {
-  inputGroups,
+  listLength,
   type OpAttribute,
   type TensorBinding,
   type TensorMetadata,
@@ -41,10 +41,7 @@ const RANDOM_OPS: ReadonlySet<string> = new Set([
   'TruncatedNormal',
 ]);
 
-/**
- * The ids of symbolic tensors start here, above all ids of eager tensors, and are never reused. An id therefore shows
- * which kind it is.
- */
+/** Ids of symbolic tensors start here, above all eager ids, and are never reused. An id thus shows its kind. */
 const FIRST_TRACED_ID = 2 ** 30;
 let nextTracedId = FIRST_TRACED_ID;
 
@@ -173,10 +170,7 @@ export class Trace implements TensorBinding {
     return node.dtype === this.#lowType ? this.#cast(node, DT.FLOAT) : node;
   }
 
-  /**
-   * Casts float32 tensors to the 16-bit type as one vector. An op that needs one of them in that type then reads its
-   * slice.
-   */
+  /** Casts float32 tensors to the 16-bit type as one vector. An op that needs one in that type reads its slice. */
   castTogether(nodes: readonly GraphNode[], concatenated?: GraphNode): void {
     const { graph } = this;
     const lowType = this.#lowType;
@@ -203,19 +197,17 @@ export class Trace implements TensorBinding {
     return this.#nodes.has(id);
   }
 
-  /**
-   * The error of an attempt to read a symbolic tensor. An asynchronous read fails too late for the traced function to
-   * throw it.
-   */
+  /** The error from reading a symbolic tensor. An asynchronous read fails too late for the body to throw it. */
   get refusedRead(): TraceValueError | undefined {
     return this.#refusedRead;
   }
 
   tensorDataSync(_id: number): TensorValues {
-    throw (this.#refusedRead = new TraceValueError(
+    this.#refusedRead = new TraceValueError(
       this.#callbacks.where(),
       'reads a value that exists only when the program runs',
-    ));
+    );
+    throw this.#refusedRead;
   }
 
   executeOp(
@@ -228,16 +220,11 @@ export class Trace implements TensorBinding {
       throw new TraceRandomError(this.#callbacks.where());
     }
     const inputs = inputIds.map((id) => this.node(id));
+    const widen = (node: GraphNode) => this.#cast(node, DT.INT64);
     const outputs = needsInt64(name, inputs)
-      ? this.run(
-          name,
-          [typeAttribute('T', DT.INT64)],
-          inputs.map((node) => this.#cast(node, DT.INT64)),
-          numOutputs,
-        )
+      ? this.run(name, [typeAttribute('T', DT.INT64)], inputs.map(widen), numOutputs)
       : this.run(name, attributes, inputs, numOutputs);
-    // Only the first output is checked. Batch norm's reserve outputs, which only its gradient reads, may have any
-    // shape.
+    // Only the first output is checked. Batch norm's reserve outputs, which its gradient reads, may have any shape.
     if (outputs[0]?.isStatic === false) {
       throw new TraceValueError(this.#callbacks.where(), 'makes a tensor whose shape depends on values');
     }
@@ -266,9 +253,8 @@ export class Trace implements TensorBinding {
       functionAttribute('f', name),
       boolAttribute('_XlaMustCompile', true),
     ];
-    const [result] = this.run('PartitionedCall', attributes, [x], 1, [after, ...notBefore].map(operationOf)) as [
-      GraphNode,
-    ];
+    const predecessors = [after, ...notBefore].map(operationOf);
+    const [result] = this.run('PartitionedCall', attributes, [x], 1, predecessors) as [GraphNode];
     // TensorFlow does not infer the shape of a call's result; the Reshape costs nothing when it runs.
     const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
     const reshape = [typeAttribute('T', DT.FLOAT), typeAttribute('Tshape', DT.INT32)];
@@ -307,14 +293,11 @@ export class Trace implements TensorBinding {
       lowType !== null && (isLow(first) || (first?.dtype !== DT.FLOAT && operands.some(isLow)))
         ? attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', lowType) : a))
         : attributes;
-    const groups = inputGroups(name, operands.length);
-    const grouped = groups === null ? operands : [operands.slice(...groups.list), ...operands.slice(groups.list[1])];
+    const numListed = listLength(name, operands.length);
+    const grouped = numListed === null ? operands : [operands.slice(0, numListed), ...operands.slice(numListed)];
     const outputs = this.#addAndRecord({ type: name, inputs: grouped, attributes: adapted, numOutputs }, predecessors);
-    this.#flops += productFlops(
-      name,
-      inputs.map(({ shape }) => shape),
-      outputs[0]?.shape ?? [],
-    );
+    const inputShapes = inputs.map(({ shape }) => shape);
+    this.#flops += productFlops(name, inputShapes, outputs[0]?.shape ?? []);
     return outputs;
   }
 

@@ -48,10 +48,8 @@ export interface Retrace {
 /**
  * Builds a graph by running the definition's function (`body`) once on symbolic tensors.
  *
- * @throws ProgramDefinitionError when the body is asynchronous, returns something other than tensors, or updates
- * unknown variables
- * @throws TraceValueError, TraceConstantError, TraceRandomError, TraceAssignError, TraceGradientError or
- * TraceUnusedError when it cannot be traced
+ * @throws ProgramDefinitionError when the body is asynchronous, returns non-tensors, or updates unknown variables
+ * @throws TraceValueError or another of the Trace…Errors when the body cannot be traced
  * @throws DeviceError when XLA would use TF32 against the runtime's options
  */
 export function traceProgram(
@@ -65,17 +63,13 @@ export function traceProgram(
     runtime.api,
     {
       precision: definition.precision,
-      // On a GPU the whole step is queued long before it is computed, so cancellation points would cost time and stop
-      // nothing.
+      // A GPU queues the whole step long before it computes it, so cancellation points would only cost time there.
       cancellable: (definition.cancellable ?? true) && gpusOf(runtime).length === 0,
       emulatesBf16: runtime.emulatesBf16,
       xla: definition.xla ?? false,
       directConvolutions,
     },
-    {
-      where: () => position.where(),
-      readEager: (id) => readEager(runtime, tfjs, id),
-    },
+    { where: () => position.where(), readEager: (id) => readEager(runtime, tfjs, id) },
   );
   const { graph } = trace;
   const ports = new PortGraph(graph);
@@ -167,6 +161,7 @@ const UNWANTED_TF32 =
 function prefersChannelsFirst({ convolutionTypes, xla }: Trace): boolean {
   return convolutionTypes.size === 1 && convolutionTypes.has(DT.FLOAT) && !xla.compilesProducts;
 }
+
 function assertTensors(definition: ProgramDefinition, returned: unknown): Record<string, tf.Tensor> {
   if (returned instanceof Promise) {
     // The promise's own error would only be a consequence of the one below.
@@ -187,11 +182,9 @@ function assertTensors(definition: ProgramDefinition, returned: unknown): Record
 
 /** Returns the value of an eager tensor that a traced function has captured. */
 export function readEager(runtime: Runtime, tfjs: TfjsBackend, id: number): ReturnType<TraceCallbacks['readEager']> {
-  const { api } = runtime;
-  const metadata = tfjs.eager.describe(id);
   return {
-    shape: metadata.shape,
-    dtype: api.TFE_TensorHandleDataType(tfjs.eager.handle(id)),
+    shape: tfjs.eager.describe(id).shape,
+    dtype: runtime.api.TFE_TensorHandleDataType(tfjs.eager.handle(id)),
     values: tfjs.eager.tensorDataSync(id) as Float32Array,
   };
 }

@@ -53,10 +53,8 @@ export class VariableAccess {
 
       const parts = definition.parts?.[variable];
       if (parts === undefined) continue;
-      const pieces = graph.split(
-        value,
-        parts.map(({ shape }) => numElements(shape)),
-      );
+      const lengths = parts.map(({ shape }) => numElements(shape));
+      const pieces = graph.split(value, lengths);
       const partValues = parts.map(({ name, shape }, index) => {
         // A part counts as deep as a variable, so the order of the collective ops does not depend on how variables are stored.
         const part = { ...graph.reshape(pieces[index] as GraphNode, shape), depth: value.depth };
@@ -112,29 +110,16 @@ export class VariableAccess {
   }
 
   assign(variable: string, value: tf.Tensor): void {
-    this.#add(
-      'AssignVariableOp',
-      [variable],
-      [this.#resource(variable), this.#node(value)],
-      [typeAttribute('dtype', this.#dtype(variable))],
-    );
+    const inputs = [this.#resource(variable), this.#node(value)];
+    this.#add('AssignVariableOp', [variable], inputs, [typeAttribute('dtype', this.#dtype(variable))]);
   }
 
   applyMomentum(update: MomentumUpdate): void {
-    // ResourceApplyKerasMomentum scales the accumulator by the learning rate, which differs from PyTorch when the rate
-    // changes.
-    this.#add(
-      'ResourceApplyMomentum',
-      [update.variable, update.accumulator],
-      [
-        this.#resource(update.variable),
-        this.#resource(update.accumulator),
-        this.#node(update.learningRate),
-        this.#node(update.gradient),
-        this.#node(update.momentum),
-      ],
-      [typeAttribute('T', DT.FLOAT), boolAttribute('use_nesterov', update.nesterov)],
-    );
+    const resources = [update.variable, update.accumulator].map((name) => this.#resource(name));
+    const operands = [update.learningRate, update.gradient, update.momentum].map((tensor) => this.#node(tensor));
+    const attributes = [typeAttribute('T', DT.FLOAT), boolAttribute('use_nesterov', update.nesterov)];
+    // ResourceApplyKerasMomentum scales the accumulator by the learning rate, unlike PyTorch when the rate changes.
+    this.#add('ResourceApplyMomentum', [update.variable, update.accumulator], [...resources, ...operands], attributes);
   }
 
   applyAdam(update: AdamUpdate): void {
@@ -148,24 +133,18 @@ export class VariableAccess {
     const learningRate = tf.div(tf.mul(update.learningRate, sqrtSecondCorrection), correction(beta1));
     const zero = this.#node(tf.scalar(0));
     const decay = weightDecay === 0 ? undefined : this.#scaled(variable, tf.mul(update.learningRate, weightDecay));
-    this.#add(
-      'ResourceApplyAdam',
-      [update.variable, update.firstMoment, update.secondMoment],
-      [
-        this.#resource(update.variable),
-        this.#resource(update.firstMoment),
-        this.#resource(update.secondMoment),
-        zero,
-        zero,
-        this.#node(learningRate),
-        this.#node(tf.scalar(beta1)),
-        this.#node(tf.scalar(beta2)),
-        this.#node(tf.mul(sqrtSecondCorrection, epsilon)),
-        this.#node(update.gradient),
-      ],
-      [typeAttribute('T', DT.FLOAT)],
-      decay,
-    );
+    const changes = [variable, update.firstMoment, update.secondMoment];
+    const inputs = [
+      ...changes.map((name) => this.#resource(name)),
+      zero,
+      zero,
+      this.#node(learningRate),
+      this.#node(tf.scalar(beta1)),
+      this.#node(tf.scalar(beta2)),
+      this.#node(tf.mul(sqrtSecondCorrection, epsilon)),
+      this.#node(update.gradient),
+    ];
+    this.#add('ResourceApplyAdam', changes, inputs, [typeAttribute('T', DT.FLOAT)], decay);
   }
 
   #scaled(variable: string, factor: tf.Tensor): GraphNode {
@@ -175,16 +154,11 @@ export class VariableAccess {
   /** Adds the updates to the graph, and returns their ops. */
   finish(): Pointer[] {
     return this.#pending.map(({ type, changes, inputs, attributes, decay }) => {
-      const controls = changes.flatMap((name) => [...(this.#usedReads.get(name) ?? [])].map(operationOf));
+      const reads = changes.flatMap((name) => [...(this.#usedReads.get(name) ?? [])].map(operationOf));
       const { graph } = this.#trace;
-      if (decay === undefined) return graph.addOperation(type, inputs, attributes, controls);
+      if (decay === undefined) return graph.addOperation(type, inputs, attributes, reads);
       const operands = [inputs[0] as GraphNode, decay];
-      const operation = graph.addOperation(
-        'AssignSubVariableOp',
-        operands,
-        [typeAttribute('dtype', DT.FLOAT)],
-        controls,
-      );
+      const operation = graph.addOperation('AssignSubVariableOp', operands, [typeAttribute('dtype', DT.FLOAT)], reads);
       return graph.addOperation(type, inputs, attributes, [{ operation, depth: decay.depth + 1 }]);
     });
   }

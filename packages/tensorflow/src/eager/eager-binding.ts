@@ -1,12 +1,6 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT } from '../dtypes.ts';
-import {
-  inputGroups,
-  type OpAttribute,
-  type TensorBinding,
-  type TensorMetadata,
-  type TensorValues,
-} from '../native-binding.ts';
+import { listLength, type TensorBinding, type TensorMetadata, type TensorValues } from '../native-binding.ts';
 import type { Runtime } from '../runtime.ts';
 import { checked, throwIfFailed } from '../status.ts';
 import { HandleTable } from './handle-table.ts';
@@ -60,16 +54,10 @@ export function createEagerBinding(runtime: Runtime): EagerBinding {
       const op = checked(api, name, (status) => api.TFE_NewOp(context, name, status));
       try {
         return checked(api, name, (status) => {
-          // Inputs come first, so that they decide the type attributes. tfjs-node's Mean passes the type from before
-          // its cast.
-          addInputs(
-            runtime,
-            op,
-            name,
-            inputIds.map((id) => handles.get(id)),
-            status,
-          );
-          setAttributes(runtime, op, attributes);
+          // Inputs come first, so they decide the type attributes. tfjs-node's Mean passes the type before its cast.
+          const inputs = inputIds.map((id) => handles.get(id));
+          addInputs(runtime, op, name, inputs, status);
+          for (const attribute of attributes) setEagerAttribute(api, op, attribute);
           const results: (Pointer | null)[] = new Array<Pointer | null>(numOutputs).fill(null);
           const count: [number] = [numOutputs];
           api.TFE_Execute(op, results, count, status);
@@ -113,11 +101,7 @@ export function readHandleSync({ api }: Runtime, handle: Pointer): ReturnType<ty
 }
 
 /** Copies a handle's values to the host, and waits for the device on a libuv pool thread. */
-export async function readHandle(
-  runtime: Runtime,
-  handle: Pointer,
-): Promise<Float32Array | Int32Array | Uint8Array | BigInt64Array | Uint8Array[]> {
-  const { api } = runtime;
+export async function readHandle({ api }: Runtime, handle: Pointer): Promise<ReturnType<typeof readHostTensor>> {
   const status = api.TF_NewStatus();
   try {
     const tensor = await new Promise<Pointer>((resolve, reject) => {
@@ -136,8 +120,7 @@ export async function readHandle(
   }
 }
 
-function handleShape(runtime: Runtime, handle: Pointer): number[] {
-  const { api } = runtime;
+function handleShape({ api }: Runtime, handle: Pointer): number[] {
   if (api.TFE_TensorHandleDataType(handle) === DT.RESOURCE) {
     return [];
   }
@@ -148,28 +131,15 @@ function handleShape(runtime: Runtime, handle: Pointer): number[] {
   );
 }
 
-function setAttributes(runtime: Runtime, op: Pointer, attributes: readonly OpAttribute[]): void {
-  for (const attribute of attributes) {
-    setEagerAttribute(runtime.api, op, attribute);
-  }
-}
-
-function addInputs(runtime: Runtime, op: Pointer, name: string, inputs: readonly Pointer[], status: Pointer): void {
-  const { api } = runtime;
-  const groups = inputGroups(name, inputs.length);
-  if (groups !== null) {
+function addInputs({ api }: Runtime, op: Pointer, name: string, inputs: readonly Pointer[], status: Pointer): void {
+  const numListed = listLength(name, inputs.length);
+  if (numListed !== null) {
     // TFE_OpAddInput can fill a list only if the count attribute N is set, whereas TFE_OpAddInputList infers it.
-    const [start, end] = groups.list;
-    const listInputs = inputs.slice(start, end);
-    api.TFE_OpAddInputList(op, listInputs, listInputs.length, status);
+    const list = inputs.slice(0, numListed);
+    api.TFE_OpAddInputList(op, list, list.length, status);
     throwIfFailed(api, name, status);
-    for (const input of inputs.slice(end)) {
-      api.TFE_OpAddInput(op, input, status);
-      throwIfFailed(api, name, status);
-    }
-    return;
   }
-  for (const input of inputs) {
+  for (const input of inputs.slice(numListed ?? 0)) {
     api.TFE_OpAddInput(op, input, status);
     throwIfFailed(api, name, status);
   }

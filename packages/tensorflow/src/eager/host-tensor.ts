@@ -45,9 +45,7 @@ function toElementArray(dtype: number, values: TensorValues, count: number): Ele
   const numbers = values as ArrayLike<number>;
   switch (dtype) {
     case DT.FLOAT:
-      return values instanceof Float32Array ? values : Float32Array.from(numbers);
-    case DT.COMPLEX64:
-      // The real and imaginary parts are interleaved.
+    case DT.COMPLEX64: // The real and imaginary parts are interleaved.
       return values instanceof Float32Array ? values : Float32Array.from(numbers);
     case DT.INT32:
       return values instanceof Int32Array ? values : Int32Array.from(numbers);

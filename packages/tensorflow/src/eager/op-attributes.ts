@@ -7,16 +7,13 @@ import { checked } from '../status.ts';
 export function setEagerAttribute(api: CApi, op: Pointer, attribute: OpAttribute): void {
   const { name, value } = attribute;
   switch (attribute.type) {
-    case ATTRIBUTE.STRING:
-      return setString(api, op, name, value as string);
+    case ATTRIBUTE.STRING: {
+      const bytes = Buffer.from(value as string, 'utf8');
+      return api.TFE_OpSetAttrString(op, name, bytes, bytes.length);
+    }
     case ATTRIBUTE.INT:
       return isList(value)
-        ? api.TFE_OpSetAttrIntList(
-            op,
-            name,
-            BigInt64Array.from(Array.from(value as ArrayLike<number>), BigInt),
-            value.length,
-          )
+        ? api.TFE_OpSetAttrIntList(op, name, toDims(value as ArrayLike<number>), value.length)
         : api.TFE_OpSetAttrInt(op, name, BigInt(Math.trunc(value as number)));
     case ATTRIBUTE.FLOAT:
       return isList(value)
@@ -43,9 +40,4 @@ export function setEagerAttribute(api: CApi, op: Pointer, attribute: OpAttribute
 
 export function isList(value: unknown): value is ArrayLike<unknown> {
   return Array.isArray(value) || ArrayBuffer.isView(value);
-}
-
-function setString(api: CApi, op: Pointer, name: string, value: string): void {
-  const bytes = Buffer.from(value, 'utf8');
-  api.TFE_OpSetAttrString(op, name, bytes, bytes.length);
 }

@@ -5,10 +5,7 @@ import { checked, throwIfFailed } from '../status.ts';
 import type { EagerBinding } from './eager-binding.ts';
 import { HandleTable } from './handle-table.ts';
 
-/**
- * Loads and runs SavedModels as TensorFlow sessions. tfjs-node's `TFSavedModel` calls these functions through the
- * binding.
- */
+/** Loads and runs SavedModels as TensorFlow sessions, for tfjs-node's `TFSavedModel`. */
 export interface SavedModels {
   readonly size: number;
   /** @param tags - The meta graph's tags, separated by commas, such as `serve`. */
@@ -33,24 +30,15 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
       return models.size;
     },
 
-    load(directory, tags) {
-      const tagList = tags.split(',');
+    load(directory, tagNames) {
+      const tags = tagNames.split(',');
       const graph = api.TF_NewGraph();
       const options = api.TF_NewSessionOptions();
       try {
         const session = checked(api, `load ${directory}`, (status) => {
           api.TF_SetConfig(options, runtime.configProto, runtime.configProto.length, status);
           throwIfFailed(api, 'session options', status);
-          return api.TF_LoadSessionFromSavedModel(
-            options,
-            null,
-            directory,
-            tagList,
-            tagList.length,
-            graph,
-            null,
-            status,
-          );
+          return api.TF_LoadSessionFromSavedModel(options, null, directory, tags, tags.length, graph, null, status);
         }) as Pointer;
         const id = sessions.add(session);
         models.set(id, { session, graph });
@@ -64,17 +52,15 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
     },
 
     run(id, inputIds, inputNames, outputNames) {
-      const model = getLoadedModel(models, id);
-      const inputs = inputNames.split(',').map((name) => graphOutput(runtime, model.graph, name));
-      const outputs = outputNames.split(',').map((name) => graphOutput(runtime, model.graph, name));
+      const { session, graph } = getLoadedModel(models, id);
+      const inputs = inputNames.split(',').map((name) => graphOutput(runtime, graph, name));
+      const outputs = outputNames.split(',').map((name) => graphOutput(runtime, graph, name));
       const values: Pointer[] = [];
       try {
         for (const inputId of inputIds) {
           values.push(checked(api, 'read', (status) => api.TFE_TensorHandleResolve(eager.handle(inputId), status)));
         }
-        return runSession(runtime, model.session, inputs, values, outputs).map((tensor) =>
-          adopt(runtime, eager, tensor),
-        );
+        return runSession(runtime, session, inputs, values, outputs).map((tensor) => adopt(runtime, eager, tensor));
       } finally {
         values.forEach((tensor) => api.TF_DeleteTensor(tensor));
       }
@@ -111,15 +97,15 @@ function graphOutput(runtime: Runtime, graph: Pointer, name: string): GraphOutpu
 
 /** Runs a session. The caller deletes the returned tensors. */
 function runSession(
-  runtime: Runtime,
+  { api }: Runtime,
   session: Pointer,
   inputs: readonly GraphOutput[],
   values: readonly Pointer[],
   outputs: readonly GraphOutput[],
 ): Pointer[] {
   const results: (Pointer | null)[] = outputs.map(() => null);
-  checked(runtime.api, 'run SavedModel', (status) =>
-    runtime.api.TF_SessionRun(
+  checked(api, 'run SavedModel', (status) =>
+    api.TF_SessionRun(
       session,
       null,
       inputs,

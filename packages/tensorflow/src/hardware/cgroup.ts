@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
+import { tryOr } from '../try-or.ts';
 
 /** The limits that a container or a batch scheduler has set on this process's cgroup. Null means no limit. */
 export interface CgroupLimits {
@@ -11,11 +12,7 @@ export interface CgroupLimits {
 /** cgroup v1 reports "no limit" as a number above this. */
 const NO_LIMIT_BYTES = 2 ** 60;
 
-/**
- * Returns the lowest limits of this process's cgroup and its ancestors. Systems other than Linux have none.
- *
- * @param root - The root of the file system, which tests replace.
- */
+/** Returns the lowest limits of this process's cgroup and its ancestors, if any (Linux). Tests replace `root`. */
 export function cgroupLimits(root = '/'): CgroupLimits {
   const memberships = readTextOrNull(join(root, 'proc/self/cgroup')) ?? '';
   const limits = memberships
@@ -45,10 +42,7 @@ export function usableMemoryBytes({ memoryBytes }: CgroupLimits = cgroupLimits()
   return Math.min(totalmem(), memoryBytes ?? Infinity);
 }
 
-/**
- * Lists the existing folders of a cgroup and its ancestors. A container sees the host's path, of which only the root
- * exists.
- */
+/** Lists the existing folders of a cgroup and its ancestors. In a container, only the root of the path exists. */
 function groupAndAncestors(mount: string, path: string): string[] {
   const folders: string[] = [];
   for (let folder = join(mount, path); folder.startsWith(mount); folder = dirname(folder)) folders.push(folder);
@@ -87,9 +81,5 @@ function minLimit(limits: readonly (number | null)[]): number | null {
 }
 
 function readTextOrNull(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch {
-    return null;
-  }
+  return tryOr(() => readFileSync(path, 'utf8').trim(), null);
 }

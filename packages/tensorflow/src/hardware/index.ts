@@ -1,5 +1,4 @@
-// Describes a host's GPUs, cores and memory. Nothing here loads TensorFlow or tfjs, so the installer and the
-// coordinator can import it.
+// Describes a host's GPUs, cores and memory. It loads no TensorFlow or tfjs, so installer and coordinator can use it.
 export { DeviceError, GpuUnusableError, TensorFlowError } from '../errors.ts';
 export { processorFlags } from './cpu-flags.ts';
 export { gpuHasBf16, hasNativeBf16, x86HasBf16 } from './bf16.ts';

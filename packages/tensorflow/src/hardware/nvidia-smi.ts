@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { readable } from '@circlet/common';
 import { DeviceError } from '../errors.ts';
+import { tryOr } from '../try-or.ts';
 
 /** A device that one worker can compute on: a whole GPU or a MIG slice. */
 export interface Gpu {
@@ -106,11 +107,7 @@ export function runNvidiaSmi(
 }
 
 function hasGpuDeviceFile(folder: string): boolean {
-  try {
-    return readdirSync(folder).some((name) => /^nvidia\d+$/.test(name));
-  } catch {
-    return false;
-  }
+  return tryOr(() => readdirSync(folder).some((name) => /^nvidia\d+$/.test(name)), false);
 }
 
 function queryFailed(fault: string, remedy = 'Repair the driver until nvidia-smi lists the GPUs'): DeviceError {

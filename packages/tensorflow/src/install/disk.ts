@@ -1,6 +1,7 @@
 import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { InstallError } from '../errors.ts';
+import { tryOr } from '../try-or.ts';
 import type { Flavour } from './location.ts';
 
 const OTHER_FOLDER = 'or name another cache folder with XDG_CACHE_HOME';
@@ -57,23 +58,12 @@ export function isFullText(output: string): boolean {
   return /No space left on device|Disk quota exceeded|File too large/.test(output);
 }
 
-/**
- * Returns the total size of the files below a folder. pip moves files meanwhile, and those that have vanished count as
- * 0.
- */
+/** Returns the total size of the files below a folder. Files that pip moves away meanwhile count as 0. */
 export function bytesIn(directory: string): number {
-  return orIfRemoved(() => readdirSync(directory, { withFileTypes: true }), []).reduce((sum, entry) => {
+  return tryOr(() => readdirSync(directory, { withFileTypes: true }), []).reduce((sum, entry) => {
     const path = join(directory, entry.name);
-    return sum + (entry.isDirectory() ? bytesIn(path) : orIfRemoved(() => lstatSync(path).size, 0));
+    return sum + (entry.isDirectory() ? bytesIn(path) : tryOr(() => lstatSync(path).size, 0));
   }, 0);
-}
-
-function orIfRemoved<T>(read: () => T, fallback: T): T {
-  try {
-    return read();
-  } catch {
-    return fallback;
-  }
 }
 
 function gigabytes(bytes: number): string {

@@ -165,9 +165,7 @@ function readMetadata(files: string): string {
   return info === undefined ? '' : readFileSync(join(files, info, 'METADATA'), 'utf8');
 }
 
-/**
- * Lists the requirements of the extra `and-cuda` in a wheel's metadata, such as `nvidia-cudnn-cu12<10.0,>=9.3.0.75`.
- */
+/** Lists the requirements of the extra `and-cuda` in a wheel's metadata, like `nvidia-cudnn-cu12<10.0,>=9.3.0.75`. */
 export function cudaRequirements(metadata: string): string[] {
   return metadata.split('\n').flatMap((line) => {
     const [requirement = '', ...conditions] = line.split(';');

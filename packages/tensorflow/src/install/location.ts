@@ -9,18 +9,12 @@ export const TENSORFLOW_VERSION = '2.21.0';
 
 export type Flavour = 'cpu' | 'gpu';
 
-/**
- * The user's choice from `circlet install`, which all clones share: a folder of libraries, or the build (flavour) to
- * download.
- */
+/** The choice from `circlet install`, shared by all clones: a folder of libraries, or the build to download. */
 export type Choice = { readonly directory: string } | { readonly flavour: Flavour };
 
-/**
- * Returns Circlet's cache folder, which all clones share: `$XDG_CACHE_HOME/circlet`, or by default `~/.cache/circlet`.
- */
+/** Returns the cache folder that all clones share: `$XDG_CACHE_HOME/circlet`, or by default `~/.cache/circlet`. */
 export function cacheDirectory(): string {
-  const xdg = process.env['XDG_CACHE_HOME'];
-  return join(xdg === undefined || xdg === '' ? join(homedir(), '.cache') : xdg, 'circlet');
+  return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'circlet');
 }
 
 /** Returns the folder in which a build is installed. The wheels' layout is kept below it. */

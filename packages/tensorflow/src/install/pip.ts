@@ -156,11 +156,7 @@ function maybeRun(
   { env, signal, onOutput }: RunOptions,
 ): Promise<{ readonly code: number; readonly output: string } | null> {
   return new Promise((resolve) => {
-    const child = spawn(command, args, {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      env,
-      ...(signal === undefined ? {} : { signal }),
-    });
+    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env, signal });
     let output = '';
     const collect = (chunk: Buffer): void => {
       output += chunk.toString();

@@ -24,7 +24,6 @@ export interface WheelChoice {
 /** The NVIDIA driver shows as one of these files: on a host, in a container, and under WSL. */
 const NVIDIA_DRIVER_FILES = ['/proc/driver/nvidia/version', '/dev/nvidiactl', '/usr/lib/wsl/lib/libcuda.so.1'];
 
-/** Describes this machine. */
 export function probeMachine(): Machine {
   const report = process.report.getReport() as { header?: { glibcVersionRuntime?: string } };
   return {
@@ -39,17 +38,10 @@ export function probeMachine(): Machine {
 /** TensorFlow's wheels are tagged for this version of glibc. */
 const MIN_GLIBC = '2.27';
 
-/**
- * These tags cover glibc 2.27 down to 2.17, because NVIDIA's wheels use several of them. The tag `manylinux2014` covers
- * older ones.
- */
+/** NVIDIA's wheels use several of these tags for glibc 2.27 down to 2.17. `manylinux2014` covers older ones. */
 const MANYLINUX_TAGS = Array.from({ length: 11 }, (_, index) => `manylinux_2_${27 - index}`);
 
-/**
- * Chooses the TensorFlow wheel for a machine.
- *
- * @throws InstallError naming what the machine lacks
- */
+/** Chooses the TensorFlow wheel for a machine. @throws InstallError naming what the machine lacks */
 export function chooseWheel(machine: Machine): WheelChoice {
   const { platform, arch } = machine;
   if (platform === 'darwin' && arch === 'arm64') {
@@ -85,9 +77,7 @@ export function chooseWheel(machine: Machine): WheelChoice {
 }
 
 /**
- * Changes a machine's description so that `chooseWheel` picks the requested build. Without a request, it stays as it
- * is.
- *
+ * Changes a machine's description so that `chooseWheel` picks the requested build, if one is requested.
  * @throws InstallError when there is no GPU build for the machine
  */
 export function withFlavour(machine: Machine, flavour: Flavour | undefined): Machine {
@@ -105,10 +95,7 @@ export function withFlavour(machine: Machine, flavour: Flavour | undefined): Mac
 }
 
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [a, b].map((version) => version.split('.').map((part) => Number.parseInt(part, 10))) as [
-    number[],
-    number[],
-  ];
+  const [left = [], right = []] = [a, b].map((version) => version.split('.').map((part) => Number.parseInt(part, 10)));
   for (let index = 0; index < Math.max(left.length, right.length); index++) {
     const difference = (left[index] ?? 0) - (right[index] ?? 0);
     if (difference !== 0) {

@@ -19,11 +19,7 @@ for name in ("tensorflow", "tensorflow-cpu", "tensorflow-macos"):
 print(json.dumps([spec and list(spec.submodule_search_locations)[0], version]))
 `;
 
-/**
- * Returns the folder of the TensorFlow package that is installed in a Python.
- *
- * @throws InstallError when there is none, or it is too old
- */
+/** Returns the folder of a Python's TensorFlow package. @throws InstallError when there is none, or it is too old */
 export async function findPythonTensorflow(python: string): Promise<string> {
   const { stdout } = await promisify(execFile)(python, ['-c', SCRIPT]).catch((cause: unknown) => {
     throw new InstallError(

@@ -122,8 +122,7 @@ function openEntry(zip: ZipFile, entry: Entry): Promise<Readable> {
   return new Promise((resolve, reject) => {
     zip.openReadStream(entry, (error, stream) => {
       if (error) return reject(error);
-      // The reader gets the first error. yauzl may emit a second one later, which would crash the process without a
-      // listener.
+      // The reader gets the first error. yauzl may emit a second one, which without a listener would crash the process.
       stream.on('error', () => undefined);
       resolve(stream);
     });

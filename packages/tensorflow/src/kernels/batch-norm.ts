@@ -33,10 +33,7 @@ const inference: Kernel = ({ x, scale, offset, mean, variance }, attributes, bac
   return backend.executeMultipleOutputs('FusedBatchNormV3', opAttributes, inputs, 6)[0] as tf.Tensor;
 };
 
-/**
- * TensorFlow's fused kernels for batch norm. They take one pass over memory instead of five, and accept 16-bit data
- * with fp32 statistics.
- */
+/** TensorFlow's fused batch norm takes one pass over memory, not five, and takes 16-bit data with fp32 statistics. */
 export const batchNormKernels: Readonly<Record<string, Kernel>> = {
   CircletBatchNormTraining: training,
   CircletBatchNormTrainingGradient: trainingGradient,

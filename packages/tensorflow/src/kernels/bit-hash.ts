@@ -1,7 +1,7 @@
 import { BIT_HASH_ROW, bitHashMultipliers, bitHashOf } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
-import { boolAttribute, type GraphNode, typeAttribute } from '../compile/graph.ts';
+import { boolAttribute, type Graph, type GraphNode, typeAttribute } from '../compile/graph.ts';
 import { DT, numElements } from '../dtypes.ts';
 import type { Kernel } from './kernel.ts';
 
@@ -12,18 +12,14 @@ import type { Kernel } from './kernel.ts';
  */
 export function bitHashKernel(tfjs: TfjsBackend): Kernel {
   return ({ x }, _attributes, backend) => {
-    const program = tfjs.activeProgram();
-    if (program === undefined) return tf.tensor1d(bitHashOf((x as tf.Tensor).dataSync<'float32'>()), 'int32');
+    const trace = tfjs.activeProgram()?.trace;
+    if (trace === undefined) return tf.tensor1d(bitHashOf((x as tf.Tensor).dataSync<'float32'>()), 'int32');
     const [flat] = backend.getInputTensorIds([tf.reshape(x as tf.Tensor, [-1])]);
-    return backend.createOutputTensor(
-      program.trace.register(hashNode(program.trace, program.trace.float32(flat as number))),
-    );
+    return backend.createOutputTensor(trace.register(hashNode(trace.graph, trace.float32(flat as number))));
   };
 }
 
-type Trace = NonNullable<ReturnType<TfjsBackend['activeProgram']>>['trace'];
-
-function hashNode({ graph }: Trace, flat: GraphNode): GraphNode {
+function hashNode(graph: Graph, flat: GraphNode): GraphNode {
   const length = numElements(flat.shape);
   const columns = Math.min(length, BIT_HASH_ROW);
   const rows = Math.ceil(length / columns);
@@ -44,8 +40,7 @@ function hashNode({ graph }: Trace, flat: GraphNode): GraphNode {
     values = graph.add1('Pad', [flat, padding], attributes);
   }
   // The reshape comes first: TensorFlow moves a later one before the cast, and reshapes int32 tensors on the host.
-  const table = graph.reshape(values, [rows, columns]);
-  const words = graph.add1('Bitcast', [table], [typeAttribute('T', DT.FLOAT), typeAttribute('type', DT.INT32)]);
+  const words = graph.bitcast(graph.reshape(values, [rows, columns]), DT.INT32);
   const hash = weightedSum(weightedSum(graph.cast(words, DT.INT64), columns), rows);
-  return graph.add1('Bitcast', [hash], [int64, typeAttribute('type', DT.INT32)]);
+  return graph.bitcast(hash, DT.INT32);
 }

@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { KernelBackend } from '../backend/backend-contract.ts';
-import { kernelFunction, type Kernel } from './kernel.ts';
+import { BACKEND_NAME, type KernelBackend } from '../backend/backend-contract.ts';
+import { type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
 
 /** The zeros before and after each axis of a BHWC tensor. */
 type Padding = [[number, number], [number, number], [number, number], [number, number]];
@@ -13,17 +13,12 @@ const MAX_POOL_PADDING = -3e38;
  * with VALID. tfjs-node's own kernels either reject it (pooling and gradients) or use TensorFlow's EXPLICIT padding,
  * which is slow on CPUs.
  */
-export function explicitPaddingKernels(backendName: string): void {
-  const replace = (kernelName: string, wrapped: (original: tf.KernelFunc) => Kernel): void => {
-    const { kernelFunc } = tf.getKernel(kernelName, backendName);
-    const explicit = kernelFunction(wrapped(kernelFunc));
-    tf.unregisterKernel(kernelName, backendName);
-    tf.registerKernel({
-      kernelName,
-      backendName,
-      kernelFunc: (call) => (hasNumericPadding(call.attrs) ? explicit(call) : kernelFunc(call)),
+export function explicitPaddingKernels(): void {
+  const replace = (kernelName: string, wrap: (original: tf.KernelFunc) => Kernel): void =>
+    overrideKernel(kernelName, (original) => {
+      const explicit = kernelFunction(wrap(original));
+      return (call) => (hasNumericPadding(call.attrs) ? explicit(call) : original(call));
     });
-  };
   const valid = (
     original: tf.KernelFunc,
     inputs: tf.NamedTensorInfoMap,
@@ -33,12 +28,8 @@ export function explicitPaddingKernels(backendName: string): void {
 
   replace(tf.Conv2D, (original) => ({ x, filter }, attributes, backend) => {
     const info = convolution((x as tf.TensorInfo).shape, (filter as tf.TensorInfo).shape, attributes);
-    return valid(
-      original,
-      { x: tf.pad(x as tf.Tensor, info.padding), filter: filter as tf.TensorInfo },
-      attributes,
-      backend,
-    );
+    const inputs = { x: tf.pad(x as tf.Tensor, info.padding), filter: filter as tf.TensorInfo };
+    return valid(original, inputs, attributes, backend);
   });
   replace(tf.Conv2DBackpropInput, (original) => ({ dy, filter }, attributes, backend) => {
     const shape = attributes['inputShape'] as number[];
@@ -69,15 +60,13 @@ export function explicitPaddingKernels(backendName: string): void {
     const { shape } = x as tf.TensorInfo;
     const { padding } = pooling(shape, attributes);
     const average = valid(original, { x: tf.pad(x as tf.Tensor, padding) }, attributes, backend);
-    return tf.div(
-      average,
-      fractionInside(shape, padding, (ones) => valid(original, { x: ones }, attributes, backend)),
-    );
+    const fraction = fractionInside(shape, padding, (ones) => valid(original, { x: ones }, attributes, backend));
+    return tf.div(average, fraction);
   });
   replace(tf.AvgPoolGrad, (original) => ({ dy, input }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
     const { padding } = pooling(shape, attributes);
-    const pool = tf.getKernel(tf.AvgPool, backendName).kernelFunc;
+    const pool = tf.getKernel(tf.AvgPool, BACKEND_NAME).kernelFunc;
     const fraction = fractionInside(shape, padding, (ones) => valid(pool, { x: ones }, attributes, backend));
     const inputs = { dy: tf.div(dy as tf.Tensor, fraction), input: tf.pad(input as tf.Tensor, padding) };
     return removePadding(valid(original, inputs, attributes, backend), padding, shape);
@@ -123,10 +112,7 @@ function pooling(inputShape: readonly number[], attributes: tf.NamedAttrMap): Pa
   return paddedBy(inputShape, info.padInfo);
 }
 
-function paddedBy(
-  shape: readonly number[],
-  amounts: { top: number; bottom: number; left: number; right: number },
-): Padded {
+function paddedBy(shape: readonly number[], amounts: tf.backend_util.PadInfo): Padded {
   const padding: Padding = [
     [0, 0],
     [amounts.top, amounts.bottom],
@@ -140,19 +126,12 @@ function paddedBy(
 }
 
 function removePadding(padded: tf.Tensor, padding: Padding, shape: number[]): tf.Tensor {
-  return tf.slice(
-    padded,
-    padding.map(([before]) => before),
-    shape,
-  );
+  const begin = padding.map(([before]) => before);
+  return tf.slice(padded, begin, shape);
 }
 
 /** Returns the fraction of each pooling window that lies inside the image. */
-function fractionInside(
-  shape: readonly number[],
-  padding: Padding,
-  average: (ones: tf.Tensor) => tf.Tensor,
-): tf.Tensor {
+function fractionInside(shape: number[], padding: Padding, average: (ones: tf.Tensor) => tf.Tensor): tf.Tensor {
   const [, height = 0, width = 0] = shape;
   return average(tf.pad(tf.ones([1, height, width, 1]), padding));
 }

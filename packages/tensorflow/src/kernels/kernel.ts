@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { KernelBackend } from '../backend/backend-contract.ts';
+import { BACKEND_NAME, type KernelBackend } from '../backend/backend-contract.ts';
 import { DT } from '../dtypes.ts';
 
 /** A kernel of the backend `tensorflow`. `kernelFunction` wraps it for tfjs, and disposes its intermediate tensors. */
@@ -12,6 +12,13 @@ export type Kernel = (
 export function kernelFunction(kernel: Kernel): tf.KernelFunc {
   return ({ inputs, attrs, backend }) =>
     tf.tidy(() => kernel(inputs, attrs ?? {}, backend as unknown as KernelBackend));
+}
+
+/** Replaces a registered kernel of the backend `tensorflow` with a function that may call the original. */
+export function overrideKernel(kernelName: string, wrap: (original: tf.KernelFunc) => tf.KernelFunc): void {
+  const kernelFunc = wrap(tf.getKernel(kernelName, BACKEND_NAME).kernelFunc);
+  tf.unregisterKernel(kernelName, BACKEND_NAME);
+  tf.registerKernel({ kernelName, backendName: BACKEND_NAME, kernelFunc });
 }
 
 /** Returns TensorFlow's number for a tfjs type. */

@@ -15,14 +15,11 @@ import { bitHashKernel } from './bit-hash.ts';
 import { collectiveKernels } from './collectives.ts';
 import { explicitPaddingKernels } from './explicit-padding.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
-import { backendType, type Kernel, kernelFunction } from './kernel.ts';
+import { backendType, type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
 import { stridedPointwiseKernels } from './strided-pointwise.ts';
 import { winogradKernels } from './winograd.ts';
 
-/**
- * Registers TensorFlow's fast kernels for the ops of @circlet/ops, and replaces those of tfjs-node's kernels that
- * cannot be traced.
- */
+/** Registers TensorFlow's fast kernels for @circlet/ops, and replaces tfjs-node's kernels that cannot be traced. */
 export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   const kernels: Record<string, Kernel> = {
     ...batchNormKernels,
@@ -44,17 +41,11 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
     tf.registerKernel({ kernelName, backendName: BACKEND_NAME, kernelFunc: kernelFunction(kernel) });
   }
   for (const [kernelName, kernel] of Object.entries({ GatherV2: gather, UnsortedSegmentSum: unsortedSegmentSum })) {
-    const eagerKernel = tf.getKernel(kernelName, BACKEND_NAME).kernelFunc;
-    const tracedKernel = kernelFunction(kernel);
-    tf.unregisterKernel(kernelName, BACKEND_NAME);
-    tf.registerKernel({
-      kernelName,
-      backendName: BACKEND_NAME,
-      kernelFunc: (call) => (tfjs.activeProgram() === undefined ? eagerKernel(call) : tracedKernel(call)),
-    });
+    const traced = kernelFunction(kernel);
+    overrideKernel(kernelName, (eager) => (call) => (tfjs.activeProgram() === undefined ? eager(call) : traced(call)));
   }
-  stridedPointwiseKernels(BACKEND_NAME);
-  explicitPaddingKernels(BACKEND_NAME);
+  stridedPointwiseKernels();
+  explicitPaddingKernels();
   winogradKernels(runtime, tfjs);
   registerMissingGradients();
 }
@@ -75,34 +66,29 @@ function secondsUntilKernel(runtime: Runtime, tfjs: TfjsBackend): Kernel {
     return backend.createOutputTensor(trace.register(graph.cast(seconds, DT.FLOAT)));
   };
 }
-const biasAdd: Kernel = ({ x, bias }, _attributes, backend) =>
-  backend.executeSingleOutput('BiasAdd', [typeAttribute('T', DT.FLOAT), stringAttribute('data_format', 'NHWC')], [
-    x,
-    bias,
-  ] as tf.TensorInfo[]);
 
-const matMul: Kernel = ({ a, b }, { transposeA, transposeB }, backend) =>
-  backend.executeSingleOutput(
-    'MatMul',
-    [
-      typeAttribute('T', DT.FLOAT),
-      boolAttribute('transpose_a', transposeA as boolean),
-      boolAttribute('transpose_b', transposeB as boolean),
-    ],
-    [a, b] as tf.TensorInfo[],
-  );
+const biasAdd: Kernel = ({ x, bias }, _attributes, backend) => {
+  const opAttributes = [typeAttribute('T', DT.FLOAT), stringAttribute('data_format', 'NHWC')];
+  return backend.executeSingleOutput('BiasAdd', opAttributes, [x, bias] as tf.TensorInfo[]);
+};
+
+const matMul: Kernel = ({ a, b }, { transposeA, transposeB }, backend) => {
+  const opAttributes = [
+    typeAttribute('T', DT.FLOAT),
+    boolAttribute('transpose_a', transposeA as boolean),
+    boolAttribute('transpose_b', transposeB as boolean),
+  ];
+  return backend.executeSingleOutput('MatMul', opAttributes, [a, b] as tf.TensorInfo[]);
+};
 
 const reluGradient: Kernel = ({ dy, y }, _attributes, backend) =>
   backend.executeSingleOutput('ReluGrad', [typeAttribute('T', DT.FLOAT)], [dy, y] as tf.TensorInfo[]);
 
 /** Returns the losses and their gradient, softmax − targets, in one pass. */
-const softmaxCrossEntropy: Kernel = ({ logits, targets }, _attributes, backend) =>
-  backend.executeMultipleOutputs(
-    'SoftmaxCrossEntropyWithLogits',
-    [typeAttribute('T', DT.FLOAT)],
-    [logits, targets] as tf.TensorInfo[],
-    2,
-  );
+const softmaxCrossEntropy: Kernel = ({ logits, targets }, _attributes, backend) => {
+  const inputs = [logits, targets] as tf.TensorInfo[];
+  return backend.executeMultipleOutputs('SoftmaxCrossEntropyWithLogits', [typeAttribute('T', DT.FLOAT)], inputs, 2);
+};
 
 /** TensorFlow's L2Loss computes Σ x² / 2 without storing the squares. */
 const sumOfSquares: Kernel = ({ x }, _attributes, backend) =>
@@ -111,11 +97,8 @@ const sumOfSquares: Kernel = ({ x }, _attributes, backend) =>
 /** StatelessRandomUniformV2 has the same generator, but needs a uint64 key, which tfjs cannot represent. */
 const statelessUniform: Kernel = ({ seed }, attributes, backend) => {
   const shape = tf.tensor1d(attributes['shape'] as number[], 'int32');
-  return backend.executeSingleOutput(
-    'StatelessRandomUniform',
-    [typeAttribute('T', DT.INT32), typeAttribute('dtype', DT.FLOAT), typeAttribute('Tseed', DT.INT32)],
-    [shape, seed as tf.TensorInfo],
-  );
+  const types = [typeAttribute('T', DT.INT32), typeAttribute('dtype', DT.FLOAT), typeAttribute('Tseed', DT.INT32)];
+  return backend.executeSingleOutput('StatelessRandomUniform', types, [shape, seed as tf.TensorInfo]);
 };
 
 /** TensorFlow 2.21's Round turns every integer into 0 on CPUs, so integers bypass it. */
@@ -126,35 +109,26 @@ const round: Kernel = ({ x }, _attributes, backend) => {
     : backend.executeSingleOutput('Round', [typeAttribute('T', backendType(input.dtype))], [input]);
 };
 
-/**
- * tfjs-node's kernel reads the indices to check them, which a trace cannot do. TensorFlow's op checks them when it
- * runs.
- */
+/** tfjs-node's kernel reads the indices to check them, which a trace cannot. TensorFlow checks them at run time. */
 const gather: Kernel = ({ x, indices }, attributes, backend) => {
   const axis = tf.scalar(attributes['axis'] as number, 'int32');
   const input = x as tf.TensorInfo;
-  return backend.executeSingleOutput(
-    'GatherV2',
-    [
-      intAttribute('batch_dims', (attributes['batchDims'] as number | undefined) ?? 0),
-      typeAttribute('Tparams', backendType(input.dtype)),
-      typeAttribute('Tindices', DT.INT32),
-      typeAttribute('Taxis', DT.INT32),
-    ],
-    [input, indices as tf.TensorInfo, axis],
-  );
+  const opAttributes = [
+    intAttribute('batch_dims', (attributes['batchDims'] as number | undefined) ?? 0),
+    typeAttribute('Tparams', backendType(input.dtype)),
+    typeAttribute('Tindices', DT.INT32),
+    typeAttribute('Taxis', DT.INT32),
+  ];
+  return backend.executeSingleOutput('GatherV2', opAttributes, [input, indices as tf.TensorInfo, axis]);
 };
 
 const unsortedSegmentSum: Kernel = ({ x, segmentIds }, attributes, backend) => {
-  const numSegments = tf.scalar(attributes['numSegments'] as number, 'int32');
+  const count = tf.scalar(attributes['numSegments'] as number, 'int32');
   const input = x as tf.TensorInfo;
-  return backend.executeSingleOutput(
-    'UnsortedSegmentSum',
-    [
-      typeAttribute('T', backendType(input.dtype)),
-      typeAttribute('Tindices', DT.INT32),
-      typeAttribute('Tnumsegments', DT.INT32),
-    ],
-    [input, segmentIds as tf.TensorInfo, numSegments],
-  );
+  const opAttributes = [
+    typeAttribute('T', backendType(input.dtype)),
+    typeAttribute('Tindices', DT.INT32),
+    typeAttribute('Tnumsegments', DT.INT32),
+  ];
+  return backend.executeSingleOutput('UnsortedSegmentSum', opAttributes, [input, segmentIds as tf.TensorInfo, count]);
 };

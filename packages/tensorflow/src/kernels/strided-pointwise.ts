@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { kernelFunction } from './kernel.ts';
+import { kernelFunction, overrideKernel } from './kernel.ts';
 
 /** oneDNN processes this many channels at once with AVX-512. */
 const CHANNEL_BLOCK = 16;
@@ -9,20 +9,16 @@ const CHANNEL_BLOCK = 16;
  * its blocks, it writes past the end of a buffer, and the process crashes then or later. Such a convolution reads only
  * one of every stride² pixels, so this kernel selects those pixels first and then uses a stride of 1, which is safe.
  */
-export function stridedPointwiseKernels(backendName: string): void {
-  const { kernelFunc } = tf.getKernel(tf.Conv2DBackpropFilter, backendName);
-  const subsampledKernel = kernelFunction(({ x, dy }, attributes, backend) => {
-    const { shape } = x as tf.Tensor4D;
-    const [rows = 1, columns = rows] = [attributes['strides']].flat() as number[];
-    const subsampled = tf.stridedSlice(x as tf.Tensor, [0, 0, 0, 0], shape, [1, rows, columns, 1]);
-    const inputs = { x: subsampled, dy: dy as tf.TensorInfo };
-    return kernelFunc({ inputs, attrs: { ...attributes, strides: [1, 1] }, backend }) as tf.Tensor;
-  });
-  tf.unregisterKernel(tf.Conv2DBackpropFilter, backendName);
-  tf.registerKernel({
-    kernelName: tf.Conv2DBackpropFilter,
-    backendName,
-    kernelFunc: (call) => (triggersOneDnnBug(call.attrs) ? subsampledKernel(call) : kernelFunc(call)),
+export function stridedPointwiseKernels(): void {
+  overrideKernel(tf.Conv2DBackpropFilter, (original) => {
+    const subsampledKernel = kernelFunction(({ x, dy }, attributes, backend) => {
+      const { shape } = x as tf.Tensor4D;
+      const [rows = 1, columns = rows] = [attributes['strides']].flat() as number[];
+      const subsampled = tf.stridedSlice(x as tf.Tensor, [0, 0, 0, 0], shape, [1, rows, columns, 1]);
+      const inputs = { x: subsampled, dy: dy as tf.TensorInfo };
+      return original({ inputs, attrs: { ...attributes, strides: [1, 1] }, backend }) as tf.Tensor;
+    });
+    return (call) => (triggersOneDnnBug(call.attrs) ? subsampledKernel(call) : original(call));
   });
 }
 

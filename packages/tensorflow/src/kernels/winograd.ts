@@ -1,11 +1,12 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { BACKEND_NAME, type TfjsBackend } from '../backend/backend-contract.ts';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { FusedFunctions } from '../compile/fused-functions.ts';
 import type { GraphNode } from '../compile/graph.ts';
 import type { Trace } from '../compile/trace.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { convolution, filterGradient, type Fused, imageGroups, inputGradient } from '../winograd/convolution.ts';
+import { overrideKernel } from './kernel.ts';
 
 /** With fewer channels or smaller feature maps, Winograd's transforms cost more than they save. */
 const MIN_CHANNELS = 64;
@@ -75,14 +76,11 @@ const previousResults = new WeakMap<Trace, GraphNode>();
 export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   if (gpusOf(runtime).length > 0) return;
   const functions = new FusedFunctions(runtime, tfjs);
-  for (const [kernelName, kernel] of Object.entries(KERNELS)) {
-    const { kernelFunc: direct } = tf.getKernel(kernelName, BACKEND_NAME);
-    tf.unregisterKernel(kernelName, BACKEND_NAME);
-    tf.registerKernel({
-      kernelName,
-      backendName: BACKEND_NAME,
-      kernelFunc: (call) => winogradConvolution(tfjs, functions, kernel, call, direct) ?? direct(call),
-    });
+  for (const [name, kernel] of Object.entries(KERNELS)) {
+    overrideKernel(
+      name,
+      (direct) => (call) => winogradConvolution(tfjs, functions, kernel, call, direct) ?? direct(call),
+    );
   }
 }
 
@@ -111,8 +109,7 @@ function winogradConvolution(
   const key = size.join('x');
   const hasGradients = kernel !== KERNELS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
   trace.tileableConvolutions.set(key, { size, hasGradients });
-  // The direct algorithm uses the same groups of images as Winograd's, so that the graph's cancellation points stay
-  // where they are.
+  // The direct algorithm uses the same groups of images as Winograd's, so the cancellation points do not move.
   const computeDirect = ([first, second]: Operands): tf.Tensor =>
     direct({
       inputs: { [kernel.operands[0]]: first, [kernel.operands[1]]: second },

@@ -10,6 +10,7 @@ import type { ProgramDefinition } from '../engine.ts';
 import { RuntimeOptionsError } from '../errors.ts';
 import { cacheDirectory } from '../install/location.ts';
 import type { Runtime } from '../runtime.ts';
+import { tryOr } from '../try-or.ts';
 import { isDirectFaster } from './time-algorithms.ts';
 
 /** Smaller graphs and convolutions use Winograd's algorithm without a trial, which would cost more than it could save. */
@@ -57,27 +58,19 @@ function choicesFolder(runtime: Runtime): string {
  */
 export function cachedChoice(file: string, choose: () => string): string | null {
   if (!existsSync(file)) {
-    const isWritable = unlessFileError(() => {
+    const isWritable = tryOr(() => {
       mkdirSync(dirname(file), { recursive: true });
       accessSync(dirname(file), constants.W_OK);
       return true;
-    });
-    if (isWritable === null) return null;
+    }, false);
+    if (!isWritable) return null;
     const [choice, partial] = [choose(), `${file}.${randomUUID()}`];
-    unlessFileError(() => {
+    tryOr(() => {
       writeFileSync(partial, choice);
       // Unlike a rename, a link never replaces a file.
       linkSync(partial, file);
-    });
+    }, null);
     rmSync(partial, { force: true });
   }
-  return unlessFileError(() => readFileSync(file, 'utf8').trim());
-}
-
-function unlessFileError<T>(action: () => T): T | null {
-  try {
-    return action();
-  } catch {
-    return null;
-  }
+  return tryOr(() => readFileSync(file, 'utf8').trim(), null);
 }

@@ -20,10 +20,7 @@ const F4: MinimalFiltering = minimalFiltering([0, 3 / 4, -3 / 4, 3 / 2, -3 / 2])
 const M = F4.tile;
 const N = M + 2;
 
-/**
- * This limits the size of the transformed tiles, which are 2.25 times as large as their feature map. Several such
- * tensors exist at once.
- */
+/** This limits the transformed tiles, which are 2.25 times as large as their feature map. Several exist at once. */
 const MAX_TILE_BYTES = 2 ** 24;
 
 /**
@@ -44,11 +41,7 @@ export function imageGroups(
   });
 }
 
-/**
- * Applies a function of elementwise ops to x, compiled into one loop if possible.
- *
- * @param name - Together with the shape of x, the name must determine the body.
- */
+/** Applies elementwise ops to x, compiled into one loop if possible. `name` and x's shape must determine `body`. */
 export type Fused = (name: string, x: tf.Tensor, body: (x: tf.Tensor) => tf.Tensor) => tf.Tensor;
 
 /** Returns the output, [B, H, W, K]. */
@@ -67,14 +60,10 @@ export function inputGradient(fused: Fused, dy_BHWK: tf.Tensor4D, filter_HWIO: t
   const halfTransformed = fused(`input_gradient_columns_${height}x${width}`, tiles, (x) =>
     inputGradientAxis(F4, tf.reshape(x, [N, N, images * rows, columns, channels]), width),
   );
-  return fused(`input_gradient_rows_${height}x${width}`, halfTransformed, (x) =>
-    tf.reshape(inputGradientAxis(F4, tf.reshape(x, [1, N, images, rows, width * channels]), height), [
-      images,
-      height,
-      width,
-      channels,
-    ]),
-  );
+  return fused(`input_gradient_rows_${height}x${width}`, halfTransformed, (x) => {
+    const dx = inputGradientAxis(F4, tf.reshape(x, [1, N, images, rows, width * channels]), height);
+    return tf.reshape(dx, [images, height, width, channels]);
+  });
 }
 
 /** Returns the gradient of the filter, [3, 3, C, K]. */
@@ -110,13 +99,10 @@ function tilesOf(fused: Fused, x: tf.Tensor4D): tf.Tensor3D {
     ]);
     return inputAxis(F4, tf.reshape(padded, [1, 1, images, rows + 1, M * (columns + 1) * M * channels]));
   });
-  return fused(`input_columns_${channels}`, halfTransformed, (values) =>
-    tf.reshape(inputAxis(F4, tf.reshape(values, [N, 1, images * rows, columns + 1, M * channels])), [
-      N * N,
-      images * rows * columns,
-      channels,
-    ]),
-  ) as tf.Tensor3D;
+  return fused(`input_columns_${channels}`, halfTransformed, (values) => {
+    const tiles = inputAxis(F4, tf.reshape(values, [N, 1, images * rows, columns + 1, M * channels]));
+    return tf.reshape(tiles, [N * N, images * rows * columns, channels]);
+  }) as tf.Tensor3D;
 }
 
 /** Returns G w Gᵀ, [N², C, K]. */
@@ -142,11 +128,8 @@ function outputOf(
   );
   return fused(`output_rows_${height}x${width}`, halfTransformed, (m) => {
     const blocks = outputAxis(F4, tf.reshape(m, [1, N, images * rows, columns * M * outputs]));
-    return tf.slice(
-      tf.reshape(blocks, [images, rows * M, columns * M, outputs]),
-      [0, 0, 0, 0],
-      [images, height, width, outputs],
-    );
+    const padded = tf.reshape(blocks, [images, rows * M, columns * M, outputs]);
+    return tf.slice(padded, [0, 0, 0, 0], [images, height, width, outputs]);
   });
 }
 
@@ -163,11 +146,8 @@ function outputGradientTiles(fused: Fused, dy: tf.Tensor4D): tf.Tensor3D {
     ]);
     return outputGradientAxis(F4, tf.reshape(padded, [1, 1, images * rows, M * columns * M * outputs]));
   });
-  return fused(`output_gradient_columns_${outputs}`, halfTransformed, (values) =>
-    tf.reshape(outputGradientAxis(F4, tf.reshape(values, [N, 1, images * rows * columns, M * outputs])), [
-      N * N,
-      images * rows * columns,
-      outputs,
-    ]),
-  ) as tf.Tensor3D;
+  return fused(`output_gradient_columns_${outputs}`, halfTransformed, (values) => {
+    const tiles = outputGradientAxis(F4, tf.reshape(values, [N, 1, images * rows * columns, M * outputs]));
+    return tf.reshape(tiles, [N * N, images * rows * columns, outputs]);
+  }) as tf.Tensor3D;
 }

@@ -1,7 +1,4 @@
-/**
- * The matrices of Winograd's algorithm F(M, 3), which computes M outputs of a 3-tap filter g from M + 2 products: y = A
- * ((G g) ⊙ (B d)).
- */
+/** Winograd's algorithm F(M, 3) computes M outputs of a 3-tap filter g from M + 2 products: y = A((G g) ⊙ (B d)). */
 export interface MinimalFiltering {
   /** M, the number of a tile's outputs along one axis. */
   readonly tile: number;

@@ -13,24 +13,16 @@ import { type Matrix, type MinimalFiltering, transposed } from './cook-toom.ts';
 function linearCombination(matrix: Matrix, parts: readonly tf.Tensor[], axis: number): tf.Tensor {
   const rank = parts[0]?.rank ?? 0;
   const shape = Array.from({ length: rank }, (_, other) => (other === axis ? matrix.length : 1));
-  const column = (k: number) =>
-    tf.tensor(
-      matrix.map((row) => row[k] as number),
-      shape,
-    );
+  const columns = transposed(matrix);
+  const column = (k: number) => tf.tensor(columns[k] as number[], shape);
   return parts.map((part, k) => tf.mul(part, column(k))).reduce((sum, term) => tf.add(sum, term));
 }
 
 /** Splits a tensor into slices of size 1 along axis 1. */
 function slices(x: tf.Tensor): tf.Tensor[] {
   const size = x.shape.map((length, axis) => (axis === 1 ? 1 : length));
-  return Array.from({ length: x.shape[1] ?? 0 }, (_, index) =>
-    tf.slice(
-      x,
-      size.map((_, axis) => (axis === 1 ? index : 0)),
-      size,
-    ),
-  );
+  const beginOf = (index: number) => size.map((_, axis) => (axis === 1 ? index : 0));
+  return Array.from({ length: x.shape[1] ?? 0 }, (_, index) => tf.slice(x, beginOf(index), size));
 }
 
 /** Transforms filters, [X, 3, Y] → [X, N, Y]. With the transposed matrix it transforms their gradients, [X, N, Y] → [X, 3, Y]. */
@@ -72,27 +64,14 @@ export function inputGradientAxis({ tile, input }: MinimalFiltering, x: tf.Tenso
   return tf.slice(blocks, [0, 0, 1, 0], [outer, lines, size, inner]);
 }
 
-/**
- * Turns the summed products into outputs.
- *
- * @param x - [X, N, L, Y]
- * @returns [X, L, M, Y]
- */
+/** Turns the summed products [X, N, L, Y] into outputs [X, L, M, Y]. */
 export function outputAxis({ output }: MinimalFiltering, x: tf.Tensor): tf.Tensor {
   const [outer = 0, , lines = 0, inner = 0] = x.shape;
-  return linearCombination(
-    output,
-    slices(x).map((part) => tf.reshape(part, [outer, lines, 1, inner])),
-    2,
-  );
+  const parts = slices(x).map((part) => tf.reshape(part, [outer, lines, 1, inner]));
+  return linearCombination(output, parts, 2);
 }
 
-/**
- * Transforms the gradient of the outputs. It is the transpose of {@link outputAxis}.
- *
- * @param blocks - [X, 1, L, M·Y]
- * @returns [X, N, L, Y]
- */
+/** Transforms the outputs' gradient, [X, 1, L, M·Y] → [X, N, L, Y]. It is the transpose of {@link outputAxis}. */
 export function outputGradientAxis({ tile, output }: MinimalFiltering, blocks: tf.Tensor): tf.Tensor {
   const [outer = 0, , lines = 0, width = 0] = blocks.shape;
   const inner = width / tile;
