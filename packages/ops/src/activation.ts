@@ -10,16 +10,10 @@ import { fp32 } from './precision.ts';
  * @param alpha_C - The slope for negative values.
  */
 export function prelu<X extends tf.Tensor>(x: X, alpha_C: tf.Tensor1D): X {
-  const [y] = runKernel(PRELU, { x, alpha: alpha_C });
-  return y as X;
+  return runKernel(PRELU, { x, alpha: alpha_C })[0] as X;
 }
 
-interface PreluInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-  alpha: tf.Tensor;
-}
-
-const PRELU: KernelDefinition<PreluInputs> = {
+const PRELU: KernelDefinition<'x' | 'alpha'> = {
   name: 'CircletPrelu',
   composed: ({ x, alpha }) => {
     const zero = tf.scalar(0);
@@ -43,15 +37,10 @@ const PRELU: KernelDefinition<PreluInputs> = {
 
 /** Returns max(x, 0). Its gradient takes one pass over memory, where that of `tf.relu` takes eight, all in float32. */
 export function relu<X extends tf.Tensor>(x: X): X {
-  const [y] = runKernel(RELU, { x });
-  return y as X;
+  return runKernel(RELU, { x })[0] as X;
 }
 
-interface ReluInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-}
-
-const RELU: KernelDefinition<ReluInputs> = {
+const RELU: KernelDefinition<'x'> = {
   name: 'CircletRelu',
   composed: ({ x }) => [tf.relu(x)],
   gradient: {
@@ -64,12 +53,7 @@ const RELU: KernelDefinition<ReluInputs> = {
   },
 };
 
-interface ReluGradientInputs extends tf.NamedTensorMap {
-  dy: tf.Tensor;
-  y: tf.Tensor;
-}
-
-const RELU_GRADIENT: KernelDefinition<ReluGradientInputs> = {
+const RELU_GRADIENT: KernelDefinition<'dy' | 'y'> = {
   name: 'CircletReluGradient',
   composed: ({ dy, y }) => [tf.where(tf.greater(y, 0), dy, tf.zerosLike(dy))],
 };
@@ -84,7 +68,7 @@ function normalDistribution(x: tf.Tensor): tf.Tensor {
   return tf.mul(tf.add(tf.erf(tf.mul(x, Math.SQRT1_2)), 1), 0.5);
 }
 
-const GELU: KernelDefinition<ReluInputs> = {
+const GELU: KernelDefinition<'x'> = {
   name: 'CircletGelu',
   composed: ({ x }) => [fusible(() => tf.mul(normalDistribution(x), x))],
   gradient: {

@@ -23,17 +23,9 @@ export function batchNormInference<X extends tf.Tensor>(
   return tf.reshape(y as tf.Tensor, x.shape) as X;
 }
 
-interface InferenceInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-  scale: tf.Tensor;
-  offset: tf.Tensor;
-  mean: tf.Tensor;
-  variance: tf.Tensor;
-}
-
 const AXES = [0, 1, 2];
 
-const BATCH_NORM_INFERENCE: KernelDefinition<InferenceInputs> = {
+const BATCH_NORM_INFERENCE: KernelDefinition<'x' | 'scale' | 'offset' | 'mean' | 'variance'> = {
   name: 'CircletBatchNormInference',
   composed: ({ x, scale, offset, mean, variance }, attributes) => {
     const factor = tf.mul(scale, tf.rsqrt(tf.add(variance, attributes['epsilon'] as number)));

@@ -24,8 +24,7 @@ export interface BatchNormTrainingResult<X extends tf.Tensor> {
 }
 
 /**
- * Batch norm with the batch's own statistics: y = (x − mean) / √(biased variance + ε) · scale + offset (Ioffe & Szegedy
- * 2015).
+ * Batch norm (Ioffe & Szegedy 2015) on batch statistics: y = (x − mean) / √(biased variance + ε) · scale + offset.
  *
  * @param x - [B, C] or [B, H, W, C].
  * @throws OpInputError for another rank, and for a single value per channel, which would always be normalized to 0
@@ -50,11 +49,7 @@ export function batchNormTraining<X extends tf.Tensor>(
     );
   }
   const [y, mean, variance] = runKernel(BATCH_NORM_TRAINING, { x: images, scale, offset }, { epsilon });
-  return {
-    y: tf.reshape(y as tf.Tensor, x.shape) as X,
-    mean: mean as tf.Tensor1D,
-    variance: variance as tf.Tensor1D,
-  };
+  return { y: tf.reshape(y as tf.Tensor, x.shape) as X, mean: mean as tf.Tensor1D, variance: variance as tf.Tensor1D };
 }
 
 export function assertRank2Or4(op: string, x: tf.Tensor): void {
@@ -68,21 +63,6 @@ export function asImages(x: tf.Tensor): tf.Tensor4D {
   return x.rank === 4 ? (x as tf.Tensor4D) : tf.reshape(x, [x.shape[0] ?? 0, 1, 1, x.shape[1] ?? 0]);
 }
 
-interface TrainingInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-  scale: tf.Tensor;
-  offset: tf.Tensor;
-}
-
-interface GradientInputs extends tf.NamedTensorMap {
-  dy: tf.Tensor;
-  x: tf.Tensor;
-  scale: tf.Tensor;
-  reserve1: tf.Tensor;
-  reserve2: tf.Tensor;
-  reserve3: tf.Tensor;
-}
-
 const AXES = [0, 1, 2];
 
 /**
@@ -90,7 +70,7 @@ const AXES = [0, 1, 2];
  * Each backend defines the reserves, and TensorFlow's differ between CPU and GPU. Here they are the mean, the biased
  * variance and a dummy.
  */
-const BATCH_NORM_TRAINING: KernelDefinition<TrainingInputs> = {
+const BATCH_NORM_TRAINING: KernelDefinition<'x' | 'scale' | 'offset'> = {
   name: 'CircletBatchNormTraining',
   composed: ({ x, scale, offset }, attributes) => {
     const count = x.size / (x.shape[3] ?? 1);
@@ -108,18 +88,15 @@ const BATCH_NORM_TRAINING: KernelDefinition<TrainingInputs> = {
       const [x, scale, reserve1, reserve2, reserve3] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);
       const inputs = { dy, x, scale, reserve1, reserve2, reserve3 };
-      const [dx, dScale, dOffset] = runKernel(BATCH_NORM_TRAINING_GRADIENT, inputs, attributes) as [
-        tf.Tensor,
-        tf.Tensor,
-        tf.Tensor,
-      ];
+      const gradients = runKernel(BATCH_NORM_TRAINING_GRADIENT, inputs, attributes);
+      const [dx, dScale, dOffset] = gradients as [tf.Tensor, tf.Tensor, tf.Tensor];
       return { x: () => dx, scale: () => dScale, offset: () => dOffset };
     },
   },
 };
 
 /** dx = scale/√(v+ε) · (dy − mean(dy) − x̂ · mean(dy · x̂)), x̂ = (x − mean)/√(v+ε). */
-const BATCH_NORM_TRAINING_GRADIENT: KernelDefinition<GradientInputs> = {
+const BATCH_NORM_TRAINING_GRADIENT: KernelDefinition<'dy' | 'x' | 'scale' | 'reserve1' | 'reserve2' | 'reserve3'> = {
   name: 'CircletBatchNormTrainingGradient',
   composed: ({ dy, x, scale, reserve1: mean, reserve2: biased }, attributes) => {
     const inverse = tf.rsqrt(tf.add(biased, attributes['epsilon'] as number));

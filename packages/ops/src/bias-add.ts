@@ -8,16 +8,10 @@ import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
  * @param x - [B, C] or [B, H, W, C].
  */
 export function biasAdd<X extends tf.Tensor>(x: X, bias_C: tf.Tensor1D): X {
-  const [y] = runKernel(BIAS_ADD, { x, bias: bias_C });
-  return y as X;
+  return runKernel(BIAS_ADD, { x, bias: bias_C })[0] as X;
 }
 
-interface BiasAddInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-  bias: tf.Tensor;
-}
-
-const BIAS_ADD: KernelDefinition<BiasAddInputs> = {
+const BIAS_ADD: KernelDefinition<'x' | 'bias'> = {
   name: 'CircletBiasAdd',
   composed: ({ x, bias }) => [tf.add(x, bias)],
   gradient: {

@@ -2,8 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
- * Returns a 64-bit hash of the bits of x as two int32 values, the low word first. Ranks use it to compare their
- * weights.
+ * Returns a 64-bit hash of x's bits as two int32 values, the low word first. Ranks use it to compare their weights.
  *
  *     h(x) = Σ_r m_r · Σ_c m_c · w(r·L + c)   mod 2⁶⁴
  *
@@ -15,8 +14,7 @@ import { type KernelDefinition, runKernel } from './kernel.ts';
  * x may have at most 2²² values. The op has no gradient.
  */
 export function bitHash(x: tf.Tensor): tf.Tensor1D {
-  const [hash] = runKernel(BIT_HASH, { x });
-  return hash as tf.Tensor1D;
+  return runKernel(BIT_HASH, { x })[0] as tf.Tensor1D;
 }
 
 /** Computes the same hash as `bitHash` in JavaScript. */
@@ -50,7 +48,7 @@ export function bitHashMultipliers(): BigInt64Array {
 }
 
 /** tfjs has no 64-bit integers and cannot reinterpret a float, so this fallback reads the values. */
-const BIT_HASH: KernelDefinition<{ x: tf.Tensor }> = {
+const BIT_HASH: KernelDefinition<'x'> = {
   name: 'CircletBitHash',
   composed: ({ x }) => [tf.tensor1d(bitHashOf(x.dataSync<'float32'>()), 'int32')],
 };

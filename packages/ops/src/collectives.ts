@@ -2,10 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { OpInputError } from './errors.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
-/**
- * One of two independent, ordered streams of collective ops. An `urgent` op never waits behind the gradient buckets in
- * `bulk`.
- */
+/** One of two independent, ordered streams of collective ops. `urgent` never waits behind gradients in `bulk`. */
 export type Lane = 'bulk' | 'urgent';
 
 export interface AllReduceOptions {
@@ -13,10 +10,6 @@ export interface AllReduceOptions {
   readonly name?: string;
   /** The stream on which the op travels. Default: `urgent`. */
   readonly lane?: Lane;
-}
-
-interface UnaryInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
 }
 
 /**
@@ -27,30 +20,24 @@ interface UnaryInputs extends tf.NamedTensorMap {
  */
 export function allReduce<X extends tf.Tensor>(x: X, options: AllReduceOptions = {}): X {
   const attributes = { name: options.name ?? 'allReduce', lane: options.lane ?? 'urgent' };
-  const [sum] = runKernel(ALL_REDUCE, { x }, attributes);
-  return sum as X;
+  return runKernel(ALL_REDUCE, { x }, attributes)[0] as X;
 }
 
-const ALL_REDUCE: KernelDefinition<UnaryInputs> = {
+const ALL_REDUCE: KernelDefinition<'x'> = {
   name: 'CircletAllReduce',
   composed: ({ x }) => [tf.clone(x)],
   gradient: {
-    gradFunc: (dy, _saved, attributes) => ({
-      x: () =>
-        runKernel(
-          ALL_REDUCE,
-          { x: firstGradient(dy) },
-          { ...attributes, name: `${attributes['name'] as string}/gradient` },
-        )[0] as tf.Tensor,
-    }),
+    gradFunc: (dy, _saved, attributes) => {
+      const name = `${attributes['name'] as string}/gradient`;
+      return { x: () => runKernel(ALL_REDUCE, { x: firstGradient(dy) }, { ...attributes, name })[0] as tf.Tensor };
+    },
   },
 };
 
 /**
  * All-reduces a bucket of float32 gradients in one collective op. It cannot be differentiated.
  *
- * @param options - With `bf16`, the tensors leave the device as one bfloat16 buffer, and their sums are rounded to
- * bfloat16.
+ * @param options - With `bf16`, the tensors leave the device as one bfloat16 buffer, and the sums are rounded to it.
  * @returns The sums, with the same shapes and in the same order.
  */
 export function allReduceBucket(
@@ -61,7 +48,7 @@ export function allReduceBucket(
   return runKernel(ALL_REDUCE_BUCKET, inputs, { name: options.name, lane: 'bulk', bf16: options.bf16 ?? false });
 }
 
-const ALL_REDUCE_BUCKET: KernelDefinition<tf.NamedTensorMap> = {
+const ALL_REDUCE_BUCKET: KernelDefinition<string> = {
   name: 'CircletAllReduceBucket',
   composed: (inputs) => Object.values(inputs).map((tensor) => tf.clone(tensor)),
 };
@@ -72,11 +59,10 @@ const ALL_REDUCE_BUCKET: KernelDefinition<tf.NamedTensorMap> = {
  */
 export function withSummedGradient<X extends tf.Tensor>(x: X, options: AllReduceOptions = {}): X {
   const attributes = { name: options.name ?? 'gradient', lane: options.lane ?? 'urgent' };
-  const [identity] = runKernel(WITH_SUMMED_GRADIENT, { x }, attributes);
-  return identity as X;
+  return runKernel(WITH_SUMMED_GRADIENT, { x }, attributes)[0] as X;
 }
 
-const WITH_SUMMED_GRADIENT: KernelDefinition<UnaryInputs> = {
+const WITH_SUMMED_GRADIENT: KernelDefinition<'x'> = {
   name: 'CircletWithSummedGradient',
   composed: ({ x }) => [tf.clone(x)],
   gradient: {
@@ -115,10 +101,7 @@ export function allGather<X extends tf.Tensor>(x: X, options: AllGatherOptions):
   return tf.cast(rows as X, x.dtype);
 }
 
-/**
- * Asserts that an all-gather has only one rank. A backend without collective ops calls it before it returns the input
- * unchanged.
- */
+/** Asserts that an all-gather has one rank. A backend without collective ops calls it, then returns the input. */
 export function mustBeGroupOfOne(counts: readonly number[]): void {
   if (counts.length !== 1) {
     throw new OpInputError(
@@ -128,7 +111,7 @@ export function mustBeGroupOfOne(counts: readonly number[]): void {
   }
 }
 
-const ALL_GATHER: KernelDefinition<UnaryInputs> = {
+const ALL_GATHER: KernelDefinition<'x'> = {
   name: 'CircletAllGather',
   composed: ({ x }, attributes) => {
     mustBeGroupOfOne(attributes['counts'] as number[]);

@@ -46,8 +46,7 @@ function padded(x_BHWC: tf.Tensor4D, padding: number): tf.Tensor4D {
 }
 
 function convolveDense(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, padding: 'same' | 'valid'): tf.Tensor4D {
-  const [y] = runKernel(CONV2D, { x, filter }, { stride, padding });
-  return y as tf.Tensor4D;
+  return runKernel(CONV2D, { x, filter }, { stride, padding })[0] as tf.Tensor4D;
 }
 
 function assertGroupsFit(x_BHWC: tf.Tensor4D, { shape }: tf.Tensor4D, groups: number): void {
@@ -79,28 +78,14 @@ function convolveGroups(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, pad
   const depthwise = tf.reshape<tf.Rank.R4>(byInput, [height, width, x.shape[3], outputsPerGroup]);
   const terms = tf.depthwiseConv2d(x, depthwise, stride, padding);
   if (inputsPerGroup === 1) return terms;
-  return tf.reshape(tf.sum(tf.reshape(terms, [-1, inputsPerGroup, outputsPerGroup]), 1), [
-    terms.shape[0],
-    terms.shape[1],
-    terms.shape[2],
-    numOut,
-  ]);
+  const sums = tf.sum(tf.reshape(terms, [-1, inputsPerGroup, outputsPerGroup]), 1);
+  return tf.reshape(sums, [terms.shape[0], terms.shape[1], terms.shape[2], numOut]);
 }
 
-interface ConvolutionInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-  filter: tf.Tensor;
-}
-
-const CONV2D: KernelDefinition<ConvolutionInputs> = {
+const CONV2D: KernelDefinition<'x' | 'filter'> = {
   name: 'CircletConv2d',
-  composed: ({ x, filter }, attributes) => [
-    tf.conv2d(
-      x as tf.Tensor4D,
-      filter as tf.Tensor4D,
-      attributes['stride'] as number,
-      attributes['padding'] as 'same' | 'valid',
-    ),
+  composed: ({ x, filter }, { stride, padding }) => [
+    tf.conv2d(x as tf.Tensor4D, filter as tf.Tensor4D, stride as number, padding as 'same' | 'valid'),
   ],
   gradient: {
     inputsToSave: ['x', 'filter'],
@@ -136,13 +121,8 @@ function filterGradient(
   padding: 'same' | 'valid',
 ): tf.Tensor4D {
   const [height, width, numIn, numOut] = filterShape;
-  const { top, bottom, left, right } = tf.backend_util.computeConv2DInfo(
-    x_BHWC.shape,
-    [...filterShape],
-    stride,
-    1,
-    padding,
-  ).padInfo;
+  const { padInfo } = tf.backend_util.computeConv2DInfo(x_BHWC.shape, [...filterShape], stride, 1, padding);
+  const { top, bottom, left, right } = padInfo;
   const padded_BHWC = tf.pad4d(x_BHWC, [[0, 0], [top, bottom], [left, right], [0, 0]]); // prettier-ignore
   const input_IHWB = tf.transpose(padded_BHWC, [3, 1, 2, 0]);
   const filter_HWBO = tf.transpose(dy_BHWC, [1, 2, 0, 3]);

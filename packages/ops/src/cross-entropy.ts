@@ -5,16 +5,12 @@ import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 // Shapes: B = samples, C = classes.
 
 export interface CrossEntropyOptions {
-  /**
-   * The fraction of the target that is spread evenly over all classes, as in PyTorch. It is at least 0 and below 1.
-   * Default: 0.
-   */
+  /** The fraction of the target, from 0 to below 1, that is spread over all classes, as in PyTorch. Default: 0. */
   readonly labelSmoothing?: number;
 }
 
 /**
- * Returns each sample's cross-entropy, −Σ_c target_c · log softmax(logits)_c, like `F.cross_entropy` with
- * `reduction='none'`.
+ * Returns each sample's cross-entropy, −Σ_c target_c · log softmax(logits)_c, like an unreduced `F.cross_entropy`.
  *
  * @throws OpInputError for a label smoothing outside its range, and for shapes that do not match
  */
@@ -38,20 +34,11 @@ export function softmaxCrossEntropy(
   const oneHot_BC = tf.cast(tf.oneHot(tf.cast(labels_B, 'int32'), numClasses), 'float32');
   const targets =
     labelSmoothing === 0 ? oneHot_BC : tf.add(tf.mul(oneHot_BC, 1 - labelSmoothing), labelSmoothing / numClasses);
-  const [losses_B] = runKernel(SOFTMAX_CROSS_ENTROPY, { logits: logits_BC, targets });
-  return losses_B as tf.Tensor1D;
+  return runKernel(SOFTMAX_CROSS_ENTROPY, { logits: logits_BC, targets })[0] as tf.Tensor1D;
 }
 
-interface CrossEntropyInputs extends tf.NamedTensorMap {
-  logits: tf.Tensor;
-  targets: tf.Tensor;
-}
-
-/**
- * The outputs are the losses [B] and the gradient of their sum, softmax(logits) − targets [B, C]. Each row of targets
- * sums to 1.
- */
-const SOFTMAX_CROSS_ENTROPY: KernelDefinition<CrossEntropyInputs> = {
+/** The outputs are the losses [B] and their sum's gradient, softmax(logits) − targets [B, C]. Target rows sum to 1. */
+const SOFTMAX_CROSS_ENTROPY: KernelDefinition<'logits' | 'targets'> = {
   name: 'CircletSoftmaxCrossEntropy',
   composed: ({ logits, targets }) => {
     const shifted = tf.sub(logits, tf.max(logits, 1, true));

@@ -10,10 +10,6 @@ export interface DropoutOptions {
   readonly seed: tf.Tensor;
 }
 
-interface MaskInputs extends tf.NamedTensorMap {
-  seed: tf.Tensor;
-}
-
 /** Zeroes values at random and scales the rest by 1/(1 − rate) (Srivastava et al. 2014). */
 export function dropout<X extends tf.Tensor>(x: X, options: DropoutOptions): X {
   const { rate, seed } = options;
@@ -29,7 +25,7 @@ export function dropout<X extends tf.Tensor>(x: X, options: DropoutOptions): X {
 }
 
 /** Draws uniform numbers in [0, 1) that depend only on the seed. */
-const STATELESS_UNIFORM: KernelDefinition<MaskInputs> = {
+const STATELESS_UNIFORM: KernelDefinition<'seed'> = {
   name: 'CircletStatelessUniform',
   composed: ({ seed }, attributes) => {
     const shape = attributes['shape'] as number[];

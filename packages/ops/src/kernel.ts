@@ -1,15 +1,13 @@
 import * as tf from '@tensorflow/tfjs-core';
 
-/** Computes a kernel's outputs from ordinary tfjs ops, on a backend that has no kernel of that name. */
-export type ComposedKernel<I extends tf.NamedTensorMap> = (inputs: I, attributes: tf.NamedAttrMap) => tf.Tensor[];
-
 /**
  * A custom op, like a `torch.autograd.Function`: a forward pass that is composed of tfjs ops, and a gradient. A backend
- * may register a faster kernel under the same name, which then replaces the composed one.
+ * may register a faster kernel under the same name, which then replaces the composed one. `Input` names its inputs.
  */
-export interface KernelDefinition<I extends tf.NamedTensorMap> {
+export interface KernelDefinition<Input extends string> {
   readonly name: string;
-  readonly composed: ComposedKernel<I>;
+  /** Computes the outputs from ordinary tfjs ops, on a backend that has no kernel of this name. */
+  readonly composed: (inputs: Record<Input, tf.Tensor>, attributes: tf.NamedAttrMap) => tf.Tensor[];
   /**
    * Without it, tfjs refuses to differentiate through the kernel.
    *
@@ -20,9 +18,9 @@ export interface KernelDefinition<I extends tf.NamedTensorMap> {
 }
 
 /** Runs a kernel on the current backend. On first use it registers the composed fallback and the gradient. */
-export function runKernel<I extends tf.NamedTensorMap>(
-  definition: KernelDefinition<I>,
-  inputs: I,
+export function runKernel<Input extends string>(
+  definition: KernelDefinition<Input>,
+  inputs: NoInfer<Record<Input, tf.Tensor>>,
   attributes: tf.NamedAttrMap = {},
 ): tf.Tensor[] {
   const { name, composed, gradient } = definition;
@@ -34,7 +32,7 @@ export function runKernel<I extends tf.NamedTensorMap>(
       kernelName: name,
       backendName,
       // tfjs passes the tensors themselves, whatever the type says.
-      kernelFunc: ({ inputs: infos, attrs }) => tf.tidy(() => composed(infos as unknown as I, attrs ?? {})),
+      kernelFunc: (call) => tf.tidy(() => composed(call.inputs as Record<Input, tf.Tensor>, call.attrs ?? {})),
     });
   }
   if (gradient !== undefined && tf.getGradient(name) === undefined) {

@@ -15,19 +15,13 @@ export function layerNorm(
   );
 }
 
-interface LayerNormInputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-  scale: tf.Tensor;
-  offset: tf.Tensor;
-}
-
 function standardise(x_MD: tf.Tensor, epsilon: number): { normalised_MD: tf.Tensor; inverseStd_M1: tf.Tensor } {
   const centred_MD = tf.sub(x_MD, tf.mean(x_MD, 1, true));
   const inverseStd_M1 = tf.rsqrt(tf.add(tf.mean(tf.square(centred_MD), 1, true), epsilon));
   return { normalised_MD: tf.mul(centred_MD, inverseStd_M1), inverseStd_M1 };
 }
 
-const LAYER_NORM: KernelDefinition<LayerNormInputs> = {
+const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
   name: 'CircletLayerNorm',
   composed: ({ x, scale, offset }, { epsilon }) => [
     fusible(() => tf.add(tf.mul(standardise(x, epsilon as number).normalised_MD, scale), offset)),

@@ -21,13 +21,8 @@ function matMul(a: tf.Tensor, b: tf.Tensor, transposeA: boolean, transposeB: boo
   return runKernel(MAT_MUL, { a, b }, { transposeA, transposeB })[0] as tf.Tensor2D;
 }
 
-interface MatMulInputs extends tf.NamedTensorMap {
-  a: tf.Tensor;
-  b: tf.Tensor;
-}
-
 /** `tf.matMul` becomes TensorFlow's batched product even for two matrices, and nothing is fused into that one. */
-const MAT_MUL: KernelDefinition<MatMulInputs> = {
+const MAT_MUL: KernelDefinition<'a' | 'b'> = {
   name: 'CircletMatMul',
   composed: ({ a, b }, { transposeA, transposeB }) => [tf.matMul(a, b, transposeA as boolean, transposeB as boolean)],
   gradient: {

@@ -9,11 +9,8 @@
  * @param seed - Two int32 values.
  */
 export function statelessUniform(seed: readonly [number, number], length: number): Float32Array<ArrayBuffer> {
-  const [key0, key1, upper0, upper1] = philox(
-    [...toInt64Words(seed[0]), ...toInt64Words(seed[1])],
-    0x3ec8f720,
-    0x02461e29,
-  );
+  const seedWords: Block = [...toInt64Words(seed[0]), ...toInt64Words(seed[1])];
+  const [key0, key1, upper0, upper1] = philox(seedWords, 0x3ec8f720, 0x02461e29);
   const values = new Float32Array(length);
   for (let begin = 0; begin < length; begin += 4) {
     const block = philox([begin / 4, 0, upper0, upper1], key0, key1);
@@ -46,9 +43,7 @@ function philox(counter: Block, key0: number, key1: number): Block {
   return block;
 }
 
-/**
- * Returns the 64-bit product of two 32-bit numbers. It multiplies 16-bit halves, whose products doubles hold exactly.
- */
+/** Returns the 64-bit product of two 32-bit numbers, from 16-bit halves, whose products doubles hold exactly. */
 function product(a: number, b: number): [high: number, low: number] {
   const [aHigh, aLow, bHigh, bLow] = [a >>> 16, a & 0xffff, b >>> 16, b & 0xffff];
   const middle = aHigh * bLow + ((aLow * bLow) >>> 16);

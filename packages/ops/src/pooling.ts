@@ -4,10 +4,7 @@ import { OpInputError } from './errors.ts';
 export interface MaxPoolOptions {
   readonly size: number;
   readonly stride: number;
-  /**
-   * The padding on every side, which is never the maximum. It is at most half of `size`, so that every window contains
-   * a real value.
-   */
+  /** The padding on each side. It is never the maximum, and is at most `size` / 2, so no window is all padding. */
   readonly padding: number;
 }
 

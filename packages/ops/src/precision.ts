@@ -20,8 +20,7 @@ export function fp32<T>(body: () => T): T {
   if (scope === undefined) {
     return body();
   }
-  // The gradients of these ops are computed later, outside the scope, so their functions on tfjs's tape are wrapped to
-  // enter it again.
+  // These ops' gradients are computed later, so their functions on tfjs's tape are wrapped to enter the scope again.
   const tape = () => (tf.engine().state as { activeTape?: TapeNode[] | null }).activeTape ?? [];
   const first = tape().length;
   const result = scope(body);

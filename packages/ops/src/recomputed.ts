@@ -2,10 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 
 /** A backend that compiles graphs adds this method to tfjs's interface. */
 export interface RecomputingBackend {
-  /**
-   * Runs `body`. After `begin` is called with the gradient of the result, ops that need an activation of `body` get a
-   * recomputed one.
-   */
+  /** Runs `body`. Once `begin` has got the result's gradient, ops get recomputed copies of its activations. */
   recomputedScope<X extends tf.Tensor>(body: () => X): { readonly result: X; begin(gradient: tf.Tensor): void };
 }
 

@@ -9,11 +9,10 @@ import { type KernelDefinition, runKernel } from './kernel.ts';
  * TensorFlow has no clock.
  */
 export function secondsUntil(x: tf.Tensor): tf.Scalar {
-  const [seconds] = runKernel(SECONDS_UNTIL, { x });
-  return seconds as tf.Scalar;
+  return runKernel(SECONDS_UNTIL, { x })[0] as tf.Scalar;
 }
 
-const SECONDS_UNTIL: KernelDefinition<{ x: tf.Tensor }> = {
+const SECONDS_UNTIL: KernelDefinition<'x'> = {
   name: 'CircletSecondsUntil',
   composed: () => [tf.scalar(NaN)],
 };

@@ -22,7 +22,7 @@ interface ForwardOnly {
   readonly backwardsFunc: () => Record<string, never>;
 }
 
-const STOP_GRADIENT: KernelDefinition<{ x: tf.Tensor }> = {
+const STOP_GRADIENT: KernelDefinition<'x'> = {
   name: 'CircletStopGradient',
   composed: ({ x }) => [tf.clone(x)],
 };

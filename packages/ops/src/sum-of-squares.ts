@@ -3,11 +3,10 @@ import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /** Returns Σ x² over all elements, the squared norm. TensorFlow's kernel computes it in one pass. */
 export function sumOfSquares(x: tf.Tensor): tf.Scalar {
-  const [sum] = runKernel(SUM_OF_SQUARES, { x });
-  return sum as tf.Scalar;
+  return runKernel(SUM_OF_SQUARES, { x })[0] as tf.Scalar;
 }
 
-const SUM_OF_SQUARES: KernelDefinition<{ x: tf.Tensor }> = {
+const SUM_OF_SQUARES: KernelDefinition<'x'> = {
   name: 'CircletSumOfSquares',
   composed: ({ x }) => [tf.sum(tf.square(x))],
   gradient: {

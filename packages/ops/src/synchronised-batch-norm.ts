@@ -5,12 +5,6 @@ import { fp32 } from './precision.ts';
 
 // Shapes: C = channels; N = values per channel over all ranks.
 
-interface SynchronisedResult {
-  readonly y: tf.Tensor4D;
-  readonly mean: tf.Tensor1D;
-  readonly variance: tf.Tensor1D;
-}
-
 /**
  * SyncBatchNorm: batch norm with the statistics of all ranks' batches. The forward pass has two all-reduces (the sums
  * with the count, then the squared deviations), and the backward pass has one. The mean comes first, because E[x²] −
@@ -24,23 +18,17 @@ export function synchronisedBatchNorm(
   scale: tf.Tensor1D,
   offset: tf.Tensor1D,
   epsilon: number,
-): SynchronisedResult {
+): { y: tf.Tensor4D; mean: tf.Tensor1D; variance: tf.Tensor1D } {
   return fp32(() => {
     const [y, mean, variance] = runKernel(SYNCHRONISED_BATCH_NORM, { x: x_BHWC, scale, offset }, { epsilon });
     return { y: y as tf.Tensor4D, mean: mean as tf.Tensor1D, variance: variance as tf.Tensor1D };
   });
 }
 
-interface Inputs extends tf.NamedTensorMap {
-  x: tf.Tensor;
-  scale: tf.Tensor;
-  offset: tf.Tensor;
-}
-
 const AXES = [0, 1, 2];
 
 /** The outputs are y, the mean, the unbiased variance, 1/√(biased variance + ε), and N. */
-const SYNCHRONISED_BATCH_NORM: KernelDefinition<Inputs> = {
+const SYNCHRONISED_BATCH_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
   name: 'CircletSynchronisedBatchNorm',
   composed: ({ x, scale, offset }, attributes) => {
     const channels = x.shape[3] ?? 0;

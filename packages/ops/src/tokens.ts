@@ -77,7 +77,7 @@ export function attention(
  * Softmax over the last axis. The gradient computes the softmax again, so that a fused forward pass need not write its float32
  * result. Without XLA, TensorFlow merges the two and computes it once.
  */
-const SOFTMAX: KernelDefinition<{ x: tf.Tensor }> = {
+const SOFTMAX: KernelDefinition<'x'> = {
   name: 'CircletSoftmax',
   composed: ({ x }) => [fusible(() => tf.softmax(x))],
   gradient: {
