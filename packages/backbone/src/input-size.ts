@@ -8,12 +8,7 @@ export function stridedSize(size: number, stride: number): number {
   return Math.ceil(size / stride);
 }
 
-/**
- * Returns a message for each problem of an input shape.
- *
- * @param reduction The product of the network's strides. With a smaller image, later stages would convolve only
- * padding.
- */
+/** Checks an input shape. Sides below `reduction`, the product of all strides, would leave stages only padding. */
 export function inputShapeProblems(shape: ImageShape, reduction: number): string[] {
   const [height, width, channels] = shape;
   const shown = `[${shape.join(', ')}]`;

@@ -1,14 +1,6 @@
 import { numElements } from '@circlet/common/values';
 import { assertInputShape } from './input-size.ts';
-import {
-  type BufferSpec,
-  type FoldedSpec,
-  type Initializer,
-  type Network,
-  type ParameterRole,
-  type ParameterSpec,
-  type TensorOf,
-} from './network.ts';
+import type { BufferSpec, FoldedSpec, Initializer, Network, ParameterRole, ParameterSpec } from './network.ts';
 
 /** Collects the parameters and running statistics of a network, in the order its layers are declared. */
 export interface NetworkTable {
@@ -54,10 +46,7 @@ export function networkTable(): NetworkTable {
     },
     folded() {
       const kept = [...parameters, ...buffers].filter(({ name }) => !replacedNames.has(name));
-      return [
-        ...folds,
-        ...kept.map(({ name, shape }) => ({ name, shape, value: (tensorOf: TensorOf) => tensorOf(name) })),
-      ];
+      return [...folds, ...kept.map(({ name, shape }): FoldedSpec => ({ name, shape, value: (read) => read(name) }))];
     },
   };
 }

@@ -49,10 +49,7 @@ export interface Network {
   readonly embeddingDimension: number;
   readonly parameters: readonly ParameterSpec[];
   readonly buffers: readonly BufferSpec[];
-  /**
-   * Evaluation reads these tensors, in which batch norms are folded into convolutions and linear layers. They are
-   * computed once.
-   */
+  /** Evaluation reads these precomputed tensors, with batch norms folded into convolutions and linear layers. */
   readonly folded: readonly FoldedSpec[];
   /** A frozen backbone with a linear probe has its two halves here, so that the backbone's features can be cached. */
   readonly probe?: LinearProbe;
@@ -75,10 +72,7 @@ export interface ForwardContext {
   readonly training: boolean;
   /** True means that `parameters` and `buffers` hold the tensors of `Network.folded`. It needs `training: false`. */
   readonly folded?: boolean;
-  /**
-   * Training takes batch norm statistics from the micro-batch (`per-shard`), from all ranks (SyncBatchNorm) or from the
-   * buffers.
-   */
+  /** Training takes its statistics from the micro-batch (`per-shard`), all ranks (SyncBatchNorm) or the buffers. */
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
   /** The int32 [2] key of dropout, made of the seed, the step and the micro-batch. Training with dropout needs it. */
   readonly dropoutSeed?: Tensor;

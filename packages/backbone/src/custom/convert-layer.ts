@@ -63,21 +63,18 @@ export function convertLayer(
     byKey.set(key, weight);
     if (isBatchNorm && key in STATISTICS) {
       // tfjs calls the weight of the past `momentum`, and PyTorch that of the batch.
-      const name = scope.table.buffer(
-        `${path}.${STATISTICS[key]}`,
-        weight.shape,
-        values,
-        1 - Number(config['momentum']),
-      );
+      const momentum = 1 - Number(config['momentum']);
+      const name = scope.table.buffer(`${path}.${STATISTICS[key]}`, weight.shape, values, momentum);
       readers.set(weight, (context) => bufferOf(context, name));
     } else {
       const [torchName, role] = WEIGHTS[key] ?? [key, weight.shape.length > 1 ? 'weight' : 'bias'];
+      const options = { trainable: trainable.has(weight) };
       const name = scope.table.parameter(
         `${path}.${torchName}`,
         weight.shape,
         role,
         { kind: 'values', values },
-        { trainable: trainable.has(weight) },
+        options,
       );
       readers.set(weight, (context) => parameterOf(context, name));
     }

@@ -14,8 +14,7 @@ import {
   parameterOf,
 } from './layers.ts';
 
-// Shapes: B = images, H, W = height and width, C = channels, I, O = input and output channels, F = flattened features,
-// D = embedding.
+// Shapes: B = images, H × W = map, C = channels, I, O = input and output channels, F = flat features, D = embedding.
 //
 // In evaluation a batch norm is y = x · scale + shift, so it can be folded exactly into the weights before it. It can
 // be folded into the weights after it too, unless they pad: the padding would have to be `shift` instead of 0. The
@@ -52,10 +51,8 @@ export function convBatchNorm(
   ]);
 
   function foldedFilter(tensorOf: TensorOf): Tensor {
-    const scaled_HWIO = tf.mul(
-      tensorOf(`${path}.weight`),
-      tf.mul(scale(tensorOf, normPath), signs(tensorOf, followingPRelu)),
-    );
+    const factor_O = tf.mul(scale(tensorOf, normPath), signs(tensorOf, followingPRelu));
+    const scaled_HWIO = tf.mul(tensorOf(`${path}.weight`), factor_O);
     return precedingPRelu === undefined
       ? scaled_HWIO
       : tf.mul(scaled_HWIO, tf.reshape(signs(tensorOf, precedingPRelu), [inChannels, 1]));
@@ -83,10 +80,7 @@ interface LinearBatchNormOptions {
   readonly normAfter: { readonly path: string } & BatchNormOptions;
 }
 
-/**
- * Builds a linear layer and a batch norm. Evaluation folds that norm, and the one before the layer, into one linear
- * layer.
- */
+/** Builds a linear layer and a batch norm. Evaluation folds that norm, and the one before, into the linear layer. */
 export function linearBatchNorm(
   table: NetworkTable,
   path: string,
@@ -111,10 +105,8 @@ export function linearBatchNorm(
 
   function foldedWeight(tensorOf: TensorOf): Tensor {
     const before_C1 = tf.reshape(scale(tensorOf, normBefore.path), [channels, 1]);
-    return tf.reshape(tf.mul(tf.mul(byChannel(tensorOf), before_C1), scale(tensorOf, normAfter.path)), [
-      inFeatures,
-      outFeatures,
-    ]);
+    const scaled = tf.mul(tf.mul(byChannel(tensorOf), before_C1), scale(tensorOf, normAfter.path));
+    return tf.reshape(scaled, [inFeatures, outFeatures]);
   }
 
   function foldedBias(tensorOf: TensorOf): Tensor {

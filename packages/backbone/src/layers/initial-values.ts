@@ -12,10 +12,7 @@ export function initialParameters(network: Network, seed: number): Map<string, F
   return new Map(drawParameters(network, seed));
 }
 
-/**
- * Yields the values of {@link initialParameters} one parameter at a time, to save memory: 100 million values take 400
- * MB.
- */
+/** Yields the values of {@link initialParameters} one parameter at a time, because 100 million take 400 MB. */
 export function* drawParameters(network: Network, seed: number): Generator<[name: string, values: Float32Array]> {
   const stream = randomStream(seed);
   for (const spec of network.parameters) yield [spec.name, draw(spec, stream)];

@@ -20,6 +20,16 @@ export function kaimingNormal(kernelSize: number, outChannels: number): Initiali
   return { kind: 'normal', standardDeviation: Math.sqrt(2 / (kernelSize * kernelSize * outChannels)) };
 }
 
+/** Returns the options of a convolution with Kaiming initialization. The arguments are those of `nn.Conv2d`. */
+export function kaimingConv(
+  inChannels: number,
+  outChannels: number,
+  kernelSize: number,
+  stride = 1,
+): ConvolutionOptions {
+  return { inChannels, outChannels, kernelSize, stride, initializer: kaimingNormal(kernelSize, outChannels) };
+}
+
 export type BlockOptions = Pick<ConvolutionOptions, 'inChannels' | 'outChannels' | 'stride'>;
 
 export interface ConvolutionOptions {
@@ -28,10 +38,7 @@ export interface ConvolutionOptions {
   readonly kernelSize: number;
   readonly stride: number;
   readonly initializer: Initializer;
-  /**
-   * Adds a frozen bias, which pretrained weights may fill. The batch norm after it cancels its gradient. Default:
-   * false.
-   */
+  /** Adds a frozen bias for pretrained weights to fill. The next batch norm cancels its gradient. Default: false. */
   readonly hasBias?: boolean;
   /** As in PyTorch. Default 1. */
   readonly groups?: number;
@@ -66,9 +73,7 @@ export function convolution(table: NetworkTable, path: string, options: Convolut
 export interface BatchNormOptions {
   /** False freezes the scale at 1, as in the last batch norm of IResNet. Default: true. */
   readonly trainableScale?: boolean;
-  /**
-   * False freezes the offset at 0, as in a BNNeck, so that the embeddings stay centered on the origin. Default: true.
-   */
+  /** False freezes the offset at 0, as in a BNNeck, to keep the embeddings centered on the origin. Default: true. */
   readonly trainableOffset?: boolean;
 }
 
@@ -130,10 +135,7 @@ export function linear(table: NetworkTable, path: string, inFeatures: number, ou
     tf.add(tf.matMul(x_BI, parameterOf(context, weight) as Tensor2D), parameterOf(context, bias) as Tensor1D);
 }
 
-/**
- * Zeroes a fraction of the features while training.
- * @param index Gives each dropout layer of a network its own masks.
- */
+/** Zeroes a fraction of the features while training. `index` gives each dropout layer of a network its own masks. */
 export function dropout<X extends Tensor>(rate: number, index: number = 0): Layer<X> {
   if (rate === 0) return (x) => x;
   return (x, context) => {

@@ -31,23 +31,13 @@ export interface Conv2dOptions {
  */
 export function conv2d(options: Conv2dOptions): Module {
   assertKeys('conv2d', options, ['inChannels', 'outChannels', 'kernelSize', 'stride', 'padding', 'bias']);
-  const {
-    inChannels,
-    outChannels,
-    kernelSize,
-    stride = 1,
-    padding = Math.floor(kernelSize / 2),
-    bias = true,
-  } = options;
+  const { inChannels, outChannels, kernelSize } = options;
+  const { stride = 1, padding = Math.floor(kernelSize / 2), bias = true } = options;
   assertSizes('conv2d', { inChannels, outChannels, kernelSize, stride });
   const initializer: Initializer = { kind: 'uniform', bound: 1 / Math.sqrt(inChannels * kernelSize ** 2) };
   return leaf(({ table }, path) => {
-    const weight = table.parameter(
-      `${path}.weight`,
-      [kernelSize, kernelSize, inChannels, outChannels],
-      'weight',
-      initializer,
-    );
+    const shape = [kernelSize, kernelSize, inChannels, outChannels];
+    const weight = table.parameter(`${path}.weight`, shape, 'weight', initializer);
     const offset = bias ? table.parameter(`${path}.bias`, [outChannels], 'bias', initializer) : null;
     return (x, context) => {
       assertInput(path, x, [4], inChannels);
@@ -222,10 +212,8 @@ export function module<C extends Children>(
       const declared = Object.entries(children).map(([key, child]): [string, string | layers.Layer<Tensor>] => {
         const name = childPath(path, key);
         if (!isParameter(child)) return [key, scope.add(child, name)];
-        return [
-          key,
-          scope.table.parameter(name, child.shape, child.shape.length > 1 ? 'weight' : 'bias', child.initializer),
-        ];
+        const role = child.shape.length > 1 ? 'weight' : 'bias';
+        return [key, scope.table.parameter(name, child.shape, role, child.initializer)];
       });
       return (x, context) => {
         const bound = declared.map(([key, child]) => [
@@ -260,12 +248,8 @@ function checked<X extends Tensor>(
 }
 
 function assertInput(path: string, x: unknown, ranks: readonly number[], channels: number | null): void {
-  if (
-    x instanceof tf.Tensor &&
-    ranks.includes(x.rank) &&
-    (channels === null || (x as Tensor).shape.at(-1) === channels)
-  )
-    return;
+  const hasRank = x instanceof tf.Tensor && ranks.includes(x.rank);
+  if (hasRank && (channels === null || (x as Tensor).shape.at(-1) === channels)) return;
   const shapes = ranks.map((rank) => `[batch, ${rank === 4 ? 'height, width, ' : ''}${channels ?? 'channels'}]`);
   throw new BackboneOptionsError(`layer ${path}`, [
     `expected an input ${shapes.join(' or ')}, got ${describeValue(x)}`,

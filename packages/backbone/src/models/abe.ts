@@ -12,10 +12,7 @@ import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionSt
 
 const NUM_LEARNERS = 8;
 
-/**
- * The options of `bnInception`. `embeddingDimension` covers all eight learners, and the attention modules count as
- * stage 2.
- */
+/** The options of `bnInception`. `embeddingDimension` covers all eight learners. The attention counts as stage 2. */
 export type AbeOptions = Partial<InceptionOptions>;
 
 /**
@@ -54,17 +51,14 @@ export function abe(options: AbeOptions = {}): Network {
     const views = masks.map((mask) => tf.mul<Tensor4D>(map_BHWC, mask(attention_BHWC, context)));
     const embed = (view_BHWC: Tensor4D): Tensor2D =>
       l2Normalize(project(tf.mean(tail.layer(view_BHWC, context), [1, 2]), context));
-    // A batch norm has one set of statistics, so training runs all views as one batch. An exported graph keeps its
-    // batch size.
+    // A batch norm has one set of statistics, so training runs all views as one batch. An export keeps its batch size.
     const learners = context.training ? tf.split(embed(tf.concat(views)), NUM_LEARNERS) : views.map(embed);
     const embeddings_BD = tf.concat(learners as Tensor2D[], 1);
     return { embeddings_BD, features_BD: embeddings_BD };
   });
 }
 
-/**
- * Creates a mask with a value from 0 to 1 for each position and channel. It has Glorot initialization, as in the paper.
- */
+/** Creates a mask from 0 to 1 for each position and channel. It has Glorot initialization, as in the paper. */
 function maskLayer(table: NetworkTable, path: string, inChannels: number, outChannels: number): Layer {
   const initializer: Initializer = { kind: 'uniform', bound: Math.sqrt(6 / (inChannels + outChannels)) };
   const convolve = convolution(table, path, { inChannels, outChannels, kernelSize: 1, stride: 1, initializer });

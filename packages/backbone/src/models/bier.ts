@@ -8,8 +8,7 @@ import type { ForwardContext, Network } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionStem } from './bn-inception.ts';
 
-// Shapes: B = images, H, W = height and width, C = channels, E = embedding dimension of one learner, D = that of all
-// learners.
+// Shapes: B = images, H, W = height and width, C = channels, E = one learner's embedding dimension, D = their sum.
 
 /** Each learner has this fraction of the embedding: 96, 160 and 256 of 512 dimensions. */
 const LEARNER_FRACTIONS = [3 / 16, 5 / 16, 8 / 16];

@@ -11,9 +11,7 @@ import { sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 
 export interface BnInceptionOptions {
-  /**
-   * [height, width, channels]. Each side must be a multiple of 32, or near one, such as 227. Default: [224, 224, 3].
-   */
+  /** [height, width, channels]. Sides must be multiples of 32, or near one, like 227. Default: [224, 224, 3]. */
   readonly inputShape?: ImageShape;
   /** Default: 'maximum', as in the Multi-Similarity paper. */
   readonly pooling?: Pooling;
@@ -35,13 +33,8 @@ export interface BnInceptionOptions {
  * @throws BackboneOptionsError (`CIRCLET_BACKBONE_OPTIONS`) naming every bad option
  */
 export function bnInception(options: BnInceptionOptions = {}): Network {
-  const {
-    inputShape = [224, 224, 3],
-    pooling = 'maximum',
-    embeddingDimension = 512,
-    widthMultiplier = 1,
-    recompute = [],
-  } = options;
+  const { inputShape = [224, 224, 3], pooling = 'maximum', embeddingDimension = 512 } = options;
+  const { widthMultiplier = 1, recompute = [] } = options;
   const trunk = { inputShape, embeddingDimension, widthMultiplier, recompute };
   const problems = [...inceptionProblems(trunk), ...poolingProblems(pooling)];
   if (problems.length > 0) throw new BackboneOptionsError('bn-inception', problems);
@@ -124,15 +117,10 @@ const MODULES: readonly (readonly [name: string, stage: number, widths: Inceptio
 export function inceptionStem(table: NetworkTable, { inputShape, widthMultiplier }: InceptionOptions): InceptionPart {
   const width = 64 * widthMultiplier;
   const layer = sequence(
-    inceptionConvolution(table, 'conv1_7x7_s2', {
-      inChannels: inputShape[2],
-      outChannels: width,
-      kernelSize: 7,
-      stride: 2,
-    }),
+    inceptionConvolution(table, 'conv1_7x7_s2', inputShape[2], width, 7, 2),
     ceilMaxPool,
-    inceptionConvolution(table, 'conv2_3x3_reduce', { inChannels: width, outChannels: width, kernelSize: 1 }),
-    inceptionConvolution(table, 'conv2_3x3', { inChannels: width, outChannels: 3 * width, kernelSize: 3 }),
+    inceptionConvolution(table, 'conv2_3x3_reduce', width, width, 1),
+    inceptionConvolution(table, 'conv2_3x3', width, 3 * width, 3),
     ceilMaxPool,
   );
   return { layer, channels: 3 * width };
@@ -205,22 +193,15 @@ function moduleChannels({ single, triple, double, projected }: InceptionWidths, 
 function inceptionConvolution(
   table: NetworkTable,
   path: string,
-  options: {
-    readonly inChannels: number;
-    readonly outChannels: number;
-    readonly kernelSize: number;
-    readonly stride?: number;
-  },
+  inChannels: number,
+  outChannels: number,
+  kernelSize: number,
+  stride: number = 1,
 ): Layer {
-  const { inChannels, kernelSize } = options;
   // This is PyTorch's default initialization, which the reference implementation uses.
   const initializer: Initializer = { kind: 'uniform', bound: 1 / (kernelSize * Math.sqrt(inChannels)) };
-  const convolve = convBatchNorm(table, path, `${path}_bn`, {
-    stride: 1,
-    ...options,
-    initializer,
-    hasBias: true,
-  });
+  const options = { inChannels, outChannels, kernelSize, stride, initializer, hasBias: true };
+  const convolve = convBatchNorm(table, path, `${path}_bn`, options);
   return (x_BHWC, context) => ops.relu(convolve(x_BHWC, context));
 }
 
@@ -233,19 +214,8 @@ function averagePool3x3(x_BHWC: Tensor4D): Tensor4D {
 function inceptionModule(table: NetworkTable, path: string, inChannels: number, widths: InceptionWidths): Layer {
   const { single, triple, double, projected, pool } = widths;
   const stride = projected === null ? 2 : 1;
-  const layer = (
-    part: string,
-    inputs: number,
-    outChannels: number,
-    kernelSize: number,
-    layerStride: number = 1,
-  ): Layer =>
-    inceptionConvolution(table, `${path}_${part}`, {
-      inChannels: inputs,
-      outChannels,
-      kernelSize,
-      stride: layerStride,
-    });
+  const layer = (part: string, inputs: number, outputs: number, kernelSize: number, layerStride?: number): Layer =>
+    inceptionConvolution(table, `${path}_${part}`, inputs, outputs, kernelSize, layerStride);
   const branches: Layer[] = [];
   if (single !== null) branches.push(layer('1x1', inChannels, single, 1));
   branches.push(sequence(layer('3x3_reduce', inChannels, triple[0], 1), layer('3x3', triple[0], triple[1], 3, stride)));

@@ -3,7 +3,7 @@ import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import type { ImageShape } from '../input-size.ts';
 import { convBatchNorm } from '../layers/folded-layers.ts';
-import { batchNorm, checkpointed, convolution, kaimingNormal, type Layer, sequence } from '../layers/layers.ts';
+import { batchNorm, checkpointed, convolution, kaimingConv, type Layer, sequence } from '../layers/layers.ts';
 import { maxPoolStripes } from '../layers/pooling.ts';
 import { networkName, networkOf, networkTable, type NetworkTable } from '../network-table.ts';
 import type { ForwardContext, Initializer, Network } from '../network.ts';
@@ -57,24 +57,14 @@ export function mgn(options: MgnOptions = {}): Network {
     const outChannels = width * 2 ** (number - 1) * BOTTLENECK_EXPANSION;
     const layers = blocks.map((block) => {
       const inChannels = block > 0 ? outChannels : number === 1 ? width : outChannels / 2;
-      const layer = bottleneckBlock(table, `${path}layer${number}.${block}`, {
-        inChannels,
-        outChannels,
-        stride: block === 0 ? stride : 1,
-      });
+      const options = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
+      const layer = bottleneckBlock(table, `${path}layer${number}.${block}`, options);
       return recompute.includes(number) ? checkpointed(layer) : layer;
     });
     return sequence(...layers);
   };
-  const stem = {
-    inChannels: inputShape[2],
-    outChannels: width,
-    kernelSize: 7,
-    stride: 2,
-    initializer: kaimingNormal(7, width),
-  };
   const trunk = sequence<Tensor4D>(
-    convBatchNorm(table, 'conv1', 'bn1', stem),
+    convBatchNorm(table, 'conv1', 'bn1', kaimingConv(inputShape[2], width, 7, 2)),
     (x_BHWC) => ops.maxPool(ops.relu(x_BHWC), { size: 3, stride: 2, padding: 1 }),
     stage('', 1, [0, 1, 2], 1),
     stage('', 2, [0, 1, 2, 3], 2),
@@ -132,13 +122,8 @@ function partHead(
 ): (x_B11C: Tensor4D, context: ForwardContext) => Part {
   // This is Kaiming normal initialization with fan_in, as in MGN's reimplementations.
   const initializer: Initializer = { kind: 'normal', standardDeviation: Math.sqrt(2 / inChannels) };
-  const reduce = convolution(table, `${path}.reduction`, {
-    inChannels,
-    outChannels,
-    kernelSize: 1,
-    stride: 1,
-    initializer,
-  });
+  const options = { inChannels, outChannels, kernelSize: 1, stride: 1, initializer };
+  const reduce = convolution(table, `${path}.reduction`, options);
   const neck = batchNorm<Tensor2D>(table, `${path}.bottleneck`, outChannels, { trainableOffset: false });
   return (x_B11C, context) => {
     const feature_BD = tf.reshape<Rank.R2>(reduce(x_B11C, context), [x_B11C.shape[0], outChannels]);

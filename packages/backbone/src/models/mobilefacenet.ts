@@ -6,7 +6,9 @@ import { convBatchNorm } from '../layers/folded-layers.ts';
 import {
   batchNorm,
   checkpointed,
+  type BlockOptions,
   type ConvolutionOptions,
+  kaimingConv,
   kaimingNormal,
   type Layer,
   parameterOf,
@@ -62,50 +64,33 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
   const inStage = (stage: number, layer: Layer): Layer => (recompute.includes(stage) ? checkpointed(layer) : layer);
   let channels = 128 * widthMultiplier;
   const body = [
-    convBnPrelu(table, 'layers.0', { inChannels: inputShape[2], outChannels: channels, kernelSize: 3, stride: 2 }),
-    inStage(
-      1,
-      convBnPrelu(table, 'layers.1', {
-        inChannels: channels,
-        outChannels: channels,
-        kernelSize: 3,
-        stride: 1,
-        groups: STEM_GROUPS,
-      }),
-    ),
+    convBnPrelu(table, 'layers.0', kaimingConv(inputShape[2], channels, 3, 2)),
+    inStage(1, convBnPrelu(table, 'layers.1', { ...kaimingConv(channels, channels, 3), groups: STEM_GROUPS })),
   ];
   STAGES.forEach((stage, index) => {
     const outChannels = stage.channels * widthMultiplier;
-    const first = { inChannels: channels, inner: stage.firstInner, outChannels, stride: 2 };
-    body.push(inStage(index + 2, invertedBlock(table, `layers.${2 * index + 2}`, first)));
+    const first = { inChannels: channels, outChannels, stride: 2 };
+    body.push(inStage(index + 2, invertedBlock(table, `layers.${2 * index + 2}`, stage.firstInner, first)));
     for (let block = 0; block < stage.numResiduals; block += 1) {
       const path = `layers.${2 * index + 3}.layers.${block}`;
-      const residual = invertedBlock(table, path, {
-        inChannels: outChannels,
-        inner: stage.inner,
-        outChannels,
-        stride: 1,
-      });
+      const residual = invertedBlock(table, path, stage.inner, { inChannels: outChannels, outChannels, stride: 1 });
       body.push(inStage(index + 2, (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC)));
     }
     channels = outChannels;
   });
   const globalKernel = [stridedSize(inputShape[0], TOTAL_STRIDE), stridedSize(inputShape[1], TOTAL_STRIDE)] as const;
-  const depthwise = { inChannels: HEAD_CHANNELS, outChannels: HEAD_CHANNELS, groups: HEAD_CHANNELS, stride: 1 };
+  const depthwise = kaimingConv(HEAD_CHANNELS, HEAD_CHANNELS, Math.sqrt(globalKernel[0] * globalKernel[1]));
   const convolutions = sequence(
     ...body,
-    convBnPrelu(table, 'conv_sep', { inChannels: channels, outChannels: HEAD_CHANNELS, kernelSize: 1, stride: 1 }),
-    convBn(table, 'features.layers.0', {
-      ...depthwise,
-      kernelSize: Math.sqrt(globalKernel[0] * globalKernel[1]),
-      globalKernel,
-    }),
+    convBnPrelu(table, 'conv_sep', kaimingConv(channels, HEAD_CHANNELS, 1)),
+    convBn(table, 'features.layers.0', { ...depthwise, groups: HEAD_CHANNELS, globalKernel }),
   );
+  const initializer = kaimingNormal(1, embeddingDimension);
   const weight = table.parameter(
     'features.layers.2.weight',
     [HEAD_CHANNELS, embeddingDimension],
     'weight',
-    kaimingNormal(1, embeddingDimension),
+    initializer,
   );
   const normalise = batchNorm<Tensor2D>(table, 'features.layers.3', embeddingDimension);
 
@@ -123,36 +108,19 @@ export const mobileFaceNetBackbone: BuiltInBackbone = defineBuiltIn({
   build: mobileFaceNet,
 });
 
-type ConvOptions = Omit<ConvolutionOptions, 'initializer'>;
-
-function convBn(table: NetworkTable, path: string, options: ConvOptions): Layer {
-  const initializer = kaimingNormal(options.kernelSize, options.outChannels);
-  return convBatchNorm(table, `${path}.layers.0`, `${path}.layers.1`, { ...options, initializer });
+function convBn(table: NetworkTable, path: string, options: ConvolutionOptions): Layer {
+  return convBatchNorm(table, `${path}.layers.0`, `${path}.layers.1`, options);
 }
 
-function convBnPrelu(table: NetworkTable, path: string, options: ConvOptions): Layer {
+function convBnPrelu(table: NetworkTable, path: string, options: ConvolutionOptions): Layer {
   return sequence(convBn(table, path, options), prelu(table, `${path}.layers.2`, options.outChannels));
 }
 
-function invertedBlock(
-  table: NetworkTable,
-  path: string,
-  {
-    inChannels,
-    inner,
-    outChannels,
-    stride,
-  }: Pick<ConvOptions, 'inChannels' | 'outChannels' | 'stride'> & { readonly inner: number },
-): Layer {
+function invertedBlock(table: NetworkTable, path: string, inner: number, options: BlockOptions): Layer {
+  const { inChannels, outChannels, stride } = options;
   return sequence(
-    convBnPrelu(table, `${path}.layers.0`, { inChannels, outChannels: inner, kernelSize: 1, stride: 1 }),
-    convBnPrelu(table, `${path}.layers.1`, {
-      inChannels: inner,
-      outChannels: inner,
-      kernelSize: 3,
-      stride,
-      groups: inner,
-    }),
-    convBn(table, `${path}.layers.2`, { inChannels: inner, outChannels, kernelSize: 1, stride: 1 }),
+    convBnPrelu(table, `${path}.layers.0`, kaimingConv(inChannels, inner, 1)),
+    convBnPrelu(table, `${path}.layers.1`, { ...kaimingConv(inner, inner, 3, stride), groups: inner }),
+    convBn(table, `${path}.layers.2`, kaimingConv(inner, outChannels, 1)),
   );
 }

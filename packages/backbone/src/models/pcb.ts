@@ -3,7 +3,7 @@ import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import type { ImageShape } from '../input-size.ts';
 import { convBatchNorm } from '../layers/folded-layers.ts';
-import { dropout as dropoutLayer, kaimingNormal } from '../layers/layers.ts';
+import { dropout as dropoutLayer, kaimingConv } from '../layers/layers.ts';
 import { networkName, networkOf, networkTable } from '../network-table.ts';
 import type { Network } from '../network.ts';
 import { dropoutOption, partsProblems, sharedProblems } from '../option-checks.ts';
@@ -28,10 +28,8 @@ export interface PcbOptions {
 /**
  * The part-based convolutional baseline for person re-identification (Sun et al., ECCV 2018), without refined pooling:
  * a ResNet50 with last stride 1, average pooling of six horizontal stripes, and one linear layer with BN and ReLU that
- * all stripes share. The output concatenates the stripes. The paper gives each its own softmax, which is `parts: { of:
- * 6 }` in a recipe.
- *
- * It has 24,032,832 parameters.
+ * all stripes share. The output concatenates the stripes. The paper gives each its own softmax, which is
+ * `parts: { of: 6 }` in a recipe. It has 24,032,832 parameters.
  *
  * @throws BackboneOptionsError (`CIRCLET_BACKBONE_OPTIONS`) naming every bad option
  */
@@ -46,13 +44,7 @@ export function pcb(options: PcbOptions = {}): Network {
   const inChannels = trunkChannels(50, widthMultiplier);
   const outChannels = embeddingDimension / NUM_STRIPES;
   const drop = dropoutLayer<Tensor4D>(dropout);
-  const reduce = convBatchNorm(table, 'local_conv', 'feat_bn2d', {
-    inChannels,
-    outChannels,
-    kernelSize: 1,
-    stride: 1,
-    initializer: kaimingNormal(1, outChannels),
-  });
+  const reduce = convBatchNorm(table, 'local_conv', 'feat_bn2d', kaimingConv(inChannels, outChannels, 1));
 
   return networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
     const map_BHWC = trunk(images_BHWC, context);
@@ -60,8 +52,7 @@ export function pcb(options: PcbOptions = {}): Network {
     const stripe: [number, number] = [height / NUM_STRIPES, width];
     const pooled_BS1C = drop(tf.avgPool(map_BHWC, stripe, stripe, 'valid'), context);
     const reduced_BS1C = ops.relu(reduce(pooled_BS1C, context));
-    // Each stripe is sliced out, because flattening all at once would interleave them in an exported channels-first
-    // graph.
+    // Each stripe is sliced out, because flattening all at once would interleave them in a channels-first export.
     const stripes = Array.from({ length: NUM_STRIPES }, (_, row) =>
       tf.reshape<Rank.R2>(tf.slice4d(reduced_BS1C, [0, row, 0, 0], [-1, 1, -1, -1]), [numImages, outChannels]),
     );

@@ -1,4 +1,4 @@
-import type { Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
+import type { Tensor2D } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
@@ -8,7 +8,7 @@ import {
   batchNorm,
   type BlockOptions,
   checkpointed,
-  kaimingNormal,
+  kaimingConv,
   type Layer,
   linear,
   sequence,
@@ -22,10 +22,7 @@ import { ops, tf } from '../runtime.ts';
 export interface ResNetOptions {
   /** Stride of the last stage: 1 keeps a map twice as high and wide for the same parameters. Default 1. */
   readonly lastStride?: 1 | 2;
-  /**
-   * The stem's max pooling: 'padded' by one pixel as in torchvision, or in 'ceil' mode as in fast-reid. Default:
-   * 'padded'.
-   */
+  /** The stem's max pooling: 'padded' by one pixel as in torchvision (default), or 'ceil' mode as in fast-reid. */
   readonly stemPool?: 'padded' | 'ceil';
   /** Batch norm with its offset frozen at 0 between features and embeddings (Luo et al., CVPRW 2019). Default true. */
   readonly bnNeck?: boolean;
@@ -72,31 +69,16 @@ export function resnet34(options: ResNetOptions = {}): Network {
 }
 
 function resnet(depth: ResNetDepth, options: ResNetOptions): Network {
-  const {
-    lastStride = 1,
-    stemPool = 'padded',
-    bnNeck = true,
-    inputShape = [256, 128, 3],
-    pooling = 'average',
-    widthMultiplier = 1,
-    recompute = [],
-  } = options;
+  const { lastStride = 1, stemPool = 'padded', bnNeck = true, inputShape = [256, 128, 3] } = options;
+  const { pooling = 'average', widthMultiplier = 1, recompute = [] } = options;
   const numPooled = trunkChannels(depth, widthMultiplier);
   const embeddingDimension = options.embeddingDimension ?? numPooled;
-  assertOptions(depth, {
-    lastStride,
-    stemPool,
-    bnNeck,
-    inputShape,
-    pooling,
-    embeddingDimension: options.embeddingDimension ?? 1,
-    widthMultiplier,
-    recompute,
-  });
+  const trunkOptions = { inputShape, widthMultiplier, lastStride, stemPool, recompute };
+  assertOptions(depth, { ...trunkOptions, bnNeck, pooling, embeddingDimension: options.embeddingDimension ?? 1 });
 
   const table = networkTable();
   const name = networkName(`resnet${depth}`, widthMultiplier);
-  const trunk = resnetTrunk(table, depth, { inputShape, widthMultiplier, lastStride, stemPool, recompute });
+  const trunk = resnetTrunk(table, depth, trunkOptions);
   const pool = globalPool(table, pooling);
   const identity: Layer<Tensor2D> = (x_BD) => x_BD;
   const project =
@@ -140,15 +122,9 @@ export const resnetBackbones: readonly BuiltInBackbone[] = DEPTHS.map((depth) =>
 );
 
 /** Returns the number of pooled features of a resnet18, resnet34 or resnet50, and null for every other backbone. */
-export function resnetFeatures({
-  backbone,
-  width,
-}: {
-  readonly backbone: string;
-  readonly width: number;
-}): number | null {
-  const depth = DEPTHS.find((known) => backbone === `resnet${known}`);
-  return depth === undefined ? null : trunkChannels(depth, width);
+export function resnetFeatures(model: { readonly backbone: string; readonly width: number }): number | null {
+  const depth = DEPTHS.find((known) => model.backbone === `resnet${known}`);
+  return depth === undefined ? null : trunkChannels(depth, model.width);
 }
 
 function assertOptions(depth: ResNetDepth, options: Required<ResNetOptions>): void {
@@ -192,13 +168,7 @@ export function resnetTrunk(table: NetworkTable, depth: ResNetDepth, options: Tr
   const { inputShape, widthMultiplier, lastStride, stemPool, recompute } = options;
   const width = 64 * widthMultiplier;
   const body: Layer[] = [
-    convBatchNorm(table, 'conv1', 'bn1', {
-      inChannels: inputShape[2],
-      outChannels: width,
-      kernelSize: 7,
-      stride: 2,
-      initializer: kaimingNormal(7, width),
-    }),
+    convBatchNorm(table, 'conv1', 'bn1', kaimingConv(inputShape[2], width, 7, 2)),
     stemPool === 'ceil'
       ? (x_BHWC) => ceilMaxPool(ops.relu(x_BHWC))
       : (x_BHWC) => ops.maxPool(ops.relu(x_BHWC), { size: 3, stride: 2, padding: 1 }),
@@ -218,66 +188,42 @@ export function resnetTrunk(table: NetworkTable, depth: ResNetDepth, options: Tr
 }
 
 /** torchvision's BasicBlock: conv 3×3 with the stride, BN, ReLU, conv 3×3, BN, the sum with the input, and ReLU. */
-function basicBlock(table: NetworkTable, path: string, { inChannels, outChannels, stride }: BlockOptions): Layer {
-  const convBn = (conv: string, norm: string, inputs: number, kernelSize: number, convStride: number): Layer => {
-    const options = {
-      inChannels: inputs,
-      outChannels,
-      kernelSize,
-      stride: convStride,
-      initializer: kaimingNormal(kernelSize, outChannels),
-    };
-    return convBatchNorm(table, `${path}.${conv}`, `${path}.${norm}`, options);
-  };
+function basicBlock(table: NetworkTable, path: string, options: BlockOptions): Layer {
+  const { inChannels, outChannels, stride } = options;
   const residual = sequence(
-    convBn('conv1', 'bn1', inChannels, 3, stride),
-    (x_BHWC) => ops.relu(x_BHWC),
-    convBn('conv2', 'bn2', outChannels, 3, 1),
+    convBatchNorm(table, `${path}.conv1`, `${path}.bn1`, kaimingConv(inChannels, outChannels, 3, stride)),
+    relu,
+    convBatchNorm(table, `${path}.conv2`, `${path}.bn2`, kaimingConv(outChannels, outChannels, 3)),
   );
-  const shortcut: Layer =
-    stride === 1 && inChannels === outChannels
-      ? (x_BHWC) => x_BHWC
-      : convBn('downsample.0', 'downsample.1', inChannels, 1, stride);
-  return (x_BHWC, context) => ops.relu(tf.add(residual(x_BHWC, context), shortcut(x_BHWC, context)));
+  return withShortcut(table, path, residual, options);
 }
 
 /**
  * torchvision's Bottleneck: conv 1×1, conv 3×3 with the stride, and conv 1×1 to four times the channels, each with BN.
  * A ReLU follows the first two, and the sum with the input.
  */
-export function bottleneckBlock(
-  table: NetworkTable,
-  path: string,
-  { inChannels, outChannels, stride }: BlockOptions,
-): Layer {
+export function bottleneckBlock(table: NetworkTable, path: string, options: BlockOptions): Layer {
+  const { inChannels, outChannels, stride } = options;
   const inner = outChannels / BOTTLENECK_EXPANSION;
-  const convBn = (index: number, inputs: number, outputs: number, kernelSize: number, convStride: number): Layer => {
-    const options = {
-      inChannels: inputs,
-      outChannels: outputs,
-      kernelSize,
-      stride: convStride,
-      initializer: kaimingNormal(kernelSize, outputs),
-    };
-    return convBatchNorm(table, `${path}.conv${index}`, `${path}.bn${index}`, options);
-  };
-  const activate = (x_BHWC: Tensor4D): Tensor4D => ops.relu(x_BHWC);
   const residual = sequence(
-    convBn(1, inChannels, inner, 1, 1),
-    activate,
-    convBn(2, inner, inner, 3, stride),
-    activate,
-    convBn(3, inner, outChannels, 1, 1),
+    convBatchNorm(table, `${path}.conv1`, `${path}.bn1`, kaimingConv(inChannels, inner, 1)),
+    relu,
+    convBatchNorm(table, `${path}.conv2`, `${path}.bn2`, kaimingConv(inner, inner, 3, stride)),
+    relu,
+    convBatchNorm(table, `${path}.conv3`, `${path}.bn3`, kaimingConv(inner, outChannels, 1)),
   );
-  if (stride === 1 && inChannels === outChannels)
-    return (x_BHWC, context) => ops.relu(tf.add(residual(x_BHWC, context), x_BHWC));
-  const shortcutOptions = {
-    inChannels,
-    outChannels,
-    kernelSize: 1,
-    stride,
-    initializer: kaimingNormal(1, outChannels),
-  };
-  const shortcut = convBatchNorm(table, `${path}.downsample.0`, `${path}.downsample.1`, shortcutOptions);
+  return withShortcut(table, path, residual, options);
+}
+
+/** Ends a block with the sum and the ReLU. Where the shape changes, the shortcut has a conv 1×1 and a BN. */
+function withShortcut(table: NetworkTable, path: string, residual: Layer, options: BlockOptions): Layer {
+  const { inChannels, outChannels, stride } = options;
+  const projection = kaimingConv(inChannels, outChannels, 1, stride);
+  const shortcut: Layer =
+    stride === 1 && inChannels === outChannels
+      ? (x_BHWC) => x_BHWC
+      : convBatchNorm(table, `${path}.downsample.0`, `${path}.downsample.1`, projection);
   return (x_BHWC, context) => ops.relu(tf.add(residual(x_BHWC, context), shortcut(x_BHWC, context)));
 }
+
+const relu: Layer = (x_BHWC) => ops.relu(x_BHWC);

@@ -79,13 +79,9 @@ export function vit(options: VitOptions = {}): Network {
       embed(images_BHWC, context),
     );
     const tokens = norm(last, context);
+    const meanOf = (first: number, count: number): Tensor2D => ops.meanOfTokens(tokens, batch, first, count);
     const embeddings_BD =
-      pooling === 'class'
-        ? tokens
-        : tf.concat(
-            [ops.meanOfTokens(tokens, batch, 0, 1), ops.meanOfTokens(tokens, batch, 1 + registers, numPatches)],
-            1,
-          );
+      pooling === 'class' ? tokens : tf.concat([meanOf(0, 1), meanOf(1 + registers, numPatches)], 1);
     return { embeddings_BD, features_BD: embeddings_BD };
   });
 }
@@ -150,12 +146,8 @@ function tokenEmbedding(
   { inputShape: [height, width, channels], patchSize, pretrainedImageSize, registers, dimension }: Settings,
 ): (images_BHWC: Tensor4D, context: ForwardContext) => Tensor2D {
   const side = pretrainedImageSize / patchSize;
-  const filter = table.parameter(
-    'patch_embed.proj.weight',
-    [patchSize, patchSize, channels, dimension],
-    'weight',
-    NORMAL,
-  );
+  const filterShape = [patchSize, patchSize, channels, dimension];
+  const filter = table.parameter('patch_embed.proj.weight', filterShape, 'weight', NORMAL);
   const bias = table.parameter('patch_embed.proj.bias', [dimension], 'bias', ZEROS);
   const classToken = table.parameter('cls_token', [1, 1, dimension], 'bias', NORMAL);
   const positions = table.parameter('pos_embed', [1, 1 + side * side, dimension], 'bias', NORMAL);
@@ -164,10 +156,8 @@ function tokenEmbedding(
   // In transformers, only the models with registers resample their position embeddings with antialiasing.
   const resampling = (pixels: number): Tensor => tf.tensor2d(bicubicWeights(side, pixels / patchSize, registers > 0));
   return (images_BHWC, context) => {
-    const convolved = ops.conv2d(images_BHWC, parameterOf(context, filter) as Tensor4D, {
-      stride: patchSize,
-      padding: 0,
-    });
+    const filter_HWIO = parameterOf(context, filter) as Tensor4D;
+    const convolved = ops.conv2d(images_BHWC, filter_HWIO, { stride: patchSize, padding: 0 });
     return ops.embedTokens(ops.biasAdd(convolved, parameterOf(context, bias) as Tensor1D), {
       classToken_11D: parameterOf(context, classToken),
       ...(registerTokens === null ? {} : { registers_1RD: parameterOf(context, registerTokens) }),
@@ -211,10 +201,8 @@ function transformerBlock(
     const kept = (tokens: Tensor2D): Tensor2D => (onlyClassToken ? ops.meanOfTokens(tokens, batch, 0, 1) : tokens);
     const normalised_MD = norm1(x_MD, context);
     const queries = query(kept(normalised_MD), context, tf.scalar(Math.sqrt(numHeads / dimension)));
-    const attended = ops.attention(queries, key(normalised_MD, context), value(normalised_MD, context), {
-      batch,
-      numHeads,
-    });
+    const [keys, values] = [key(normalised_MD, context), value(normalised_MD, context)];
+    const attended = ops.attention(queries, keys, values, { batch, numHeads });
     const x = add(project(attended, context, scale1(context)), kept(x_MD));
     return add(fc2(ops.gelu(fc1(norm2(x, context), context)), context, scale2(context)), x);
   };
@@ -232,16 +220,12 @@ function linear(
     ops.linear(x, parameterOf(context, weight) as Tensor2D, parameterOf(context, bias) as Tensor1D, scale);
 }
 
-function layerNorm(table: NetworkTable, path: string, { dimension, layerNormEpsilon }: Settings): Layer<Tensor2D> {
+function layerNorm(table: NetworkTable, path: string, settings: Settings): Layer<Tensor2D> {
+  const { dimension, layerNormEpsilon: epsilon } = settings;
   const scale = table.parameter(`${path}.weight`, [dimension], 'norm-scale', ONES);
   const offset = table.parameter(`${path}.bias`, [dimension], 'norm-offset', ZEROS);
   return (x, context) =>
-    ops.layerNorm(
-      x,
-      parameterOf(context, scale) as Tensor1D,
-      parameterOf(context, offset) as Tensor1D,
-      layerNormEpsilon,
-    );
+    ops.layerNorm(x, parameterOf(context, scale) as Tensor1D, parameterOf(context, offset) as Tensor1D, epsilon);
 }
 
 function checkedSettings(options: VitOptions): Settings {
