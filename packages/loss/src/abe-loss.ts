@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { throwIfAny, numberProblems } from './option-checks.ts';
+import { numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { contrastiveLoss } from './contrastive-loss.ts';
 import { hinge } from './hinge.ts';
@@ -42,8 +42,8 @@ export function abeLoss(options: AbeLossOptions = {}): MemoryLoss {
     ...(Number.isInteger(learners) && learners >= 2
       ? []
       : [`learners must be an integer of at least 2, got ${learners}`]),
-    ...numberProblems({ margin, divergenceMargin }, ['margin', 'divergenceMargin'], { positive: true }),
-    ...numberProblems({ divergenceWeight }, ['divergenceWeight']),
+    ...positiveProblems({ margin, divergenceMargin }),
+    ...numberProblems({ divergenceWeight }),
   ]);
   const meanOfLearners = pairLossOfParts(contrastiveLoss({ margin, squared: true }), { of: learners });
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {

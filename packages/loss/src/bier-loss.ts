@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { throwIfAny, numberProblems } from './option-checks.ts';
+import { numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import type { PairLevelLoss } from './contract.ts';
 import { detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
@@ -45,8 +45,8 @@ export function bierLoss(options: BierLossOptions = {}): PairLevelLoss {
   const areValid = learners.length > 0 && learners.every((size) => Number.isInteger(size) && size > 0);
   throwIfAny(name, [
     ...(areValid ? [] : [`learners must be positive integers, got [${learners.join(', ')}]`]),
-    ...numberProblems({ scale, negativeCost, shrinkage }, ['scale', 'negativeCost', 'shrinkage'], { positive: true }),
-    ...numberProblems({ threshold }, ['threshold']),
+    ...positiveProblems({ scale, negativeCost, shrinkage }),
+    ...numberProblems({ threshold }),
   ]);
   return pairLoss(name, (embeddings_BD, labels_B) => {
     let earlierScores: tf.Tensor = tf.scalar(0.5);

@@ -7,7 +7,7 @@ import { EXCLUDED, logSumExp, softplus } from './log-sum-exp.ts';
 import { marginSoftmax } from './margin-softmax.ts';
 import { normalizeMemory } from './memory.ts';
 import { minePairs, miningProblems, type PairMining } from './mining.ts';
-import { throwIfAny, numberProblems, enumProblems } from './option-checks.ts';
+import { enumProblems, numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, upperTriangle } from './pairs.ts';
 import { lossResult } from './result.ts';
@@ -38,10 +38,7 @@ export interface CircleFive {
 
 export type CircleParameters = CircleMargin | CircleFive;
 
-/**
- * The γ and m of each task in section 4 of the paper (arXiv 2002.10857v2). It uses `face` and `reid` at class level, and
- * `retrieval` at pair level.
- */
+/** The paper's γ and m (arXiv 2002.10857v2, §4): `face` and `reid` at class level, and `retrieval` at pair level. */
 export const circlePresets: Readonly<Record<'face' | 'reid' | 'retrieval', CircleMargin>> = {
   face: { gamma: 256, margin: 0.25 },
   reid: { gamma: 128, margin: 0.25 },
@@ -179,26 +176,18 @@ function overAnchors(sums_B: tf.Tensor1D): tf.Tensor1D {
   return logSumExp(tf.expandDims(sums_B, 0) as tf.Tensor2D);
 }
 
-const FIVE = ['optimumPositive', 'optimumNegative', 'deltaPositive', 'deltaNegative'] as const;
-
 /** Validates either form of the parameters, and returns all five. @throws LossOptionsError */
 function fiveParameters(loss: string, parameters: CircleParameters): CircleFive {
-  const given = parameters as Partial<CircleMargin & CircleFive>;
-  const numFive = FIVE.filter((name) => given[name] !== undefined).length;
-  const problems = [...numberProblems(given, ['gamma'], { positive: true })];
-  if (given.margin !== undefined && numFive > 0) {
-    problems.push('margin and the five-parameter form exclude each other, give one of them');
-  } else if (numFive > 0) {
-    problems.push(...numberProblems(given, FIVE));
-  } else {
-    problems.push(...numberProblems(given, ['margin']));
-  }
-  throwIfAny(loss, problems);
-  if (numFive > 0) {
-    const { gamma, optimumPositive, optimumNegative, deltaPositive, deltaNegative } = parameters as CircleFive;
-    return { gamma, optimumPositive, optimumNegative, deltaPositive, deltaNegative };
-  }
-  const { gamma, margin } = parameters as CircleMargin;
+  const given = parameters as CircleMargin & CircleFive;
+  const { gamma, margin, optimumPositive, optimumNegative, deltaPositive, deltaNegative } = given;
+  const explicit = { optimumPositive, optimumNegative, deltaPositive, deltaNegative };
+  const isExplicit = Object.values(explicit).some((value) => value !== undefined);
+  const problems =
+    isExplicit && margin !== undefined
+      ? ['margin and the five-parameter form exclude each other, give one of them']
+      : numberProblems(isExplicit ? explicit : { margin });
+  throwIfAny(loss, [...positiveProblems({ gamma }), ...problems]);
+  if (isExplicit) return { gamma, ...explicit };
   return {
     gamma,
     optimumPositive: 1 + margin,

@@ -46,8 +46,7 @@ export function shardedClassHead(loss: ShardableLoss, shard: ClassShard): ClassH
 }
 
 /**
- * Returns the contiguous classes that a rank holds in a sharded head. The first C mod W of W ranks hold one class more than the
- * others.
+ * Returns the contiguous classes that a rank holds in a sharded head. The first C mod W of W ranks hold one more.
  *
  * @example
  * classRange(10, 1, 3); // => { firstClass: 4, numRows: 3 }

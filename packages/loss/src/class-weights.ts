@@ -1,4 +1,4 @@
-import { throwIfAny } from './option-checks.ts';
+import { countProblems, throwIfAny } from './option-checks.ts';
 
 export interface ClassWeightOptions {
   /** The embedding dimension D. */
@@ -23,11 +23,8 @@ export interface ClassWeightOptions {
 export function initialClassWeights(options: ClassWeightOptions): Float32Array<ArrayBuffer> {
   const { dimension, numClasses, seed, standardDeviation = 0.01, firstClass = 0 } = options;
   const { numRows = numClasses - firstClass } = options;
-  const counts = Object.entries({ dimension, numClasses, numRows });
   throwIfAny('initialClassWeights', [
-    ...counts
-      .filter(([, value]) => !(Number.isInteger(value) && value > 0))
-      .map(([name, value]) => `${name} must be a positive integer, got ${value}`),
+    ...countProblems({ dimension, numClasses, numRows }),
     ...(firstClass + numRows > numClasses
       ? [`rows ${firstClass} to ${firstClass + numRows - 1} exceed ${numClasses} classes`]
       : []),

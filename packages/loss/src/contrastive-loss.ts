@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { throwIfAny, numberProblems } from './option-checks.ts';
+import { positiveProblems, throwIfAny } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { detached } from './custom-gradient.ts';
 import { batchGeometry } from './distances.ts';
@@ -32,7 +32,7 @@ export interface ContrastiveOptions {
 export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
   const { margin = 1, normalize = true, squared = false } = options;
   const name = 'contrastive';
-  throwIfAny(name, numberProblems({ margin }, ['margin'], { positive: true }));
+  throwIfAny(name, positiveProblems({ margin }));
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
     const stored = normalizeMemory(name, memory, embeddings_BD);
     const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, stored);
@@ -43,7 +43,6 @@ export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
     const negative_B = tf.div(tf.sum(tf.mul(close_BR, masks.negative_BR), 1), tf.maximum(masks.numNegative_B, 1));
     const losses_B = tf.mul<tf.Tensor1D>(tf.add(positive_B, negative_B), 0.5);
     const separated_BR = tf.greater<tf.Tensor2D>(detached(squared ? apart_BR : distances_BR), margin);
-    const tallies = pairTallies(masks, cosines_BR, separated_BR, nonzero_B);
-    return lossResult(losses_B, masks.valid_B, tallies);
+    return lossResult(losses_B, masks.valid_B, pairTallies(masks, cosines_BR, separated_BR, nonzero_B));
   });
 }

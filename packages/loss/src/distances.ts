@@ -5,8 +5,7 @@ import { EXCLUDED } from './log-sum-exp.ts';
 import type { NormalizedMemory } from './memory.ts';
 import { unitRows } from './unit-vectors.ts';
 
-// Shapes: B = batch size, R = the anchors' partners (the batch, then the cross-batch memory if any), D = embedding
-// dimension.
+// Shapes: B = batch size, R = the anchors' partners (the batch, then any cross-batch memory), D = embedding dimension.
 
 export interface BatchCosines {
   readonly cosines_BR: tf.Tensor2D;
@@ -55,9 +54,7 @@ function root(squared_BR: tf.Tensor2D): tf.Tensor2D {
   });
 }
 
-/**
- * Returns the maximum over the last axis among entries with mask 1, or −1e30 if there is none. Ties share the gradient.
- */
+/** Returns the maximum over the last axis among entries with mask 1, or −1e30 without any. Ties share the gradient. */
 export function maskedMax(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
   return withGradient([x], () => {
     const kept = tf.sub(x, tf.mul(tf.sub(1, mask), EXCLUDED));

@@ -34,14 +34,8 @@ export function angularExponents(gamma: number, margin: number): Exponents {
       const inside = tf.clipByValue(s, -1 + 1e-7, 1 - 1e-7);
       const shifted = tf.sub(tf.mul(inside, cosine), tf.mul(tf.sqrt(tf.sub(1, tf.square(inside))), sine));
       const straight = tf.sub(s, margin * sine);
-      return tf.mul(
-        tf.where(
-          noGrad([s], () => tf.greater(s, -cosine)),
-          shifted,
-          straight,
-        ),
-        -gamma,
-      );
+      const isBelowPi = noGrad([s], () => tf.greater(s, -cosine));
+      return tf.mul(tf.where(isBelowPi, shifted, straight), -gamma);
     },
     negative: (s) => scaled(s, gamma),
   };

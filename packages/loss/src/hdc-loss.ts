@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { throwIfAny, numberProblems } from './option-checks.ts';
+import { positiveProblems, throwIfAny } from './option-checks.ts';
 import type { LossResult, PairLevelLoss } from './contract.ts';
 import { noGrad, detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
@@ -40,7 +40,7 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   const areFractions = hardShares.length > 0 && hardShares.every((fraction) => fraction > 0 && fraction <= 1);
   throwIfAny(name, [
     ...(areFractions ? [] : [`hardShares must be numbers above 0 and at most 1, got [${hardShares.join(', ')}]`]),
-    ...numberProblems({ margin, negativeWeight }, ['margin', 'negativeWeight'], { positive: true }),
+    ...positiveProblems({ margin, negativeWeight }),
   ]);
 
   const levelLoss = (level_BE: tf.Tensor2D, labels_B: tf.Tensor1D, fraction: number): LossResult => {
@@ -67,22 +67,19 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   });
 }
 
-/**
- * Returns a mask of the given fraction of pairs with the largest nonzero losses. Each pair counts once, above the
- * diagonal.
- */
+/** Masks the given fraction of pairs with the largest nonzero losses. Each pair counts once, above the diagonal. */
 function hardest(losses_BB: tf.Tensor2D, pairs_BB: tf.Tensor2D, fraction: number): tf.Tensor2D {
   return noGrad([losses_BB, pairs_BB], () => {
     const once_BB = tf.mul(pairs_BB, upperTriangle(...pairs_BB.shape));
     const pairLosses_BB = tf.mul(losses_BB, once_BB);
     const sorted_N = tf.topk(tf.reshape(pairLosses_BB, [-1]), pairLosses_BB.size).values;
-    // The number of selected pairs depends on the labels, which a traced graph does not know, so a mask replaces the
-    // index.
+    // The number of selected pairs depends on the labels, which a trace does not know, so a mask replaces an index.
     const isTaken_N = tf.lessEqual(tf.range(1, pairLosses_BB.size + 1), tf.mul(tf.sum(once_BB), fraction));
     const threshold = tf.min(tf.where(isTaken_N, sorted_N, tf.fill(sorted_N.shape, Infinity)));
-    return tf.cast(
-      tf.logicalAnd<tf.Tensor2D>(tf.greaterEqual(pairLosses_BB, threshold), tf.greater(pairLosses_BB, 0)),
-      'float32',
+    const isHard_BB = tf.logicalAnd<tf.Tensor2D>(
+      tf.greaterEqual(pairLosses_BB, threshold),
+      tf.greater(pairLosses_BB, 0),
     );
+    return tf.cast(isHard_BB, 'float32');
   });
 }

@@ -1,8 +1,8 @@
 /**
  * Circle loss and other metric learning losses, for any TensorFlow.js backend.
  *
- * A suffix gives a tensor's shape: B is the batch
- * size, D the embedding dimension and C the number of classes. The examples in this package use these inputs.
+ * A suffix gives a tensor's shape: B is the batch size, D the embedding dimension and C the number of classes. The
+ * examples in this package use these inputs.
  *
  * @module @circlet/loss
  * @example

@@ -24,9 +24,9 @@ export function layersLoss(
 }
 
 /**
- * Makes the targets for `model.fit`, `model.evaluate` and `model.trainOnBatch` from one label for each sample. These methods
- * accept
- * only targets of the output's shape, so each label is repeated along its row. `model.fitDataset` takes the labels as they are.
+ * Makes the targets for `model.fit`, `model.evaluate` and `model.trainOnBatch` from one label for each sample. These
+ * methods accept only targets of the output's shape, so each label is repeated along its row. `model.fitDataset` takes
+ * the labels as they are.
  *
  * @returns An int32 tensor [N, D], which the caller disposes.
  * @throws LossInputError unless the labels are integers and the model has one output [batch, D]

@@ -33,7 +33,7 @@ export interface LiftedStructureOptions {
 export function liftedStructureLoss(options: LiftedStructureOptions = {}): PairLevelLoss {
   const { margin = 1, normalize = true } = options;
   const name = 'lifted-structure';
-  throwIfAny(name, numberProblems({ margin }, ['margin']));
+  throwIfAny(name, numberProblems({ margin }));
   return pairLoss(name, (embeddings_BD, labels_B) => {
     const { cosines_BR: cosines_BB, distances_BR: distances_BB, nonzero_B } = batchGeometry(embeddings_BD, normalize);
     const masks = pairMasks(labels_B, nonzero_B);
@@ -48,10 +48,7 @@ export function liftedStructureLoss(options: LiftedStructureOptions = {}): PairL
     const kept_BB = tf.where(asCondition(counted_BB), losses_BB, tf.zerosLike(losses_BB));
     const scale = tf.div(tf.sum(valid_B), tf.maximum(tf.sum(counted_BB), 1));
     const separated_BB = beyondHardestPositive(distances_BB, positive_BB, margin);
-    return lossResult(
-      tf.mul(tf.sum<tf.Tensor1D>(kept_BB, 1), scale),
-      valid_B,
-      pairTallies(masks, cosines_BB, separated_BB, nonzero_B),
-    );
+    const losses_B = tf.mul<tf.Tensor1D>(tf.sum(kept_BB, 1), scale);
+    return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));
   });
 }

@@ -63,8 +63,8 @@ function evaluate(
     shard,
   ) as [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
 
-  const known_B = float1D(tf.logicalAnd(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses)));
-  const used_B = tf.mul<tf.Tensor1D>(nonzero_B, known_B);
+  const isKnown_B = tf.logicalAnd<tf.Tensor1D>(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses));
+  const used_B = tf.mul<tf.Tensor1D>(nonzero_B, tf.cast(isKnown_B, 'float32'));
   const valid_B = tf.mul<tf.Tensor1D>(used_B, numClasses > 1 ? 1 : 0);
 
   const unsmoothed_B = includesTarget
@@ -108,10 +108,8 @@ export function oneHotTargets(labels_B: tf.Tensor1D, firstClass: number, numColu
   return tf.cast(tf.equal(tf.expandDims(labels_B, 1), tf.expandDims(class_C, 0)) as tf.Tensor2D, 'float32');
 }
 
-type Combination = 'sum' | 'logSumExp';
-
 /** Combines each part over all ranks, with one all-gather. Without a sharded head it returns the parts unchanged. */
-function overRanks(parts: [tf.Tensor1D, Combination][], shard?: ClassShard): tf.Tensor1D[] {
+function overRanks(parts: [tf.Tensor1D, 'sum' | 'logSumExp'][], shard?: ClassShard): tf.Tensor1D[] {
   if (shard === undefined) {
     return parts.map(([part]) => part);
   }
@@ -119,15 +117,6 @@ function overRanks(parts: [tf.Tensor1D, Combination][], shard?: ClassShard): tf.
   const rows_WK = shard.gather(tf.expandDims(tf.concat1d(parts.map(([part]) => part)), 0));
   return parts.map(([, combination], index) => {
     const part_WB = tf.slice2d(rows_WK, [0, index * numSamples], [rows_WK.shape[0], numSamples]);
-    switch (combination) {
-      case 'sum':
-        return tf.sum(part_WB, 0);
-      case 'logSumExp':
-        return logSumExp(tf.transpose(part_WB));
-    }
+    return combination === 'sum' ? tf.sum(part_WB, 0) : logSumExp(tf.transpose(part_WB));
   });
-}
-
-function float1D(mask: tf.Tensor): tf.Tensor1D {
-  return tf.cast(mask as tf.Tensor1D, 'float32');
 }

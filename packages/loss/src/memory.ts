@@ -1,7 +1,8 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { EmbeddingMemory, Labels } from './contract.ts';
 import { checkedLabels } from './inputs.ts';
-import { LossInputError, LossOptionsError } from './errors.ts';
+import { LossInputError } from './errors.ts';
+import { countProblems, throwIfAny } from './option-checks.ts';
 import { unitRows } from './unit-vectors.ts';
 
 // Shapes: B = batch size, M = capacity of the memory, D = embedding dimension.
@@ -14,10 +15,7 @@ import { unitRows } from './unit-vectors.ts';
  * const memory = emptyMemory(1024, 2);
  */
 export function emptyMemory(capacity: number, dimension: number): EmbeddingMemory {
-  const problems = Object.entries({ capacity, dimension })
-    .filter(([, value]) => !(Number.isInteger(value) && value > 0))
-    .map(([name, value]) => `${name} must be a positive integer, got ${value}`);
-  if (problems.length > 0) throw new LossOptionsError('emptyMemory', problems);
+  throwIfAny('emptyMemory', countProblems({ capacity, dimension }));
   return { embeddings_MD: tf.zeros([capacity, dimension]), labels_M: tf.zeros([capacity], 'int32') };
 }
 

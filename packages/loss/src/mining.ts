@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { numberProblems, enumProblems } from './option-checks.ts';
+import { enumProblems, numberProblems, positiveProblems } from './option-checks.ts';
 import { noGrad } from './custom-gradient.ts';
 import { maskedMax, maskedMin } from './distances.ts';
 import type { PairMasks } from './pairs.ts';
@@ -24,14 +24,12 @@ export type PairMining =
 export function miningProblems(mining: PairMining | undefined): string[] {
   if (mining === undefined) return [];
   const problems = enumProblems('mining.kind', mining.kind, ['hard', 'semi-hard', 'multi-similarity']);
-  if (mining.kind === 'semi-hard') problems.push(...numberProblems(mining, ['margin'], { positive: true }));
-  if (mining.kind === 'multi-similarity') problems.push(...numberProblems(mining, ['epsilon']));
+  if (mining.kind === 'semi-hard') problems.push(...positiveProblems({ margin: mining.margin }));
+  if (mining.kind === 'multi-similarity') problems.push(...numberProblems({ epsilon: mining.epsilon }));
   return problems;
 }
 
-/**
- * Returns the masks of the pairs that the miner selects. An anchor stays valid even if none of its pairs is selected.
- */
+/** Returns the masks of the pairs that the miner selects. An anchor stays valid even if none of its pairs is. */
 export function minePairs(
   { positive_BR, negative_BR }: PairMasks,
   similarities_BR: tf.Tensor2D,

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { throwIfAny, numberProblems } from './option-checks.ts';
+import { numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
@@ -37,10 +37,7 @@ export interface MultiSimilarityOptions {
 export function multiSimilarityLoss(options: MultiSimilarityOptions = {}): MemoryLoss {
   const { alpha = 2, beta = 50, base = 0.5, epsilon = 0.1 } = options;
   const name = 'multi-similarity';
-  throwIfAny(name, [
-    ...numberProblems({ alpha, beta }, ['alpha', 'beta'], { positive: true }),
-    ...numberProblems({ base, epsilon: epsilon ?? 0 }, ['base', 'epsilon']),
-  ]);
+  throwIfAny(name, [...positiveProblems({ alpha, beta }), ...numberProblems({ base, epsilon: epsilon ?? 0 })]);
   const mining = epsilon === null ? undefined : ({ kind: name, epsilon } as const);
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
     const stored = normalizeMemory(name, memory, embeddings_BD);

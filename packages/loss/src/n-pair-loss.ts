@@ -34,7 +34,7 @@ export function nPairLoss(options: NPairOptions = {}): PairLevelLoss {
   const { normWeight = 0.002, normalize = false } = options;
   const name = 'n-pair';
   throwIfAny(name, [
-    ...numberProblems({ normWeight }, ['normWeight']),
+    ...numberProblems({ normWeight }),
     ...(normWeight < 0 ? [`normWeight must be at least 0, got ${normWeight}`] : []),
   ]);
   return pairLoss(name, (embeddings_BD, labels_B) => {
@@ -52,10 +52,7 @@ export function nPairLoss(options: NPairOptions = {}): PairLevelLoss {
   });
 }
 
-/**
- * Pairs the first sample of each class with its second as the positive, and with the other classes' second samples as
- * negatives.
- */
+/** Pairs each class's first sample with its second (positive), and with other classes' second samples (negatives). */
 function anchorsAndPositives(labels_B: tf.Tensor1D, nonzero_B: tf.Tensor1D): PairMasks {
   const { positive_BR: positive_BB, negative_BR: negative_BB } = pairMasks(labels_B, nonzero_B);
   const size = labels_B.shape[0];

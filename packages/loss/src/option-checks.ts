@@ -1,17 +1,24 @@
 import { LossOptionsError } from './errors.ts';
 
-/** Returns a message for each named option that is not a finite number, or not above 0 if it must be positive. */
-export function numberProblems(
-  options: object,
-  names: readonly string[],
-  { positive = false }: { readonly positive?: boolean } = {},
-): string[] {
-  const values = options as Record<string, unknown>;
-  return names
-    .filter(
-      (name) => !(typeof values[name] === 'number' && Number.isFinite(values[name]) && (!positive || values[name] > 0)),
-    )
-    .map((name) => `${name} must be a finite number${positive ? ' greater than 0' : ''}, got ${String(values[name])}`);
+/** Returns a message for each option that is not a finite number. */
+export function numberProblems(options: Readonly<Record<string, unknown>>): string[] {
+  return Object.entries(options)
+    .filter(([, value]) => !Number.isFinite(value))
+    .map(([name, value]) => `${name} must be a finite number, got ${String(value)}`);
+}
+
+/** Returns a message for each option that is not a finite number above 0. */
+export function positiveProblems(options: Readonly<Record<string, unknown>>): string[] {
+  return Object.entries(options)
+    .filter(([, value]) => !(Number.isFinite(value) && (value as number) > 0))
+    .map(([name, value]) => `${name} must be a finite number greater than 0, got ${String(value)}`);
+}
+
+/** Returns a message for each option that is not a positive integer. */
+export function countProblems(options: Readonly<Record<string, number>>): string[] {
+  return Object.entries(options)
+    .filter(([, value]) => !(Number.isInteger(value) && value > 0))
+    .map(([name, value]) => `${name} must be a positive integer, got ${value}`);
 }
 
 /** Returns a message if the option is none of the allowed values. */

@@ -37,8 +37,7 @@ export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassH
 }
 
 /**
- * Applies a pair-level loss to each part of the embedding, and of its memory. The loss and the statistics are means over the
- * parts.
+ * Applies a pair-level loss to each part of the embedding, and of its memory. Loss and statistics are the parts' means.
  *
  * @throws LossOptionsError
  * @example

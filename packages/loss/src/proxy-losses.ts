@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { sampleOfClasses } from './class-sample.ts';
-import { throwIfAny, numberProblems } from './option-checks.ts';
+import { numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import type { ClassShard, LossResult, ShardableLoss } from './contract.ts';
 import { noGrad, detached } from './custom-gradient.ts';
 import { linearExponents } from './exponents.ts';
@@ -30,7 +30,7 @@ export interface ProxyNcaOptions {
 export function proxyNcaLoss(options: ProxyNcaOptions = {}): ShardableLoss {
   const { scale = 1 } = options;
   const name = 'proxy-nca';
-  throwIfAny(name, numberProblems({ scale }, ['scale'], { positive: true }));
+  throwIfAny(name, positiveProblems({ scale }));
   return marginSoftmax({ name, logits: 'cosine', exponents: linearExponents(2 * scale, 0), includesTarget: false });
 }
 
@@ -56,10 +56,7 @@ export interface ProxyAnchorOptions {
 export function proxyAnchorLoss(options: ProxyAnchorOptions = {}): ShardableLoss {
   const { alpha = 32, margin = 0.1 } = options;
   const name = 'proxy-anchor';
-  throwIfAny(name, [
-    ...numberProblems({ alpha }, ['alpha'], { positive: true }),
-    ...numberProblems({ margin }, ['margin']),
-  ]);
+  throwIfAny(name, [...positiveProblems({ alpha }), ...numberProblems({ margin })]);
   return shardableLoss({ name, logits: 'cosine', weightsPerClass: 1 }, (...inputs) =>
     proxyAnchor({ alpha, margin }, ...inputs),
   );

@@ -1,4 +1,4 @@
-import { throwIfAny, numberProblems } from './option-checks.ts';
+import { countProblems, numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import type { ShardableLoss } from './contract.ts';
 import { angularExponents, linearExponents } from './exponents.ts';
 import { marginSoftmax } from './margin-softmax.ts';
@@ -90,10 +90,7 @@ export function subCenterArcFaceLoss(options: SubCenterOptions = {}): ShardableL
   const { gamma = 64, margin = 0.5, centers = 3 } = options;
   const name = 'sub-center-arc-face';
   checkAngular(name, gamma, margin);
-  throwIfAny(
-    name,
-    Number.isInteger(centers) && centers >= 1 ? [] : [`centers must be a positive integer, got ${centers}`],
-  );
+  throwIfAny(name, countProblems({ centers }));
   const exponents = angularExponents(gamma, margin);
   return marginSoftmax({ name, logits: 'cosine', exponents, weightsPerClass: centers });
 }
@@ -104,8 +101,5 @@ function checkAngular(loss: string, gamma: number, margin: number): void {
 }
 
 function checkMargin(loss: string, gamma: number, margin: number): void {
-  throwIfAny(loss, [
-    ...numberProblems({ gamma }, ['gamma'], { positive: true }),
-    ...numberProblems({ margin }, ['margin']),
-  ]);
+  throwIfAny(loss, [...positiveProblems({ gamma }), ...numberProblems({ margin })]);
 }

@@ -34,10 +34,7 @@ export interface TripletOptions {
 export function tripletLoss(options: TripletOptions = {}): MemoryLoss {
   const { mining = 'hard', margin = 0.3, normalize = true } = options;
   const name = `triplet-${mining}`;
-  throwIfAny('triplet', [
-    ...enumProblems('mining', mining, ['hard', 'semi-hard']),
-    ...numberProblems({ margin }, ['margin']),
-  ]);
+  throwIfAny('triplet', [...enumProblems('mining', mining, ['hard', 'semi-hard']), ...numberProblems({ margin })]);
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
     const stored = normalizeMemory(name, memory, embeddings_BD);
     const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, stored);
@@ -70,9 +67,7 @@ function semiHard(distances_BR: tf.Tensor2D, masks: PairMasks, margin: number): 
   return tf.div(tf.sum(kept_BR, 1), tf.maximum(masks.numPositive_B, 1));
 }
 
-/**
- * Zeroes the losses of invalid anchors. They have ∓1e30 as a distance, so multiplying by the mask would not be safe.
- */
+/** Zeroes the losses of invalid anchors. Their distance is ∓1e30, so multiplying by the mask would not be safe. */
 function finite(losses_B: tf.Tensor1D, masks: PairMasks): tf.Tensor1D {
   return tf.where(asCondition(masks.valid_B), losses_B, tf.zerosLike(losses_B));
 }

@@ -1,4 +1,4 @@
-import { throwIfAny, numberProblems, enumProblems } from './option-checks.ts';
+import { enumProblems, numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { linearExponents } from './exponents.ts';
 import { miningProblems, type PairMining } from './mining.ts';
@@ -27,8 +27,8 @@ export interface UnifiedOptions {
 export function unifiedLoss(options: UnifiedOptions = {}): MemoryLoss {
   const { gamma = 80, margin = 0.35, reduction = 'anchor-mean', mining } = options;
   throwIfAny('unified', [
-    ...numberProblems({ gamma }, ['gamma'], { positive: true }),
-    ...numberProblems({ margin }, ['margin']),
+    ...positiveProblems({ gamma }),
+    ...numberProblems({ margin }),
     ...enumProblems('reduction', reduction, PAIR_REDUCTIONS),
     ...miningProblems(mining),
   ]);

@@ -63,8 +63,7 @@ export function rowCosines(unit_BD: tf.Tensor2D, weights_CD: tf.Tensor2D): tf.Te
 }
 
 function inverseNorms(x: tf.Tensor2D): { inverse: tf.Tensor2D; nonzero: tf.Tensor2D } {
-  // These results have no gradient. They are computed outside the tape, because tfjs rejects a comparison between x and
-  // the loss.
+  // These results have no gradient. They are computed off the tape, because tfjs cannot differentiate a comparison.
   const constant = (compute: (squared: tf.Tensor2D, none: tf.Tensor2D) => tf.Tensor2D): tf.Tensor2D =>
     withGradient([x], () => {
       const squared = tf.sum<tf.Tensor2D>(tf.square(x), 1, true);
