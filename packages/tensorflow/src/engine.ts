@@ -47,7 +47,7 @@ export interface ProgramScope {
   rowsOf(variable: string, rows_K: Tensor1D): Tensor;
   /** Replaces rows of a variable in place. `rows_K` holds int32 indices, each at most once. */
   assignRows(variable: string, rows_K: Tensor1D, value: Tensor): void;
-  /** Takes a step of PyTorch's SGD in place, undampened: a ← µ·a + g, w ← w − lr·a (Nesterov: − lr·(g + µ·a)). */
+  /** Takes a step of PyTorch's undampened SGD in place: a ← µ·a + g, then w −= lr·a, or lr·(g + µ·a) with Nesterov. */
   applyMomentum(update: MomentumUpdate): void;
   /** Takes one step of PyTorch's Adam in place: w ← w − lr·m̂ / (√v̂ + ε), with the bias corrections for `step`. */
   applyAdam(update: AdamUpdate): void;

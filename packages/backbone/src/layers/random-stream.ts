@@ -13,7 +13,7 @@ export interface RandomStream {
  * @param seed A safe integer. Its low and high 32 bits become two words of the state.
  */
 export function randomStream(seed: number): RandomStream {
-  // In a captured variable instead of a typed array, V8 would allocate a heap number for each write of 32 bits.
+  // The state is a typed array, because V8 would allocate a heap number for each 32-bit write to a captured variable.
   const state = Int32Array.of(0, seed, Math.floor(seed / 2 ** 32), 1);
   const next = (): number => {
     const [a, b, c, counter] = [state[0] as number, state[1] as number, state[2] as number, state[3] as number];

@@ -53,7 +53,7 @@ export function compileProgram(
   const threads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
   const variables = Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
   let running = false;
-  /** This settles when TensorFlow's last call returns, maybe long after an abandoned run rejected. Idle is null. */
+  /** TensorFlow's last call, or null when idle. It may return long after an abandoned run has rejected. */
   let pendingCall: Promise<void> | null = null;
 
   return {
