@@ -10,8 +10,9 @@ import { EvaluationInputError } from './errors.ts';
 import { scoreCounter } from './score-histogram.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 
-// This file counts for the MegaFace protocol, in which a probe must find its mate, another image of its class, among up
-// to a million distractors. Shapes: P = probes, D = dimensions, M = ordered (probe, mate) pairs, S = gallery sizes.
+// This file counts for the MegaFace protocol, in which a probe (query) must find its mate, another image of its class,
+// among up to a million distractors (images of other classes). An impostor pair is a probe with a distractor.
+// Shapes: P = probes, D = dimensions, M = ordered (probe, mate) pairs, S = gallery sizes.
 
 /** A contiguous range of positions among all distractors. */
 export interface DistractorRange {

@@ -5,6 +5,8 @@ import { type RocCurve } from './roc.ts';
 import { countScore, emptyHistogram, HISTOGRAM_TIES, rocOfHistograms } from './score-histogram.ts';
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
 
+// A probe is a query image, its mates are the other probes of its class, and distractors are images of other classes.
+
 export interface DistractorOptions {
   readonly probes: LabelledEmbeddings;
   /** The counts of all distractors. */

@@ -3,6 +3,9 @@ import { EvaluationInputError } from './errors.ts';
 import { positiveRanks } from './positive-ranks.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 
+// A template is the pooled embedding of several images of one person (subject). A probe is a query template, and its
+// mate is the gallery's template of the same subject.
+
 export interface IdentificationOptions extends BlockOptions {
   /** The templates to identify. Every label must occur in the gallery. */
   readonly probes: LabelledEmbeddings;

@@ -5,6 +5,8 @@ import { rocAuc, type RocCurve, rocOfScores } from './roc.ts';
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
 import { type TemplateEmbeddings, templateEmbeddings, type TemplateOptions } from './templates.ts';
 
+// A template is a set of images of one person (subject), pooled into one embedding; a medium is one photo or video.
+
 export interface TemplateVerificationOptions extends TemplateOptions {
   /** The template IDs of the pairs, as [first, second, first, second, …]. */
   readonly pairs: ArrayLike<number>;

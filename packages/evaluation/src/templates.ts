@@ -1,7 +1,7 @@
 import { assertOnePerEmbedding, unitEmbeddings } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 
-// Shapes: N = images, D = dimensions, T = templates.
+// Shapes: N = images, D = dimensions, T = templates (sets of images of one person, which are compared as a whole).
 
 export interface TemplateOptions {
   /** The embeddings [N, D] in row-major order. With flip augmentation, pass the sum for each image and its mirror image. */
@@ -9,7 +9,7 @@ export interface TemplateOptions {
   readonly dimension: number;
   /** The template of each image. Repeat an image that belongs to several templates. */
   readonly templates: ArrayLike<number>;
-  /** The medium of each image within its template. The frames of one video share a medium. */
+  /** The medium (source photo or video) of each image within its template. The frames of one video share it. */
   readonly media: ArrayLike<number>;
   /** The face detector's score of each image, which weights its embedding (D1). By default there is no weighting (D0). */
   readonly detectorScores?: ArrayLike<number>;

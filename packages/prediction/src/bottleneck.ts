@@ -8,6 +8,7 @@ export interface Bottleneck {
   readonly secondsPerTenth: number;
 }
 
+/** A resource of the cluster. A lane is one of a rank's parallel network streams, and addition is summing gradients. */
 export type Part =
   'link bandwidth' | 'link latency' | 'lane' | 'memory between workers' | 'addition' | 'slowest worker';
 

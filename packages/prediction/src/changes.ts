@@ -7,6 +7,7 @@ export interface Change {
   readonly strategy: Partial<Strategy>;
 }
 
+/** This many parallel network streams (lanes) are suggested. */
 const MANY_LANES = 4;
 
 /** Gradient accumulation is suggested up to this factor, because it enlarges the global batch. */

@@ -8,8 +8,11 @@ export interface Collective {
   readonly index: number;
   /** The compute time after which a rank's input is ready. */
   readonly readySeconds: number;
+  /** Whether the op blocks the forward or backward pass, as SyncBatchNorm's does. Gradient buckets do not. */
   readonly isUrgent: boolean;
+  /** The stream that runs the op. Gradient buckets take the streams in turn, and blocking ops have one more. */
   readonly lane: number;
+  /** The send-and-receive steps of the op's algorithm. */
   readonly moves: readonly Move[];
   /** The number of chunks in each step of the algorithm. */
   readonly chunks: readonly number[];

@@ -40,8 +40,8 @@ export interface NetworkOptions {
 /**
  * Simulates the network: each rank's streams, each host's link, and shared memory within a host. A message occupies its
  * stream, the sender's link and the receiver's link for as long as its bytes take on each, and moves at the speed of
- * the slowest (cut-through). Streams share a link message by message. A small urgent message does not queue behind a
- * gradient bucket, because their packets interleave, but its bytes still count.
+ * the slowest (cut-through). Streams share a link message by message. A small urgent message (one that blocks
+ * the pass) does not queue behind a gradient bucket, because their packets interleave, but its bytes still count.
  */
 export function network({ cluster, numRanks, numLanes, perHost, events, onArrival }: NetworkOptions): Network {
   const { link, localLink, laneBytesPerSecond } = cluster;

@@ -3,7 +3,7 @@ import type { Exchange, GradientMatrices, StepProfile } from './profile.ts';
 /** The rank that `predict` suggests. It is the default of the recipe key `collective.powerSGD.rank`. */
 export const SUGGESTED_POWER_SGD_RANK = 7;
 
-/** Returns whether an exchange carries PowerSGD's factors. They travel once in a step, and always in fp32. */
+/** Returns whether a collective op (exchange) carries PowerSGD's low-rank factors, which go once a step, in fp32. */
 export function isFactor({ name }: Pick<Exchange, 'name'>): boolean {
   return name.startsWith('powersgd/');
 }

@@ -28,7 +28,7 @@ export interface SimulationOptions {
 
 /**
  * Runs a discrete-event simulation of one data-parallel step: the passes, the gradient buckets on streams and links,
- * and the update.
+ * and the update. A lane is a stream, and an urgent op is one that blocks the pass, such as SyncBatchNorm's.
  *
  * If all ranks compute at the same speed, the hosts are interchangeable, and a host receives from one neighbor exactly
  * what it sends to another. One host whose messages loop back to it then represents all of them without error.

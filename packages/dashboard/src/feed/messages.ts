@@ -58,6 +58,7 @@ export interface RunStatus {
   readonly phase: 'waiting' | 'preparing' | 'training' | 'draining' | 'complete' | 'stopped' | 'failed';
   /** A status sentence for the user, which may be empty. */
   readonly text: string;
+  /** The number of the process group, which is formed anew whenever workers join or leave. */
   readonly generation: number;
   readonly stopping: boolean;
   /** The number of steps trained so far. */

@@ -29,7 +29,7 @@ export interface EmbeddingSettings {
   };
 }
 
-/** The metadata of an embeddings file. It is stored as `FILE.json`, and is written last. */
+/** The metadata of an embeddings file, stored as `FILE.json` and written last. `broken` counts corrupt images. */
 export interface EmbeddingsAbout extends EmbeddingSettings {
   readonly format: typeof ABOUT_FORMAT;
   readonly rows: number;

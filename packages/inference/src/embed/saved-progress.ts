@@ -7,10 +7,10 @@ import { LAYOUTS } from './layout.ts';
 
 const PROGRESS = 'progress.json';
 
-/** The size of each file of the partial output. */
+/** The size of each file of the partial output. A resumed call overwrites any bytes beyond it. */
 export type Bytes = Readonly<Record<'embeddings' | 'items' | 'broken', number>>;
 
-/** The progress that is safely on disk. A resumed call overwrites any bytes beyond these sizes. */
+/** What `circlet embed` has safely on disk: `next` images, as `rows` embeddings and `broken` corrupt images. */
 export interface SavedProgress {
   readonly settings: EmbeddingSettings;
   readonly next: number;

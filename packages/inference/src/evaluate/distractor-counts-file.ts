@@ -5,6 +5,9 @@ import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
 import { writeOutput } from './output-file.ts';
 
+// MegaFace ranks matches among a million images of other people (distractors). A process can count, for its part of
+// them, how many outrank each match (`ahead_MS`) and a histogram of their scores (`impostors`).
+
 /** The counts of two parts can be merged only if they have the same origin. */
 export interface CountsOrigin {
   /** The model's hash, and whether mirror images were added. */

@@ -28,9 +28,9 @@ const BLOCK = 4096;
 const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
 /**
- * Returns MegaFace's challenge 1. The `query` images are the probes, and the first million `gallery` images are the
- * distractors, of which one block is in memory at a time. Several processes can each count a part, and another one then
- * scores their counts.
+ * Returns MegaFace's challenge 1: each probe (a `query` image) must find the other probes of its person among
+ * distractors, the first million `gallery` images, which show other people. One block of them is in memory at a time.
+ * Several processes can each count how many distractors of one part outrank the matches; another merges the counts.
  */
 export function distractorsProtocol(share: DistractorShare | undefined): Protocol<DistractorScores | CountedPart> {
   return (dataset) => {

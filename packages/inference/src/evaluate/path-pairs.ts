@@ -5,9 +5,9 @@ import type { Scoring } from './scoring.ts';
 const MAX_FOLDS = 10;
 
 /**
- * Verifies the pairs of a `PATH PATH 0|1` list.
- *
- * @throws DataTableError for an image that is not there; PairListError if there are too few pairs or an image is corrupt
+ * Verifies the image pairs of a `PATH PATH 0|1` list, in which 1 means that both show the same class.
+ * @throws DataTableError for an image that is not there; PairListError if there are too few pairs or an image is
+ * corrupt
  */
 export function pathPairs(
   path: string,

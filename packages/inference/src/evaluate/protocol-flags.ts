@@ -21,7 +21,9 @@ export function reRankingOf(given: ReRanking | string | undefined): ReRanking | 
   );
 }
 
-/** The part of MegaFace's distractors that this process counts. */
+/**
+ * The part of MegaFace's distractors (a million images of other people) that this process compares with the queries.
+ */
 export interface CountedPartOptions {
   readonly kind: 'part';
   /** The part's number, from 1. */
@@ -44,7 +46,7 @@ export interface DistractorOptions {
   readonly merge?: readonly string[] | string | undefined;
 }
 
-/** Returns what this process does of the distractors, or undefined if it counts and scores all. @throws WorkerUsageError */
+/** Parses --part, --counts and --merge. Returns undefined if one process does everything. @throws WorkerUsageError */
 export function distractorShareOf({ part, counts, merge }: DistractorOptions): DistractorShare | undefined {
   if (merge !== undefined) {
     if (part === undefined && counts === undefined)

@@ -10,7 +10,7 @@ import type {
 } from '@circlet/evaluation';
 import type { Embedded } from '../embed/embed-items.ts';
 
-/** The result of counting one part of MegaFace's distractors. Only all parts together have metrics. */
+/** The result for one part of MegaFace's distractors (images of other people). Only all parts together have metrics. */
 export interface CountedPart {
   readonly protocol: 'megaface-part';
   readonly numProbes: number;
@@ -52,5 +52,5 @@ export interface Scoring<S = AnyScores> {
   score(input: ProtocolInput): Promise<Printable<S>>;
 }
 
-/** Plans the evaluation of a data set. It throws before anything is embedded if the data set lacks what it needs. */
+/** A benchmark's rules of evaluation. It throws before anything is embedded if the data set lacks what it needs. */
 export type Protocol<S = AnyScores> = (dataset: ImageDataset) => Scoring<S>;

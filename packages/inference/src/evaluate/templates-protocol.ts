@@ -14,7 +14,13 @@ import { rowsAt } from '../embed/rows-at.ts';
 import type { Printable, Protocol, ProtocolInput } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 
-/** Returns IJB's 1:1 template verification. `data` has `loose_crop` and `meta`, or was prepared from such a folder. */
+/**
+ * Returns the 1:1 verification of the IJB-B and IJB-C face benchmarks, which compare templates instead of images. A
+ * template is a set of images of one person (the subject), pooled into one embedding. Its images come from media: a
+ * medium is one photo or one video, and each medium counts equally.
+ * @param data - The benchmark's folder with `loose_crop` (the images) and `meta` (the lists), or a set prepared from
+ * it.
+ */
 export function templatesProtocol(data: string): Protocol<TemplateVerificationScores> {
   return templateProtocol('templates', data, async (options) => {
     const { first, second, same, notes } = await readTemplatePairs(data);
@@ -27,7 +33,7 @@ export function templatesProtocol(data: string): Protocol<TemplateVerificationSc
   });
 }
 
-/** Returns the 1:N identification of the same templates. */
+/** Returns IJB's 1:N identification: each probe (query) template is searched among one template of every subject. */
 export function identificationProtocol(data: string): Protocol<IdentificationScores> {
   return templateProtocol('identification', data, async (options) => {
     const { gallery, probes } = await readIdentification(data);
@@ -41,6 +47,7 @@ export function identificationProtocol(data: string): Protocol<IdentificationSco
   });
 }
 
+/** Checks that the data set is IJB, asks for all its images to be embedded, and scores them with `evaluate`. */
 function templateProtocol<S>(
   protocol: string,
   data: string,
@@ -63,10 +70,11 @@ function templateProtocol<S>(
   };
 }
 
+/** Looks up each embedded image's template, medium and face detector score in the benchmark's list of images. */
 async function imagesOf(input: ProtocolInput, data: string): Promise<TemplateOptions> {
   const { embeddings_ND, items_N, dimension, dataset } = input;
   const images = await readIjbImages(data);
-  // The data set orders the images differently from the lists, so each image's id ends with its line in them.
+  // The data set and the list order the images differently. An image's id ends with its line number in the list.
   const lines = items_N.map((item) => lineOf(dataset.items.at(item)?.id ?? ''));
   return {
     embeddings: embeddings_ND,

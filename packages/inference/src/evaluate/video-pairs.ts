@@ -10,8 +10,8 @@ import {
 import type { Scoring } from './scoring.ts';
 
 /**
- * Returns the verification of listed pairs of videos, as in YTF. A video's embedding is the mean over its frames,
- * without the corrupt ones.
+ * Returns the verification of listed pairs of videos, as in YouTube Faces. A video's embedding is the mean over its
+ * intact frames, which `templateEmbeddings` computes as it does for any set of images (template).
  * @throws PairListError if a video is missing or has no readable frame
  */
 export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<ListedPairsScores> {

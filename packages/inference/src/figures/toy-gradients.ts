@@ -18,7 +18,10 @@ export interface ToyGradients {
   readonly negative: readonly number[];
 }
 
-/** Returns the gradients of a class-level loss with two classes, whose cosines are s_p and s_n. */
+/**
+ * Returns the gradients of a class-level loss with two classes, whose cosines are s_p and s_n. The engine is the
+ * TensorFlow runtime, and `compile` traces a function into a graph (a program), like `torch.compile`.
+ */
 export async function classGradients(
   engine: Engine,
   loss: ClassLevelLoss,

@@ -40,7 +40,7 @@ export async function collect(blocks: AsyncIterable<EmbeddedBlock>): Promise<Que
   return { items, embeddings_QD };
 }
 
-/** Searches the whole index for every query, by the engine's matrix product. */
+/** Searches the whole index for every query, with TensorFlow's matrix product. */
 export async function searchQueries(
   index: EmbeddingIndex,
   { items, embeddings_QD: queries }: Queries,
