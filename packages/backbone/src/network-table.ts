@@ -2,7 +2,7 @@ import { numElements } from '@circlet/common/values';
 import { assertInputShape } from './input-size.ts';
 import type { BufferSpec, FoldedSpec, Initializer, Network, ParameterRole, ParameterSpec } from './network.ts';
 
-/** Collects the parameters and running statistics of a network, in the order its layers are declared. */
+/** Registers a network's parameters and buffers in the order of declaration, like the state of an `nn.Module`. */
 export interface NetworkTable {
   readonly parameters: readonly ParameterSpec[];
   readonly buffers: readonly BufferSpec[];

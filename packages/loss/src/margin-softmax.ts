@@ -9,7 +9,7 @@ import { logSumExp, softplus } from './log-sum-exp.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss } from './shardable-loss.ts';
 
-// Shapes: B = batch size, C = classes in these logits, which in a sharded head are this rank's classes.
+// Shapes: B = batch size, C = classes in these logits. A sharded head splits the classes over ranks, as in Partial FC.
 
 export interface MarginSoftmaxDefinition {
   readonly name: string;

@@ -4,7 +4,7 @@ import type { EmbeddingMemory, Labels, LossResult, MemoryLoss } from './contract
 import { checkedLabels } from './inputs.ts';
 import { tidyResult } from './result.ts';
 
-/** Makes a pair-level loss of a formula: it checks the inputs, turns the labels into a tensor and disposes of intermediates. */
+/** Wraps a formula over pairs of embeddings: it checks the inputs, makes a label tensor and frees intermediates. */
 export function pairLoss(
   name: string,
   evaluate: (embeddings_BD: Tensor2D, labels_B: Tensor1D, memory?: EmbeddingMemory) => LossResult,

@@ -9,7 +9,7 @@ import { marginSoftmax, oneHotTargets } from './margin-softmax.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss } from './shardable-loss.ts';
 
-// Shapes: B = batch size, C = classes in these logits, which in a sharded head are this rank's classes.
+// Shapes: B = batch size, C = classes in these logits. A sharded head splits the classes over ranks, as in Partial FC.
 
 export interface ProxyNcaOptions {
   /** Factor on the squared distances. Default 1, as in the paper. */

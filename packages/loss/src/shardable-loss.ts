@@ -12,7 +12,7 @@ type ClassEvaluation = (
   shard?: ClassShard,
 ) => LossResult;
 
-/** Makes a class-level loss of a formula. It checks the inputs, and has a `shard` method for a model-parallel head. */
+/** Wraps a formula over class logits with input checks. `shard` adapts it to a rank that holds only some classes. */
 export function shardableLoss(
   properties: Pick<ClassLevelLoss, 'name' | 'logits' | 'weightsPerClass'>,
   evaluate: ClassEvaluation,

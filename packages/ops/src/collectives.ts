@@ -13,8 +13,8 @@ export interface AllReduceOptions {
 }
 
 /**
- * Returns the sum of x over all ranks. This needs a graph that is compiled with `ports: true`. Anywhere else there is
- * only one rank, and the result is x.
+ * Returns the sum of x over all ranks. This needs a graph that is compiled with `ports: true`, which enables collective
+ * ops. Anywhere else there is only one rank, and the result is x.
  *
  * The gradient is all-reduced too, because every rank's result depends on every rank's x.
  */

@@ -3,10 +3,10 @@ import type { DeviceTensor, HostArray, ProgramDefinition, TensorSpec } from './e
 import { ProgramDefinitionError } from './errors.ts';
 
 /**
- * Returns an input of a compiled graph, after checking it against the graph's definition.
+ * Returns an input of a program (a compiled graph), after checking it against the declared shape and type.
  *
  * @param value - A typed array must have the right length, and a device tensor the right shape and type.
- * @param tensorClass - The class of this engine's device tensors.
+ * @param tensorClass - The class of the device tensors that belong to the engine which runs the graph.
  * @throws ProgramDefinitionError naming the input, the expected value and the actual one
  */
 export function checkedInput<D extends DeviceTensor>(

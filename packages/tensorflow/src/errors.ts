@@ -1,7 +1,12 @@
 import { CircletError, commandLine, readable } from '@circlet/common';
 import { compilerRemedy } from './cuda-compiler.ts';
 
-/** The base class of this package's errors. docs/reference/errors.md has the remedy for each code. */
+/**
+ * The base class of this package's errors. docs/reference/errors.md has the remedy for each code.
+ *
+ * Several concern tracing. As with `torch.compile`, a tfjs function runs once on symbolic tensors, which have shapes
+ * but no values, and its ops are recorded. The resulting graph is called a program, and an engine compiles and runs it.
+ */
 export abstract class TensorFlowError extends CircletError {
   abstract override readonly code: `CIRCLET_TENSORFLOW_${string}`;
 }
@@ -37,7 +42,7 @@ export class OperationError extends TensorFlowError {
   }
 }
 
-/** The runtime is one per process and runs already with other options. */
+/** TensorFlow was started a second time with other options, but a process can configure it only once. */
 export class RuntimeStartedError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_STARTED';
 
@@ -49,7 +54,7 @@ export class RuntimeStartedError extends TensorFlowError {
   }
 }
 
-/** A traced function did something that needs a value, or a tensor of another trace. */
+/** A traced function needs the values of a symbolic tensor, or uses a tensor from the tracing of another function. */
 export class TraceValueError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_TRACE_VALUE';
 
@@ -61,7 +66,7 @@ export class TraceValueError extends TensorFlowError {
   }
 }
 
-/** A traced function carries data as a constant. */
+/** A traced function captures a large tensor, which would be stored in the graph instead of passed as an input. */
 export class TraceConstantError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_TRACE_CONSTANT';
 
@@ -85,7 +90,7 @@ export class TraceRandomError extends TensorFlowError {
   }
 }
 
-/** A traced function changes a tfjs variable, which no program would repeat. */
+/** A traced function assigns to a tfjs variable. That would happen once while tracing, and not in each run. */
 export class TraceAssignError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_TRACE_ASSIGN';
 
@@ -112,7 +117,7 @@ export class TraceGradientError extends TensorFlowError {
   }
 }
 
-/** A gradient was asked for of something that the loss does not depend on. */
+/** A traced function asks for the gradient of a tensor on which the loss does not depend. */
 export class TraceUnusedError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_TRACE_UNUSED';
   readonly parameters: readonly string[];
@@ -126,7 +131,7 @@ export class TraceUnusedError extends TensorFlowError {
   }
 }
 
-/** A program's definition does not fit together. */
+/** A program (a compiled graph) was defined or called wrongly, for example with an input of the wrong shape. */
 export class ProgramDefinitionError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_PROGRAM';
 
@@ -135,7 +140,7 @@ export class ProgramDefinitionError extends TensorFlowError {
   }
 }
 
-/** A run was abandoned by its signal. */
+/** The caller cancelled the execution of a program (a compiled graph) through its AbortSignal. */
 export class RunAbandonedError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_ABANDONED';
   /** Whether the program updates variables, in which case some of them may have changed. */
@@ -166,7 +171,7 @@ export class BackendMissingError extends TensorFlowError {
   }
 }
 
-/** TensorFlow's libraries are not where they should be. */
+/** TensorFlow's shared libraries are not installed, or are not in the folder that the user named. */
 export class RuntimeMissingError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_MISSING';
 
@@ -181,7 +186,7 @@ export class RuntimeMissingError extends TensorFlowError {
 /** Why the download of a wheel failed. */
 type DownloadFault = 'disk-full' | 'damaged' | 'unreachable' | 'refused' | 'not-found' | 'unknown';
 
-/** The installation could not be made; nothing half-installed was left. */
+/** TensorFlow's libraries could not be installed. No partial files are left. */
 export class InstallError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_INSTALL';
   /** This is set when the download failed, and undefined for other causes. */
@@ -193,7 +198,7 @@ export class InstallError extends TensorFlowError {
   }
 }
 
-/** Options of the runtime outside their range. */
+/** An option for starting TensorFlow, such as a thread count, is outside its valid range. */
 export class RuntimeOptionsError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_OPTIONS';
   readonly problems: readonly string[];
@@ -204,7 +209,7 @@ export class RuntimeOptionsError extends TensorFlowError {
   }
 }
 
-/** The process was given a GPU, and TensorFlow does not compute on it. */
+/** A GPU was selected for this process, but TensorFlow cannot use it. */
 export class GpuUnusableError extends CircletError {
   readonly code = 'CIRCLET_WORKER_GPU_UNUSABLE';
 

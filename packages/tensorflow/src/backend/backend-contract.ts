@@ -28,7 +28,7 @@ interface TensorEntry {
   values: tf.BackendValues | null;
 }
 
-/** The graph that is being traced. Without `ports`, collective ops return their inputs, as with a single rank. */
+/** The graph that is being traced. `ports` adds its collective ops; without it they return their inputs. */
 export interface ActiveProgram {
   readonly trace: Trace;
   readonly ports?: PortGraph;

@@ -8,8 +8,9 @@ import { type HostView, hostView } from './host-view.ts';
 import { floats, type PortNode } from './port-graph.ts';
 
 /**
- * The JavaScript side of a graph's collective ops (see `PortNode`). It takes each op's tensors from the outbound queue,
- * all-reduces or all-gathers them, and puts the results into the inbound queue.
+ * The JavaScript side of a graph's collective ops, which are called ports. It takes each op's tensors from the outbound
+ * queue, all-reduces or all-gathers them, and puts the results into the inbound queue. Ports run in order within each
+ * of two lanes, which are like CUDA streams: `bulk` for gradient buckets, and `urgent` for all others.
  */
 export interface PortServer extends Disposable {
   readonly ports: readonly Port[];

@@ -11,7 +11,7 @@ import { PortGraph, type PortNode, startOrder } from './port-graph.ts';
 import { type TileableConvolution, Trace, type TraceCallbacks } from './trace.ts';
 import { VariableAccess } from './variable-access.ts';
 
-/** The graph of a traced function, ready to be registered with `addFunction`. */
+/** A program is the graph of a traced function, as from `torch.compile`. Its collective ops are called ports. */
 export interface TracedProgram {
   readonly graph: Graph;
   /**

@@ -18,8 +18,9 @@ interface PendingUpdate {
 }
 
 /**
- * Adds the reads and updates of a program's variables to its graph. The updates are added after the whole body, each behind every read of
- * the variables that it changes. So `scope.variables` always shows the values from before the graph's execution.
+ * Adds the reads and updates of variables (weights and optimizer state) to a traced graph. Each update is added after
+ * the traced function has returned, and waits for every read of the variables that it changes. So that function always
+ * sees the values from before the graph's execution.
  */
 export class VariableAccess {
   /** The placeholders for the variables' resource handles, in the order of the definition. */

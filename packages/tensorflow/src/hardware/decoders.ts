@@ -6,13 +6,13 @@ const CORES_PER_DECODER = 4;
 const MEMORY_BYTES_PER_DECODER = 2e9;
 const MAX_DECODERS = 8;
 
-/** Returns how many decoder processes this share of a host can run. */
+/** Returns how many image-decoding processes (like DataLoader workers) fit into these cores and this memory. */
 export function decodersThatFit({ cores, memoryBytes }: Pick<SelectedDevice, 'cores' | 'memoryBytes'>): number {
   const byMemory = Math.floor(memoryBytes / MEMORY_BYTES_PER_DECODER);
   return Math.max(1, Math.min(MAX_DECODERS, Math.ceil(cores / CORES_PER_DECODER), byMemory));
 }
 
-/** Returns the default for a training worker. One decoder outruns a CPU, which needs its cores for the network. */
+/** Returns a training worker's default. Training on a CPU is slower than one decoder, and needs the cores itself. */
 export function defaultDecoders(device: SelectedDevice | undefined): number {
   return device?.gpu == null ? 1 : decodersThatFit(device);
 }

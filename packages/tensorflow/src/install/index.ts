@@ -86,7 +86,7 @@ export async function installForDevice(device: string, signal: AbortSignal): Pro
   await installTensorflow({ machine, report: progressReporter(process.stderr), signal });
 }
 
-/** Returns null when the user has named a folder of libraries. Otherwise returns the flavour that they chose, if any. */
+/** Returns the flavour (the CPU or GPU build) that the user chose, if any, or null if they named their own folder. */
 function downloadChoice(): { readonly flavour?: Flavour } | null {
   const choice = readChoice() ?? {};
   return (process.env['CIRCLET_TENSORFLOW_DIR'] ?? '') !== '' || 'directory' in choice ? null : choice;

@@ -8,8 +8,8 @@ import type { Port } from '../engine.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * Implements the collective ops of @circlet/ops. Each adds a port to the graph that is being traced (see `PortNode`).
- * In eager mode, or in a graph without ports, they return their inputs, as in a process group of one.
+ * Implements the collective ops of @circlet/ops. Each adds a port, a node at which tensors leave the traced graph to be
+ * exchanged, on a lane (an ordered stream). In eager mode, or in a graph without ports, they return their inputs.
  */
 export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
   /** Returns a collective op's flattened results, or null if the graph has no ports. */
