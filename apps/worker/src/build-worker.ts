@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { WorkerUsageError } from '@circlet/common';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import {
@@ -10,7 +11,7 @@ import {
   shardedIfLarge,
   withMemoryPlan,
 } from '@circlet/recipe';
-import type { Page, PageAccess } from '@circlet/security';
+import { type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
 import {
   arithmeticOf,
   compilationNote,
@@ -31,12 +32,11 @@ import { assertPlanFits, availableGpuBytes } from './fit-memory.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
-import { serveMetrics } from './telemetry/metrics-page.ts';
 
-/** What this host says of the run; everything else comes from the coordinator. */
+/** The settings of this host. Everything else comes from the coordinator. */
 export interface BuildOptions {
   readonly threads: number | undefined;
-  /** Where the data is on this host; absent: where the recipe says. */
+  /** The location of the data on this host. Default: the recipe's. */
   readonly data: string | undefined;
   readonly metrics: PageAccess;
   /** The number of decoder processes. Default: the recipe's, else what suits the device. */
@@ -45,28 +45,30 @@ export interface BuildOptions {
 
 type Compute = NonNullable<ControlBodies['ready']['compute']>;
 
+/** A worker's rank and the world size. */
 interface Place {
   readonly rank: number;
   readonly size: number;
 }
 
-/** What a worker process has for as long as it lives, through all generations: data, engine, weights, programs. */
+/** The data, model and metrics of a worker process. They are kept when workers join or leave the run. */
 export interface BuiltWorker extends AsyncDisposable {
   readonly recipe: Recipe;
   readonly data: TrainingData;
+  /** The engine compiles traced graphs and runs them on TensorFlow. */
   readonly engine: Engine;
   readonly threads: number | undefined;
-  /** What it computes on, for run.json and the report. */
+  /** The device and precision, for run.json and the report. */
   readonly compute: Compute;
-  /** How it computes, where that matters: what must be equal on all workers in the deterministic mode. */
+  /** The host's properties that affect a result's bits. They must be equal on all workers of a deterministic run. */
   readonly arithmetic: readonly string[];
-  /** What the user should know about this worker's choices before the first step. */
+  /** These notes on the worker's automatic choices are logged before the first step. */
   readonly notes: readonly string[];
   readonly metrics: WorkerMetrics;
   readonly page: Page;
   /** @throws PlanTooLargeError if the run should move to a plan that needs less GPU memory */
   assertFitsGpu(): void;
-  /** The trainer. With a sharded head its variables are those of the place, else of any. */
+  /** Returns the trainer. A sharded head depends on the rank and world size, so a change of them builds a new one. */
   trainerAt(place: Place): Promise<Trainer>;
 }
 
@@ -75,7 +77,7 @@ const SHARDED_NOTE =
   'and a lost worker costs the steps since the last checkpoint. ' +
   '--set=head.sharded=false keeps the run fully elastic.';
 
-/** Opens data, TensorFlow and metrics. @throws what is wrong with the data, the installation or the recipe */
+/** Opens the data, TensorFlow and the metrics server. @throws if the data, installation or recipe is unusable */
 export async function buildWorker(
   options: BuildOptions,
   welcome: ControlBodies['welcome'],
@@ -94,7 +96,7 @@ export async function buildWorker(
   // Opening a large data set takes minutes. An unusable GPU is reported before that.
   const gpuRuntime = device?.gpu == null ? null : startTensorflow(settings);
   const decoders = options.decoders ?? recipe.data.decoders ?? defaultDecoders(device);
-  const page = await serveMetrics(metrics.registry, options.metrics, () => metrics.stranger('http'));
+  const page = await serveMetrics(metrics, options.metrics);
   setPhase(0, 'opening the data');
   const source = options.data ?? recipe.data.source ?? '';
   const data = await openTrainingData(recipe, source, welcome.numShards, setShareDone, decoders).catch(
@@ -113,7 +115,7 @@ export async function buildWorker(
   const gpus = isGpu ? watchGpus(device?.gpu?.board.index, metrics.parts.gpus.read) : null;
   const availableBytes = await availableGpuBytes(runtime, device?.gpu?.uuid);
   let trainer: Trainer | undefined;
-  let of: Place = { rank: -1, size: 0 };
+  let lastPlace: Place = { rank: -1, size: 0 };
   const trainerOptions = {
     engine,
     recipe,
@@ -142,12 +144,11 @@ export async function buildWorker(
       assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
     },
     async trainerAt(place) {
-      const isOther = place.rank !== of.rank || place.size !== of.size;
-      if (recipe.head.sharded && isOther) {
+      if (recipe.head.sharded && (place.rank !== lastPlace.rank || place.size !== lastPlace.size)) {
         await trainer?.[Symbol.asyncDispose]();
         trainer = undefined;
       }
-      of = place;
+      lastPlace = place;
       trainer ??= createTrainer({ ...trainerOptions, group: null, place, numShards: welcome.numShards });
       return trainer;
     },
@@ -158,6 +159,17 @@ export async function buildWorker(
       await page[Symbol.asyncDispose]();
     },
   };
+}
+
+async function serveMetrics({ registry, stranger }: WorkerMetrics, access: PageAccess): Promise<Page> {
+  try {
+    return await servePage({ '/metrics': registryPage(registry) }, { ...access, onRefused: () => stranger('http') });
+  } catch (cause) {
+    if (cause instanceof SecurityError) throw cause;
+    const { host, port } = access;
+    const { message } = cause as Error;
+    throw new WorkerUsageError(`/metrics cannot listen on ${host}:${port}: ${message}; choose another port`, { cause });
+  }
 }
 
 function computeOf(runtime: Runtime, { precision }: Recipe, decoders: number): Compute {

@@ -12,7 +12,7 @@ export class CoordinatorUnreachableError extends CircletError {
   }
 }
 
-/** There is a coordinator, or something else, that does not let this worker in. */
+/** The coordinator, or another program on its port, rejected this worker's handshake. */
 export class TurnedAwayError extends CircletError {
   readonly code = 'CIRCLET_WORKER_TURNED_AWAY';
 
@@ -21,7 +21,7 @@ export class TurnedAwayError extends CircletError {
   }
 }
 
-/** The coordinator does not take this worker; the message is its own. */
+/** The coordinator refused this worker's `join` message, and gave the reason. */
 export class JoinRefusedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REFUSED';
 
@@ -39,14 +39,14 @@ export class RunAbortedError extends CircletError {
   }
 }
 
-/** The coordinator was killed, and nobody took the run over. */
+/** The coordinator was lost, and no other one took the run over. */
 export class CoordinatorGoneError extends RunAbortedError {
   constructor(waitedSeconds: number) {
     super(`the coordinator was lost and did not come back within ${waitedSeconds} s`);
   }
 }
 
-/** The coordinator took this worker for lost and the others went on: it was stopped, or cut off. It joins anew. */
+/** This worker was suspended or cut off for so long that the others continued without it. It joins again. */
 export class LeftBehindError extends CircletError {
   readonly code = 'CIRCLET_WORKER_LEFT_BEHIND';
 
@@ -55,7 +55,7 @@ export class LeftBehindError extends CircletError {
   }
 }
 
-/** The generation was abandoned: what was going on in it is thrown away. */
+/** The generation (the current set of workers) was dissolved at once, so its running step is discarded. */
 export class AbandonedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_ABANDONED';
 
@@ -64,11 +64,11 @@ export class AbandonedError extends CircletError {
   }
 }
 
-/** Loss or gradient stopped being finite. */
+/** The loss or gradient was not finite for too many batches in a row. */
 export class NotFiniteError extends CircletError {
   readonly code = 'CIRCLET_WORKER_NOT_FINITE';
 
-  /** @param evidence the file that has the batches */
+  /** @param evidence - The file that lists the batches. */
   constructor(step: number, inRow: number, evidence: string) {
     super(
       `the loss or gradient was not finite for ${inRow} batches in a row at step ${step}. ` +
@@ -82,13 +82,13 @@ export class NotFiniteError extends CircletError {
 export class OutOfMemoryError extends CircletError {
   readonly code = 'CIRCLET_WORKER_OUT_OF_MEMORY';
 
-  constructor(cause: Error, whatToDo: string) {
-    // TensorFlow says more on further lines, for whoever knows its programs.
-    super(`ran out of memory (${cause.message.split('\n', 1).join()}); ${whatToDo}`, { cause });
+  constructor(cause: Error, advice: string) {
+    // The further lines of TensorFlow's message only describe its graph.
+    super(`ran out of memory (${cause.message.split('\n', 1).join()}); ${advice}`, { cause });
   }
 }
 
-/** This worker's replica differs from the majority's again. Its host's memory or processor is broken. */
+/** This worker's weights differ from the majority's again, so its host's memory or processor is faulty. */
 export class ReplicaUnsoundError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICA_UNSOUND';
 
@@ -103,7 +103,7 @@ export class ReplicaUnsoundError extends CircletError {
   }
 }
 
-/** Replicas differ, and no majority of ranks agrees on one. */
+/** The ranks' copies of the weights differ, and no majority agrees on one. */
 export class ReplicasUndecidedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICAS_UNDECIDED';
 
@@ -124,11 +124,11 @@ function unlikeDevicesAdvice(devices: readonly string[]): string {
   );
 }
 
-/** A deterministic run would go on from a checkpoint with other bits than where that was written. */
+/** A deterministic run would resume on hosts that round differently from those that wrote the checkpoint. */
 export class OtherArithmeticError extends CircletError {
   readonly code = 'CIRCLET_WORKER_OTHER_ARITHMETIC';
 
-  /** @param differing how, each as `what: here, there` */
+  /** @param differing - The differences, each as `property: here, there`. */
   constructor(differing: readonly string[]) {
     super(
       "the recipe is deterministic, but these hosts' numerics differ from those that wrote the checkpoint: " +
@@ -137,7 +137,7 @@ export class OtherArithmeticError extends CircletError {
   }
 }
 
-/** A run would end before the step at which it begins. */
+/** The checkpoint to resume is past the run's last step. */
 export class TrainedFurtherError extends CircletError {
   readonly code = 'CIRCLET_WORKER_TRAINED_FURTHER';
 
@@ -149,7 +149,7 @@ export class TrainedFurtherError extends CircletError {
   }
 }
 
-/** Hashes differ at vote after vote, and whole replicas do not: what hashes them cannot be trusted. */
+/** The ranks' hashes of the weights differ at every step although the weights do not, so the hashing is faulty. */
 export class ReplicasUnsteadyError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICAS_UNSTEADY';
 
@@ -162,7 +162,7 @@ export class ReplicasUnsteadyError extends CircletError {
   }
 }
 
-/** What the user can correct: the data, the recipe, a checkpoint, the installation. Everything else is a failure of the run. */
+/** Returns whether the user can correct an error, as one of the data, recipe, checkpoint or installation. */
 export function isUserError(error: unknown): boolean {
   const { code } = error as { code?: unknown };
   return typeof code === 'string' && USER_ERRORS.some((prefix) => code.startsWith(prefix)) && !isStorageOutage(error);

@@ -1,20 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { errorText } from '@circlet/common';
-import { type ControlBodies, MAX_CONTROL_BYTES } from '@circlet/protocol';
-import { decodeJoinToken, type JoinToken, registryText } from '@circlet/security';
+import { errorText, hostForOthers } from '@circlet/common';
+import { type ControlBodies, hostAndPort, MAX_CONTROL_BYTES, routeTo } from '@circlet/protocol';
+import { decodeJoinToken, isLoopback, type JoinToken, registryText } from '@circlet/security';
 import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
 import { type BuildOptions, buildWorker, type BuiltWorker } from './build-worker.ts';
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
 import { failureOf, gpuFailureOf } from './control/failure.ts';
-import { hostForPeers } from './control/host-for-peers.ts';
-import { type RejectionLog, rejectionLog } from './control/unauthorized-peers.ts';
+import { rejectionLog } from './control/unauthorized-peers.ts';
 import { participate, type ParticipateOptions } from './elastic/participate.ts';
 import { killSelf } from './kill-self.ts';
 import { CoordinatorGoneError, CoordinatorUnreachableError, LeftBehindError, RunAbortedError } from './errors.ts';
 import { type ClockReadings, readClocks } from './telemetry/clock-readings.ts';
 import { sendTotals } from './telemetry/send-totals.ts';
-import { stepTimeline } from './telemetry/step-timeline.ts';
+import { type StepTimeline, stepTimeline } from './telemetry/step-timeline.ts';
 
 export interface JoinOptions extends Omit<ParticipateOptions, 'rejections' | 'mode'>, BuildOptions {
   readonly coordinator: string;
@@ -62,7 +61,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
       job ??= welcome.job;
       if (job !== welcome.job) throw new RunAbortedError(`another run now uses ${options.coordinator}`);
       const outcome = await runSession(options, link, welcome, async (timeline) => {
-        // Before the first step, `precision: auto` and the memory plan may change with the workers that join.
+        // Before the first step, `precision: auto` and the gradient accumulation may change with the workers that join.
         const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0]]);
         if (configuration !== builtFor) {
           await worker?.[Symbol.asyncDispose]();
@@ -71,20 +70,19 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         }
         worker ??= await buildWorker(options, welcome, link);
         worker.assertFitsGpu();
-        reportRejections(rejections, worker, link);
+        const { metrics } = worker;
+        rejections.reportTo({
+          count: metrics.stranger,
+          log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
+        });
         relayMetrics(worker, link);
-        using _totals = sendTotals(worker.metrics, (totals) => link.send('totals', totals));
+        using _totals = sendTotals(metrics, (totals) => link.send('totals', totals));
         options.print('joined');
         const { gpuId, gpuName } = worker.compute;
         if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);
         // A route to the coordinator is now known to exist.
         const host = options.host ?? (await hostForPeers(options.coordinator));
-        await participate(worker, link, welcome, timeline(welcome.trace), {
-          ...options,
-          host,
-          mode,
-          rejections,
-        });
+        await participate(worker, link, welcome, timeline(welcome.trace), { ...options, host, mode, rejections });
       });
       if (typeof outcome === 'number') return outcome;
       // The others have continued without this worker, which wanted to leave anyway.
@@ -106,11 +104,16 @@ function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
   });
 }
 
-function reportRejections(rejections: RejectionLog, { metrics }: BuiltWorker, link: ControlLink): void {
-  rejections.reportTo({
-    count: metrics.stranger,
-    log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
-  });
+/**
+ * Returns the default address at which other workers reach this host: that of its route to the coordinator. It is
+ * undefined if the coordinator has a loopback address, because all workers are then on this host.
+ */
+async function hostForPeers(coordinator: string): Promise<string | undefined> {
+  const { host, port } = hostAndPort(coordinator);
+  const localAddress = await routeTo(host, port);
+  if (!isLoopback(localAddress)) return localAddress;
+  // Debian and Ubuntu resolve a host's own name to 127.0.1.1, while workers on other hosts reach it by the same name.
+  return isLoopback(host) ? undefined : hostForOthers('*');
 }
 
 /** Returns null when the user asks the worker to leave before the coordinator has answered. */
@@ -120,7 +123,7 @@ async function join(
   token: JoinToken | null,
   hasJoined: boolean,
 ): Promise<Awaited<ReturnType<typeof joinCoordinator>> | null> {
-  // A worker with a slot must tell its coordinator that it leaves, or it would be started again.
+  // A worker that the coordinator started must tell it that it leaves, or it would be started again.
   const cancel = slot < 0 ? leave : undefined;
   try {
     const gpu = selectedDevice()?.gpu ?? null;
@@ -143,10 +146,10 @@ async function runSession(
   { printWarning }: JoinOptions,
   link: ControlLink,
   welcome: ControlBodies['welcome'],
-  work: (timeline: (isTraced: boolean) => ReturnType<typeof stepTimeline> | null) => Promise<void>,
+  work: (timeline: (isTraced: boolean) => StepTimeline | null) => Promise<void>,
 ): Promise<number | string> {
   using clock = { readings: null as ClockReadings | null, [Symbol.dispose]: () => clock.readings?.[Symbol.dispose]() };
-  let timeline: ReturnType<typeof stepTimeline> | null = null;
+  let timeline: StepTimeline | null = null;
   link.ended.addEventListener('abort', () => {
     if (!(link.ended.reason instanceof LeftBehindError)) setTimeout(() => killSelf('SIGKILL'), LEAVE_MS).unref();
   });
@@ -167,7 +170,7 @@ async function runSession(
       return 1;
     }
     failure = selectedDevice()?.gpu == null ? failureOf(error) : gpuFailureOf(error, welcome);
-    (timeline as ReturnType<typeof stepTimeline> | null)?.flush();
+    (timeline as StepTimeline | null)?.flush();
     link.send('failed', { ...failure, step: 0 });
     if (failure.nextMemoryPlan === undefined) printWarning(errorText(failure));
   } finally {

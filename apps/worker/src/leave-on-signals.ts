@@ -6,7 +6,7 @@ import { killSelf } from './kill-self.ts';
  *
  * - `user`: SIGTERM, SIGHUP and Ctrl-C ask it to leave the run in order. A second Ctrl-C ends it at once.
  * - `coordinator`: only SIGTERM asks it to leave. The coordinator handles the terminal's signals.
- * - `task`: it ignores all three. A scheduler signals every process of a job, and the task that started the worker stops the run.
+ * - `task`: it ignores all three. A scheduler such as Slurm signals every process, and the worker's parent stops the run.
  */
 export type Starter = 'user' | 'coordinator' | 'task';
 

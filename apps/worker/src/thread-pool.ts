@@ -1,10 +1,7 @@
 import { spawn } from 'node:child_process';
 import { POOL_THREADS, STOP_SIGNALS } from '@circlet/common';
 
-/**
- * Returns whether libuv's thread pool is large enough. Its size is read at startup, so only a new process can change
- * it.
- */
+/** Returns whether libuv's thread pool is large enough. Only a new process can change its size. */
 export function hasLargePool(environment: NodeJS.ProcessEnv): boolean {
   return Number(environment['UV_THREADPOOL_SIZE'] ?? 4) >= POOL_THREADS;
 }
@@ -16,10 +13,6 @@ export function runWithLargePool({ argv, env, execPath, execArgv, on }: NodeJS.P
     detached: true,
     env: { ...env, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
   });
-  for (const signal of STOP_SIGNALS) {
-    on.call(process, signal, () => child.kill(signal));
-  }
-  return new Promise((resolve) => {
-    child.on('exit', (code) => resolve(code ?? 1));
-  });
+  for (const signal of STOP_SIGNALS) on.call(process, signal, () => child.kill(signal));
+  return new Promise((resolve) => child.on('exit', (code) => resolve(code ?? 1)));
 }

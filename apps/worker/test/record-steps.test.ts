@@ -25,7 +25,7 @@ describe('recordSteps', () => {
   const recordOf = (runDirectory: string) =>
     recordSteps({
       recipe: parseRecipe(presetText('face-r100')),
-      welcome: { worldSize: 2 },
+      worldSize: 2,
       runFolder: sharedRunFolder(runDirectory),
       images: 8,
       threads: 1,

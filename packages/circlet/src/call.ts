@@ -8,7 +8,7 @@ export interface CallOptions {
   readonly threads?: number;
   /** Plugin files that define backbones, losses, data sets or transforms. */
   readonly plugins?: readonly string[];
-  /** Further flags of the command of the same job, as they would be typed: `['--metrics-port=9100']`. */
+  /** Further flags of the corresponding command, as they would be typed: `['--metrics-port=9100']`. */
   readonly flags?: readonly string[];
   /** Stops the work. */
   readonly signal?: AbortSignal;

@@ -20,11 +20,7 @@ export type OptionsSchema<Options> = { readonly [Key in keyof Options]: Standard
 
 export type OptionValues = Readonly<Record<string, unknown>>;
 
-/**
- * Validates a recipe's options and fills in the defaults.
- *
- * @returns The values, and a line `key: …` for each problem.
- */
+/** Validates a recipe's options and fills in the defaults. Returns them, and a line `key: …` for each problem. */
 export function checkOptions(
   definition: Definition,
   given: OptionValues = {},

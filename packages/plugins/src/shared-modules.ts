@@ -38,7 +38,7 @@ export function shareModulesWith(file: string): void {
   register(`data:text/javascript,${encodeURIComponent(hook)}`);
 }
 
-/** This function must not refer to anything outside itself. */
+/** Creates the import hook. It is sent to another thread as text, so it must not refer to anything outside itself. */
 function resolveHook(mark: string, home: string, version: string): ResolveHook {
   return async (specifier, context, next) => {
     const { parentURL = home } = context;

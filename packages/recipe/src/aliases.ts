@@ -9,11 +9,7 @@ export const ALIASES: readonly { section: readonly string[]; alias: string; key:
   { section: ['data', 'normalization'], alias: 'std', key: 'deviation' },
 ];
 
-/**
- * Returns a copy of an unvalidated recipe in which each alias is replaced by its key.
- *
- * @throws RecipeInvalidError when an alias and its key have different values
- */
+/** Copies an unvalidated recipe with each alias replaced by its key. @throws RecipeInvalidError if the two differ */
 export function resolveAliases(document: unknown): unknown {
   const resolved = structuredClone(document);
   for (const { section, alias, key } of ALIASES) {

@@ -71,6 +71,10 @@ export function withMemoryPlan(recipe: Recipe, { checkpointing }: MemoryPlan): R
   return checkpointing ? { ...recipe, model: { ...recipe.model, recompute } } : recipe;
 }
 
+/** The remedy that errors give when a worker runs out of host or GPU memory. */
+export const LESS_MEMORY =
+  'reduce the micro-batch size (batch.shardSize), turn on activation checkpointing (model.recompute), or run fewer workers on its host';
+
 /** Returns the changes that would save GPU memory, for a run that has no smaller plan than this one. */
 export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
   const { model, batch } = recipe;

@@ -3,7 +3,7 @@ import type { Recipe } from './recipe.ts';
 /** This is DistributedDataParallel's bucket size. A bucket then has enough tensors for a GPU to pack them in one launch. */
 export const BF16_BUCKET_MEGABYTES = 25;
 
-/** Turns `collective.bf16Buckets` on for a recipe that trains in bf16 and leaves the key open, unless another setting rules it out. */
+/** Turns `collective.bf16Buckets` on if a recipe trains in bf16 and omits the key, unless a setting rules it out. */
 export function withBf16Buckets(recipe: Recipe, megabytes: number = BF16_BUCKET_MEGABYTES): Recipe {
   const { precision, deterministic, collective } = recipe;
   const isOpen = collective.bf16Buckets === undefined && (collective.powerSGD ?? null) === null;

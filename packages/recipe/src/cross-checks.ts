@@ -1,5 +1,4 @@
 import { BUILT_IN_BACKBONES, resnetFeatures, vitFeatures } from '@circlet/backbone/built-ins';
-import { determinismProblems } from './determinism.ts';
 import { builtInLoss, isPairLevel, isPluginLoss } from './loss-schema.ts';
 import type { MemoryRecipe } from './losses/shared-options.ts';
 import { DATA_KINDS, type ModelRecipe, type Recipe } from './recipe.ts';
@@ -10,11 +9,13 @@ export function needsWholeHead({ losses }: Pick<Recipe, 'losses'>): boolean {
   return losses.some((loss) => isPluginLoss(loss) && loss.level === 'class');
 }
 
+type ReportIf = (isProblem: boolean, message: string) => void;
+
 /** Returns a message for each conflict between keys that are valid by themselves. */
 export function crossProblems(recipe: Recipe): string[] {
   const { model, batch, data, schedule, validation, losses } = recipe;
   const problems: string[] = [];
-  const reportIf = (condition: boolean, message: string): void => void (condition && problems.push(message));
+  const reportIf: ReportIf = (isProblem, message) => void (isProblem && problems.push(message));
 
   reportIf(
     batch.shardSize !== null && batch.global % batch.shardSize !== 0,
@@ -148,7 +149,9 @@ export function crossProblems(recipe: Recipe): string[] {
       `data.normalization.${key}: expected 1 value or one for each of ${model.inputShape[2]} channels, got ${length}`,
     );
   }
-  return [...problems, ...fineTuningProblems(recipe), ...determinismProblems(recipe)];
+  checkFineTuning(recipe, reportIf);
+  if (recipe.deterministic) checkDeterminism(recipe, reportIf);
+  return problems;
 }
 
 /** Returns the cross-batch memory that a recipe's losses share, or null if none has one. */
@@ -179,33 +182,68 @@ function unsupportedKeyProblems(model: ModelRecipe): string[] {
     .map((key) => `model.${key}: ${messages[key] ?? `${backbone} has no such option; remove the key`}`);
 }
 
-/** Returns a message for each key that does not fit a linear probe or the comparison with the pretrained model. */
-function fineTuningProblems({ model, data, validation, deterministic, freezeBackbone }: Recipe): string[] {
-  const problems: string[] = [];
-  if (validation.keepPretrained === true && model.initialWeights === null) {
-    problems.push(
-      'validation.keepPretrained: there are no pretrained weights to keep; pass --pretrained, or set it to false',
-    );
-  }
-  if (model.linearProbe !== true) return problems;
-  const augmenting = [
-    ...Object.entries(data.augmentation).flatMap(([key, value]) =>
-      key === 'cropFill' || !value ? [] : `data.augmentation.${key}`,
-    ),
-    ...((data.transforms ?? []).length > 0 ? ['data.transforms'] : []),
-  ];
-  if (augmenting.length > 0) {
-    problems.push(
-      `model.linearProbe: each image's features are computed once, so ${augmenting.join(' and ')} would have no effect; remove the augmentation, or fine-tune the backbone with --set=model.linearProbe=false`,
-    );
-  }
-  if (deterministic) {
-    problems.push(
-      'model.linearProbe: cached features depend on the batch that computed them; set deterministic to false',
-    );
-  }
-  if (freezeBackbone.steps > 0) {
-    problems.push('model.linearProbe: the backbone is always frozen; set freezeBackbone.steps to 0');
-  }
-  return problems;
+/** Reports each key that does not fit a linear probe or the comparison with the pretrained model. */
+function checkFineTuning({ model, data, validation, deterministic, freezeBackbone }: Recipe, reportIf: ReportIf): void {
+  reportIf(
+    validation.keepPretrained === true && model.initialWeights === null,
+    'validation.keepPretrained: there are no pretrained weights to keep; pass --pretrained, or set it to false',
+  );
+  if (model.linearProbe !== true) return;
+  const augmenting = Object.entries(data.augmentation)
+    .filter(([key, value]) => key !== 'cropFill' && Boolean(value))
+    .map(([key]) => `data.augmentation.${key}`);
+  if ((data.transforms ?? []).length > 0) augmenting.push('data.transforms');
+  reportIf(
+    augmenting.length > 0,
+    `model.linearProbe: each image's features are computed once, so ${augmenting.join(' and ')} would have no effect; remove the augmentation, or fine-tune the backbone with --set=model.linearProbe=false`,
+  );
+  reportIf(
+    deterministic,
+    'model.linearProbe: cached features depend on the batch that computed them; set deterministic to false',
+  );
+  reportIf(freezeBackbone.steps > 0, 'model.linearProbe: the backbone is always frozen; set freezeBackbone.steps to 0');
+}
+
+/** Reports each key that would keep `deterministic` from giving the same bits with any number of workers. */
+function checkDeterminism({ batch, threads, model, head, collective, xla }: Recipe, reportIf: ReportIf): void {
+  reportIf(
+    batch.shardSize === null,
+    'batch.shardSize: deterministic training needs a fixed micro-batch size, but it is null; set it to batch.global divided by the largest number of workers',
+  );
+  reportIf(
+    threads === null,
+    'threads: deterministic training needs a fixed number of threads, which decides the summation order, but it is null; set it to the threads per worker, for example 1',
+  );
+  reportIf(
+    model.batchNorm === 'synchronised',
+    'model.batchNorm: SyncBatchNorm ("synchronised") cannot be combined with deterministic, because its summation order depends on the workers; set it to per-shard or frozen',
+  );
+  reportIf(
+    head.sharded,
+    'head.sharded: true cannot be combined with deterministic, because each worker has its own class weights; set it to false',
+  );
+  reportIf(
+    batch.shardAnchors === true,
+    'batch.shardAnchors: true cannot be combined with deterministic, because the summation order of the anchors depends on the workers; set it to false or null',
+  );
+  reportIf(
+    collective.wire !== 'fp32',
+    `collective.wire: "${collective.wire}" cannot be combined with deterministic, because its rounding depends on the workers; set it to fp32`,
+  );
+  reportIf(
+    collective.algorithm !== 'auto',
+    `collective.algorithm: "${collective.algorithm}" cannot be combined with deterministic, which uses its own all-reduce order; set it to auto`,
+  );
+  reportIf(
+    (collective.powerSGD ?? null) !== null,
+    'collective.powerSGD: gradient compression cannot be combined with deterministic, because each worker has its own error buffers; set collective.powerSGD to null or deterministic to false',
+  );
+  reportIf(
+    (collective.bf16Buckets ?? null) !== null,
+    'collective.bf16Buckets: bfloat16 buckets cannot be combined with deterministic, because their rounding depends on the workers; set collective.bf16Buckets to null or deterministic to false',
+  );
+  reportIf(
+    xla === true,
+    'xla: XLA cannot be combined with deterministic, because it chooses its kernels by timing them; set xla or deterministic to false',
+  );
 }

@@ -1,9 +1,7 @@
 import * as z from 'zod';
 import { optionsSchema, transformSchema } from './plugin-schema.ts';
 import { DATA_KINDS, type DataRecipe, RESIZE_KERNELS } from './recipe.ts';
-
-const count = z.int().positive();
-const probability = z.number().min(0).max(1);
+import { count, fraction, nonNegative, nonNegativeInt, optionalText, positive } from './value-schemas.ts';
 
 const range = (bound: z.ZodNumber) =>
   z.tuple([bound, bound]).refine(([min, max]) => min <= max, 'expected [min, max] with min at most max');
@@ -12,20 +10,20 @@ const randomResizedCrop = z.strictObject({
   scale: range(z.number().gt(0).max(1))
     .default([0.08, 1])
     .describe("Range of the crop's area, as a fraction of the image's."),
-  ratio: range(z.number().positive())
+  ratio: range(positive)
     .default([3 / 4, 4 / 3])
     .describe("Range of the crop's width divided by its height."),
 });
 
 const jitterStrength = (name: string) =>
-  z.number().min(0).max(10).default(0).describe(`The ${name} is multiplied by a factor within this distance of 1.`);
+  nonNegative.max(10).default(0).describe(`The ${name} is multiplied by a factor within this distance of 1.`);
 
 const colorJitter = z.strictObject({
   brightness: jitterStrength('brightness'),
   contrast: jitterStrength('contrast'),
   saturation: jitterStrength('saturation'),
-  hue: z.number().min(0).max(0.5).default(0).describe('Largest shift of the hue, as a fraction of the colour circle.'),
-  probability: probability.default(1).describe('Probability that an image is jittered.'),
+  hue: nonNegative.max(0.5).default(0).describe('Largest shift of the hue, as a fraction of the colour circle.'),
+  probability: fraction.default(1).describe('Probability that an image is jittered.'),
 });
 
 const data = z.strictObject({
@@ -50,38 +48,23 @@ const data = z.strictObject({
     .describe(
       'How paths become labels: class folders, split folders such as train and val, or file names. auto refuses an ambiguous layout.',
     ),
-  namePattern: z
-    .string()
-    .min(1)
-    .nullable()
-    .default(null)
-    .describe('Regular expression whose groups id and camera, or first and second group, label a file name.'),
-  cameraPattern: z
-    .string()
-    .min(1)
-    .nullable()
-    .default(null)
-    .describe('Regular expression whose first group is the camera in a file name.'),
+  namePattern: optionalText.describe(
+    'Regular expression whose groups id and camera, or first and second group, label a file name.',
+  ),
+  cameraPattern: optionalText.describe('Regular expression whose first group is the camera in a file name.'),
   columns: z
     .union([z.record(z.string(), z.union([z.string(), z.int().min(1)])), z.string().min(1)])
     .default({})
     .describe(
       'Columns of a table that are not recognized by their names, as { path: file, label: sku } or path=file,label=sku.',
     ),
-  imageRoot: z
-    .string()
-    .min(1)
-    .nullable()
-    .default(null)
-    .describe("Folder that holds the images of a table; null: the table's folder."),
+  imageRoot: optionalText.describe("Folder that holds the images of a table; null: the table's folder."),
   options: optionsSchema.optional().describe('The options of a data set that a plugin defines.'),
   outsideLinks: z
     .boolean()
     .default(false)
     .describe('Allows symbolic links that point outside the folder of the dataset.'),
-  unseenEvery: z
-    .int()
-    .min(0)
+  unseenEvery: nonNegativeInt
     .refine((every) => every !== 1, 'expected 0 or at least 2')
     .default(2)
     .describe(
@@ -99,9 +82,7 @@ const data = z.strictObject({
     .describe(
       'Adds rotations of each training class by 90, 180 and 270 degrees as new classes, as is usual for Omniglot.',
     ),
-  maxBroken: z
-    .int()
-    .min(0)
+  maxBroken: nonNegativeInt
     .default(100)
     .describe('Number of corrupt images that each worker may skip before the run fails.'),
   decoders: count
@@ -136,7 +117,7 @@ const data = z.strictObject({
     .strictObject({
       mean: z.array(z.number()).min(1).default([127.5]).describe('Mean of each channel, on the scale 0 to 255.'),
       deviation: z
-        .array(z.number().positive())
+        .array(positive)
         .min(1)
         .default([127.5])
         .describe('Standard deviation of each channel, on the scale 0 to 255.'),
@@ -151,31 +132,19 @@ const data = z.strictObject({
           "torchvision's RandomResizedCrop of the whole image. In training it replaces resize.fit and resize.cropFraction.",
         ),
       colorJitter: colorJitter.nullish().describe("torchvision's ColorJitter."),
-      rotation: z
-        .number()
-        .min(0)
-        .max(180)
-        .default(0)
-        .describe('Largest random rotation in degrees, in either direction.'),
-      scale: z
-        .number()
-        .min(0)
-        .max(0.9)
-        .default(0)
-        .describe('Largest random zoom in or out, as a fraction of the size.'),
-      flip: probability.default(0).describe('Probability of a horizontal flip.'),
-      cropPadding: z.int().min(0).default(0).describe('Pixels of padding before a random crop of the same size.'),
-      cropFill: z
-        .int()
-        .min(0)
+      rotation: nonNegative.max(180).default(0).describe('Largest random rotation in degrees, in either direction.'),
+      scale: nonNegative.max(0.9).default(0).describe('Largest random zoom in or out, as a fraction of the size.'),
+      flip: fraction.default(0).describe('Probability of a horizontal flip.'),
+      cropPadding: nonNegativeInt.default(0).describe('Pixels of padding before a random crop of the same size.'),
+      cropFill: nonNegativeInt
         .max(255)
         .nullable()
         .default(null)
         .describe(
           'Pixel value that fills the padding and the corners of a rotated image. null means 255 for emoji, and otherwise 0.',
         ),
-      grey: probability.default(0).describe('Probability of a conversion to grayscale.'),
-      erase: probability.default(0).describe('Probability of random erasing.'),
+      grey: fraction.default(0).describe('Probability of a conversion to grayscale.'),
+      erase: fraction.default(0).describe('Probability of random erasing.'),
     })
     .prefault({})
     .describe('Random augmentation of the training images.'),

@@ -37,7 +37,7 @@ export class RecipeNotFoundError extends RecipeError {
   }
 }
 
-/** The global batch cannot be cut into equal shards, at least one for each worker. */
+/** The global batch cannot be cut into equal micro-batches, at least one for each worker. */
 export class RecipeBatchError extends RecipeError {
   readonly code = 'CIRCLET_RECIPE_BATCH';
 

@@ -8,7 +8,7 @@ import type { Recipe, WrittenRecipe } from './recipe.ts';
  */
 const LARGE_HEAD_WEIGHTS = 2 ** 24;
 
-/** Tells whether the recipe cannot train without a sharded head, whatever the number of classes and workers. */
+/** Tells whether the recipe needs its head (the class weights) split over the workers, whatever their number. */
 export function needsShardedHead({ head, losses }: WrittenRecipe): boolean {
   const isSampled = head.sampleRate < 1 && !losses.every(isPairLevel);
   return isSampled || losses.some(({ kind }) => builtInLoss(kind)?.needsShardedHead !== undefined);

@@ -2,12 +2,12 @@ export { resnetFeatures, vitFeatures, type VitRecipe } from '@circlet/backbone/b
 export { resolveAliases } from './aliases.ts';
 export { BF16_BUCKET_MEGABYTES, withBf16Buckets } from './bf16-buckets.ts';
 export { memoryOf } from './cross-checks.ts';
-export { gpuMemoryAdvice, type MemoryPlan, memoryPlans, shardCount, withMemoryPlan } from './batch-plan.ts';
+export { type MemoryPlan, memoryPlans, shardCount, withMemoryPlan } from './batch-plan.ts';
+export { gpuMemoryAdvice, LESS_MEMORY } from './batch-plan.ts';
 export { RecipeBatchError, RecipeError, RecipeInvalidError, RecipeNotFoundError } from './errors.ts';
 export { isHeadLayoutOpen, shardedIfLarge } from './head-sharding.ts';
 export { recipeJsonSchema } from './json-schema.ts';
 export { applyOverrides, type OverrideValue, overrideWritten } from './overrides.ts';
-export { LESS_MEMORY } from './less-memory.ts';
 export { MAX_RECIPE_BYTES } from './limits.ts';
 export {
   BUILT_IN_LOSSES,

@@ -73,11 +73,9 @@ const common = {
 
 // Losses that share one `options` object share a branch of the union, and so a section of the reference.
 const branches = [...new Set(BUILT_IN_LOSSES.map(({ options }) => options))].map((options) => {
-  const [first, ...others] = BUILT_IN_LOSSES.filter((loss) => loss.options === options) as [
-    BuiltInLoss,
-    ...BuiltInLoss[],
-  ];
-  const kind = others.length === 0 ? z.literal(first.name) : z.enum([first, ...others].map(({ name }) => name));
+  const sharing = BUILT_IN_LOSSES.filter((loss) => loss.options === options);
+  const first = sharing[0] as BuiltInLoss;
+  const kind = sharing.length === 1 ? z.literal(first.name) : z.enum(sharing.map(({ name }) => name));
   return z.strictObject({ kind: kind.describe(first.description), ...options, ...common });
 });
 

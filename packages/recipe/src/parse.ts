@@ -57,9 +57,7 @@ export function checkSchema(document: unknown): WrittenRecipe {
   const value = resolveAliases(document);
   const schema = listsPlugins(value) ? recipeSchemaWithPlugins() : recipeSchema;
   const result = schema.safeParse(value, { reportInput: true });
-  if (!result.success) {
-    throw new RecipeInvalidError(problemsOf(result.error.issues));
-  }
+  if (!result.success) throw new RecipeInvalidError(problemsOf(result.error.issues));
   const { model } = result.data;
   const hasDimension = (value as { model: { embeddingDimension?: number } }).model.embeddingDimension !== undefined;
   if (model.backbone !== 'vit' || hasDimension) return result.data;
@@ -67,8 +65,8 @@ export function checkSchema(document: unknown): WrittenRecipe {
 }
 
 /**
- * Resolves every `auto`, then checks that the keys fit each other. A head that works in either layout comes out replicated,
- * because the number of classes is not known here; see `shardedIfLarge`.
+ * Resolves every `auto`, then checks that the keys fit each other. Class weights that could be either sharded or
+ * replicated come out replicated, because the number of classes is not known here; see `shardedIfLarge`.
  */
 export function settleRecipe(written: WrittenRecipe, auto: Recipe['precision']): Recipe {
   const { precision, head } = written;
@@ -78,9 +76,7 @@ export function settleRecipe(written: WrittenRecipe, auto: Recipe['precision']):
     head: { ...head, sharded: head.sharded === 'auto' ? needsShardedHead(written) : head.sharded },
   };
   const problems = crossProblems(recipe);
-  if (problems.length > 0) {
-    throw new RecipeInvalidError(problems);
-  }
+  if (problems.length > 0) throw new RecipeInvalidError(problems);
   return recipe;
 }
 

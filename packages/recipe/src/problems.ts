@@ -21,30 +21,25 @@ function lines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
   const path = [...parentPath, ...issue.path];
   const at = printPath(path);
   const got = `got ${printValue(issue.input)}`;
+  const gotOrMissing = issue.input === undefined ? 'but it is missing' : got;
   switch (issue.code) {
     case 'unrecognized_keys':
       // Keys beyond the limit are only counted, so they need no suggestion.
       return issue.keys.map((key, index) => (index < MAX_RECIPE_PROBLEMS ? unknownKey(path, key, issue.input) : key));
     case 'invalid_type':
-      return [
-        issue.input === undefined
-          ? `${at}: expected ${issue.expected}, but it is missing`
-          : `${at}: expected ${issue.expected}, ${got}`,
-      ];
-    case 'invalid_value':
-      return [
-        issue.input === undefined
-          ? `${at}: expected ${alternatives(issue.values)}, but it is missing`
-          : `${at}: expected ${alternatives(issue.values)}, ${got}${suggestion(issue.input, issue.values.map(String))}`,
-      ];
-    case 'too_small':
-      return [
-        `${at}: expected ${bound(issue.origin, issue.inclusive === false ? 'more than' : 'at least', issue.minimum)}, ${got}`,
-      ];
-    case 'too_big':
-      return [
-        `${at}: expected ${bound(issue.origin, issue.inclusive === false ? 'less than' : 'at most', issue.maximum)}, ${got}`,
-      ];
+      return [`${at}: expected ${issue.expected}, ${gotOrMissing}`];
+    case 'invalid_value': {
+      const hint = suggestion(issue.input, issue.values.map(String));
+      return [`${at}: expected ${alternatives(issue.values)}, ${gotOrMissing}${hint}`];
+    }
+    case 'too_small': {
+      const relation = issue.inclusive === false ? 'more than' : 'at least';
+      return [`${at}: expected ${bound(issue.origin, relation, issue.minimum)}, ${got}`];
+    }
+    case 'too_big': {
+      const relation = issue.inclusive === false ? 'less than' : 'at most';
+      return [`${at}: expected ${bound(issue.origin, relation, issue.maximum)}, ${got}`];
+    }
     case 'invalid_union':
       return unionLines(issue, path);
     case 'invalid_format':
@@ -54,9 +49,7 @@ function lines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
   }
 }
 
-/**
- * Reports a discriminated union's allowed values, or the problems of the branch of a plain union that matched furthest.
- */
+/** Reports a discriminated union's allowed values, or the problems of the plain union's branch that fits best. */
 function unionLines(issue: Extract<Issue, { code: 'invalid_union' }>, path: readonly PropertyKey[]): string[] {
   if (issue.errors.length === 0) {
     const key = issue.discriminator ?? 'kind';

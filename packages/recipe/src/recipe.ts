@@ -156,7 +156,7 @@ export interface DataRecipe {
 
 export type ParameterGroup = 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 'prelu' | 'head';
 
-interface OptimizerShare {
+interface CommonOptimizerKeys {
   readonly learningRate: number;
   readonly rateFactors: readonly { readonly layer: string; readonly factor: number }[];
   readonly weightDecay: number;
@@ -165,7 +165,7 @@ interface OptimizerShare {
   readonly maxRefused: number;
 }
 
-export type OptimizerRecipe = OptimizerShare &
+export type OptimizerRecipe = CommonOptimizerKeys &
   (
     | { readonly kind: 'sgd'; readonly momentum: number; readonly nesterov: boolean }
     | { readonly kind: 'adam' | 'adamw'; readonly beta1: number; readonly beta2: number; readonly epsilon: number }

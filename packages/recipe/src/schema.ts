@@ -6,8 +6,7 @@ import { lossSchema } from './loss-schema.ts';
 import { optionsSchema, pluginLossSchema } from './plugin-schema.ts';
 import type { ModelRecipe, WrittenRecipe } from './recipe.ts';
 import { optimizerSchema, scheduleSchema } from './update-schema.ts';
-
-const count = z.int().positive();
+import { count, nonNegative, nonNegativeInt, optionalCount, optionalText, positive } from './value-schemas.ts';
 
 type BackboneKey =
   'vit' | 'depth' | 'dropout' | 'firstStageStride' | 'lastStride' | 'stemPool' | 'pooling' | 'diversityWeight';
@@ -29,7 +28,7 @@ const model = z.strictObject({
   options: optionsSchema.optional().describe('The options of a backbone that a plugin defines.'),
   vit,
   depth,
-  width: z.number().positive().default(1).describe('Width multiplier: it scales the number of channels.'),
+  width: positive.default(1).describe('Width multiplier: it scales the number of channels.'),
   inputShape: z
     .tuple([count, count, z.union([z.literal(1), z.literal(3)])])
     .describe('Input size as [height, width, channels].'),
@@ -53,31 +52,19 @@ const model = z.strictObject({
     .describe(
       'Stages that use activation checkpointing, which saves memory and costs time. If it is empty, a run that does not fit into its GPUs uses all stages.',
     ),
-  initialWeights: z
-    .string()
-    .min(1)
-    .nullable()
-    .default(null)
-    .describe(
-      'Pretrained weights: a safetensors, PyTorch or ONNX file, the folder of a run or of a Hugging Face model, or hf://OWNER/NAME[@REVISION]. A Hugging Face model fills the preprocessing keys that the recipe leaves out. null starts from random weights.',
-    ),
-  pretrainedOn: z
-    .string()
-    .min(1)
-    .nullable()
-    .default(null)
-    .describe(
-      'Dataset that the recipe expects initialWeights to be pretrained on. If it is set, a run from random weights prints a warning.',
-    ),
+  initialWeights: optionalText.describe(
+    'Pretrained weights: a safetensors, PyTorch or ONNX file, the folder of a run or of a Hugging Face model, or hf://OWNER/NAME[@REVISION]. A Hugging Face model fills the preprocessing keys that the recipe leaves out. null starts from random weights.',
+  ),
+  pretrainedOn: optionalText.describe(
+    'Dataset that the recipe expects initialWeights to be pretrained on. If it is set, a run from random weights prints a warning.',
+  ),
 });
 
 const validation = z.strictObject({
-  everySteps: z
-    .int()
-    .min(0)
+  everySteps: nonNegativeInt
     .default(0)
     .describe('Validates every this many steps. With 0 here and in everyEpochs, validation runs only at the end.'),
-  everyEpochs: z.number().min(0).default(0).describe('Validates every this many epochs. 0 turns that off.'),
+  everyEpochs: nonNegative.default(0).describe('Validates every this many epochs. 0 turns that off.'),
   bestCheckpoint: z.boolean().default(true).describe('Keeps the checkpoint with the best validation result.'),
   metric: z
     .enum(['recallAt1', 'map', 'mapAtR'])
@@ -148,12 +135,9 @@ const recipe = z.strictObject({
   batch: z
     .strictObject({
       global: count.describe('Global batch size: the number of images per optimizer step, over all workers.'),
-      shardSize: count
-        .nullable()
-        .default(null)
-        .describe(
-          'Micro-batch size. A worker with several micro-batches uses gradient accumulation. null gives each initial worker one micro-batch, or more if its GPU is too small.',
-        ),
+      shardSize: optionalCount.describe(
+        'Micro-batch size. A worker with several micro-batches uses gradient accumulation. null gives each initial worker one micro-batch, or more if its GPU is too small.',
+      ),
       keepActivations: z
         .boolean()
         .default(false)
@@ -171,11 +155,10 @@ const recipe = z.strictObject({
     .describe('The batch size, and how a batch is split among workers.'),
   optimizer: optimizerSchema.describe('The optimizer.'),
   schedule: scheduleSchema.prefault({ kind: 'constant' }).describe('The learning rate schedule.'),
-  epochs: z.number().positive().describe('Number of epochs to train. It may be a fraction.'),
-  maxSteps: count
-    .nullable()
-    .default(null)
-    .describe('Stops training after this many steps. The learning rate schedule still spans all epochs.'),
+  epochs: positive.describe('Number of epochs to train. It may be a fraction.'),
+  maxSteps: optionalCount.describe(
+    'Stops training after this many steps. The learning rate schedule still spans all epochs.',
+  ),
   precision: z
     .enum(['auto', 'fp32', 'bf16', 'fp16'])
     .default('fp32')
@@ -194,9 +177,7 @@ const recipe = z.strictObject({
     .describe(
       'true compiles the forward and backward passes with XLA, between the collective ops. By default a GPU compiles only PReLU, GELU, LayerNorm, softmax and the optimiser’s update, and false turns that off too.',
     ),
-  seed: z
-    .int()
-    .min(0)
+  seed: nonNegativeInt
     .max(2 ** 31 - 1)
     .default(1)
     .describe('Seed of the initial weights, the data order and the augmentation.'),
@@ -207,27 +188,21 @@ const recipe = z.strictObject({
     .describe('Keeps an exponential moving average (EMA) of the weights, and evaluates with it.'),
   freezeBackbone: z
     .strictObject({
-      steps: z.int().min(0).default(0).describe('Number of initial steps in which only the head is trained.'),
+      steps: nonNegativeInt.default(0).describe('Number of initial steps in which only the head is trained.'),
     })
     .prefault({})
     .describe('Freezes the backbone at the start of training.'),
   validation: validation.prefault({}).describe('Evaluation on held-out data during training.'),
   checkpoints: z
     .strictObject({
-      everySteps: z
-        .int()
-        .min(0)
+      everySteps: nonNegativeInt
         .default(0)
         .describe('Saves a checkpoint every this many steps. 0 saves at the end of each epoch.'),
       keep: count.default(3).describe('Number of recent checkpoints to keep.'),
-      keepEverySteps: z
-        .int()
-        .min(0)
+      keepEverySteps: nonNegativeInt
         .default(0)
         .describe('Also saves a permanent checkpoint every this many steps. 0 turns that off.'),
-      keepEveryEpochs: z
-        .int()
-        .min(0)
+      keepEveryEpochs: nonNegativeInt
         .default(0)
         .describe('Also saves a permanent checkpoint every this many epochs. 0 turns that off.'),
     })
@@ -235,14 +210,10 @@ const recipe = z.strictObject({
     .describe('When checkpoints are saved, and which are kept.'),
   collective: z
     .strictObject({
-      bucketMegabytes: z
-        .number()
-        .positive()
+      bucketMegabytes: positive
         .default(4)
         .describe('Size of a gradient bucket, like bucket_cap_mb in DistributedDataParallel.'),
-      firstBucketMegabytes: z
-        .number()
-        .positive()
+      firstBucketMegabytes: positive
         .default(1)
         .describe('Size of the first bucket. It is small so that communication starts early in the backward pass.'),
       wire: z.enum(['fp32', 'bf16']).default('fp32').describe('Data type in which gradients are sent between workers.'),
@@ -257,15 +228,12 @@ const recipe = z.strictObject({
         .nullable()
         .default(null)
         .describe('Largest payload of one network frame, in KiB. null chooses it automatically.'),
-      streams: count
-        .nullable()
-        .default(null)
-        .describe('Number of parallel connections between two workers. null chooses it automatically.'),
+      streams: optionalCount.describe(
+        'Number of parallel connections between two workers. null chooses it automatically.',
+      ),
       bf16Buckets: z
         .strictObject({
-          megabytes: z
-            .number()
-            .positive()
+          megabytes: positive
             .default(BF16_BUCKET_MEGABYTES)
             .describe('The size of a bfloat16 bucket, in MiB. It replaces bucketMegabytes.'),
         })
@@ -280,9 +248,7 @@ const recipe = z.strictObject({
             .max(32)
             .default(7)
             .describe('Rank of the approximation of each gradient matrix. A higher rank sends more and loses less.'),
-          startStep: z
-            .int()
-            .min(0)
+          startStep: nonNegativeInt
             .nullable()
             .default(null)
             .describe(
@@ -297,10 +263,7 @@ const recipe = z.strictObject({
     })
     .prefault({})
     .describe('The gradient all-reduce.'),
-  threads: count
-    .nullable()
-    .default(null)
-    .describe('Number of CPU threads per worker. null divides the cores among the workers.'),
+  threads: optionalCount.describe('Number of CPU threads per worker. null divides the cores among the workers.'),
   deterministic: z
     .boolean()
     .default(false)

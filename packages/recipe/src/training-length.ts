@@ -1,8 +1,6 @@
 import { type Recipe } from './recipe.ts';
 
-/**
- * Returns the number of steps that the learning rate schedule spans: those of all epochs, rounded, and at least one.
- */
+/** Returns the number of steps that the learning rate schedule spans: those of all epochs, rounded, at least one. */
 export function scheduledSteps({ epochs }: Pick<Recipe, 'epochs'>, stepsPerEpoch: number): number {
   return Math.max(1, Math.round(epochs * stepsPerEpoch));
 }

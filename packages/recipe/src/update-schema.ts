@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { type OptimizerRecipe, type ScheduleRecipe } from './recipe.ts';
+import { count, fraction, nonNegative, nonNegativeInt, positive } from './value-schemas.ts';
 
 const shared = {
-  learningRate: z.number().positive().describe('Peak learning rate, which the schedule scales.'),
+  learningRate: positive.describe('Peak learning rate, which the schedule scales.'),
   rateFactors: z
     .array(
       z.strictObject({
@@ -10,44 +11,38 @@ const shared = {
           .string()
           .min(1)
           .describe('Prefix of the parameter names, such as fc or layer4.2. Use head for the class weights.'),
-        factor: z.number().min(0).describe('Multiplier of the learning rate. 0 freezes these parameters.'),
+        factor: nonNegative.describe('Multiplier of the learning rate. 0 freezes these parameters.'),
       }),
     )
     .default([])
     .describe('Per-layer learning rates, like parameter groups in PyTorch. The last matching entry wins.'),
-  weightDecay: z
-    .number()
-    .min(0)
+  weightDecay: nonNegative
     .default(0)
     .describe('Weight decay as in PyTorch: an L2 penalty for sgd and adam, and decoupled for adamw.'),
   decayed: z
     .array(z.enum(['weight', 'bias', 'norm-scale', 'norm-offset', 'prelu', 'head']))
     .default(['weight', 'head'])
     .describe('Types of parameters that weight decay applies to.'),
-  clipNorm: z
-    .number()
-    .positive()
+  clipNorm: positive
     .nullable()
     .default(null)
     .describe(
       'Clips the global L2 norm of the gradients to this value, like clip_grad_norm_. null turns clipping off.',
     ),
-  maxRefused: z
-    .int()
-    .positive()
+  maxRefused: count
     .default(5)
     .describe(
       'The run stops after this many consecutive steps with a non-finite loss or gradient. Each such step is skipped.',
     ),
 };
 
-const beta = z.number().min(0).lt(1);
+const beta = nonNegative.lt(1);
 
 export const optimizerSchema: z.ZodType<OptimizerRecipe> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('sgd').describe('SGD with momentum, like torch.optim.SGD.'),
     ...shared,
-    momentum: z.number().min(0).lt(1).default(0.9).describe('Momentum factor.'),
+    momentum: nonNegative.lt(1).default(0.9).describe('Momentum factor.'),
     nesterov: z.boolean().default(false).describe('Uses Nesterov momentum.'),
   }),
   z.strictObject({
@@ -55,38 +50,22 @@ export const optimizerSchema: z.ZodType<OptimizerRecipe> = z.discriminatedUnion(
     ...shared,
     beta1: beta.default(0.9).describe('Decay rate of the first moment.'),
     beta2: beta.default(0.999).describe('Decay rate of the second moment.'),
-    epsilon: z
-      .number()
-      .positive()
-      .default(1e-8)
-      .describe('Term that is added to the denominator for numerical stability.'),
+    epsilon: positive.default(1e-8).describe('Term that is added to the denominator for numerical stability.'),
   }),
 ]);
 
 const warmup = {
-  warmupEpochs: z.number().min(0).default(0).describe('Length of the linear warm-up in epochs.'),
-  warmupSteps: z
-    .int()
-    .min(0)
+  warmupEpochs: nonNegative.default(0).describe('Length of the linear warm-up in epochs.'),
+  warmupSteps: nonNegativeInt
     .default(0)
     .describe('Length of the linear warm-up in steps. Set this or warmupEpochs, not both.'),
-  warmupFrom: z
-    .number()
-    .min(0)
-    .max(1)
-    .default(0.01)
-    .describe('Learning rate at the start of the warm-up, as a fraction of the peak.'),
+  warmupFrom: fraction.default(0.01).describe('Learning rate at the start of the warm-up, as a fraction of the peak.'),
 };
 
 export const scheduleSchema: z.ZodType<ScheduleRecipe> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('cosine').describe('Cosine annealing, like CosineAnnealingLR.'),
-    final: z
-      .number()
-      .min(0)
-      .max(1)
-      .default(0)
-      .describe('Learning rate at the end of training, as a fraction of the peak.'),
+    final: fraction.default(0).describe('Learning rate at the end of training, as a fraction of the peak.'),
     ...warmup,
   }),
   z.strictObject({
@@ -100,7 +79,7 @@ export const scheduleSchema: z.ZodType<ScheduleRecipe> = z.discriminatedUnion('k
   }),
   z.strictObject({
     kind: z.literal('polynomial').describe('Polynomial decay, like PolynomialLR.'),
-    power: z.number().positive().default(2).describe('The learning rate is multiplied by (1 − progress)^power.'),
+    power: positive.default(2).describe('The learning rate is multiplied by (1 − progress)^power.'),
     ...warmup,
   }),
   z.strictObject({ kind: z.literal('constant').describe('A constant learning rate after the warm-up.'), ...warmup }),

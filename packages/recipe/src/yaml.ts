@@ -3,8 +3,9 @@ import { RecipeInvalidError } from './errors.ts';
 import { MAX_RECIPE_ALIASES, MAX_RECIPE_BYTES, MAX_RECIPE_DEPTH } from './limits.ts';
 
 /**
- * Parses YAML within a recipe's limits on size, depth and aliases. @throws RecipeInvalidError
- * (`CIRCLET_RECIPE_INVALID`)
+ * Parses YAML within a recipe's limits on size, depth and aliases.
+ *
+ * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`)
  */
 export function readYaml(text: string): unknown {
   const bytes = Buffer.byteLength(text);
@@ -35,8 +36,7 @@ function valueOf(document: Document): unknown {
 }
 
 function tooDeep(): RecipeInvalidError {
-  const problem = `lists and mappings are nested more than ${MAX_RECIPE_DEPTH} levels deep`;
-  return new RecipeInvalidError([problem]);
+  return new RecipeInvalidError([`lists and mappings are nested more than ${MAX_RECIPE_DEPTH} levels deep`]);
 }
 
 /** Checks the depth of the parsed value too, because a YAML alias can make a list contain itself. */

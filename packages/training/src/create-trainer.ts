@@ -66,12 +66,10 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const gradientStepFor = (active: TrainingPlan): GradientStep =>
     active === plan ? gradients() : (uncompressed ??= gradientStep(store, active, programsOf(active), currentGroup));
 
-  const hold = (isWanted: (name: string) => boolean = () => true): HeldState =>
-    holdVariables(
-      variables.all().filter(({ name }) => isWanted(name)),
-      plan.head,
-      step,
-    );
+  const hold = (isWanted: (name: string) => boolean = () => true): HeldState => {
+    const wanted = variables.all().filter(({ name }) => isWanted(name));
+    return holdVariables(wanted, plan.head, step);
+  };
 
   /** Runs a linear probe's frozen backbone on the micro-batches that hold pixels and not cached features. */
   const withFeatures = async (microBatches: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
@@ -138,14 +136,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
       const compressionInputs =
         active.compression === null ? {} : compression.inputs(active.compression, active.ranks.length);
       for (let { scale } = scaling; ; scale /= 2) {
-        const results = await gradientStepFor(active).run(batches, {
-          step,
-          lossScale: scale,
-          compressionInputs,
-          signal,
-          commitFlags,
-        });
-        const pending = pendingOf(results, scale);
+        const stepOptions = { step, lossScale: scale, compressionInputs, signal, commitFlags };
+        const pending = pendingOf(await gradientStepFor(active).run(batches, stepOptions), scale);
         // A smaller scale cannot help if the loss itself is not finite, or if the scale is already 1.
         if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;
         disposeAll(pending.tensors);
@@ -177,14 +169,10 @@ export function createTrainer(options: TrainerOptions): Trainer {
     },
     loadWeights(tensors) {
       embed.invalidate('all');
-      const withAverages = new Map([
-        ...[...tensors].map(([name, tensor]) => [averageName(name), tensor] as const),
-        ...tensors,
-      ]);
-      writeVariables(
-        variables.all().filter(({ name }) => withAverages.has(name)),
-        withAverages,
-      );
+      const averages = [...tensors].map(([name, tensor]) => [averageName(name), tensor] as const);
+      const withAverages = new Map([...averages, ...tensors]);
+      const named = variables.all().filter(({ name }) => withAverages.has(name));
+      writeVariables(named, withAverages);
     },
     startOver() {
       embed.invalidate('all');

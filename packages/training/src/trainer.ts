@@ -22,15 +22,9 @@ export interface Trainer extends AsyncDisposable {
   readonly numParameters: number;
   /** The shapes of the gradients that are all-reduced. A sharded head's is not among them. */
   readonly gradientShapes: readonly (readonly number[])[];
-  /**
-   * The floating-point operations of this rank's convolutions and matrix products in one step. It is null on the eager
-   * engine.
-   */
+  /** The FLOPs of this rank's convolutions and matrix products in one step. It is null without compiled graphs. */
   readonly flopsPerStep: number | null;
-  /**
-   * A hash of the recipe, the parameters' shapes and the order of the collectives. All ranks compare it before the
-   * first step.
-   */
+  /** A hash of the recipe, the parameters' shapes and the collectives' order. Ranks compare it before training. */
   readonly planHash: string;
   /**
    * Runs the forward pass, the loss, the backward pass and the all-reduce. The caller must apply or discard the result.
@@ -41,10 +35,7 @@ export interface Trainer extends AsyncDisposable {
    * none does.
    */
   gradients(shards: readonly TrainingBatch[], signal?: AbortSignal, ballot?: Ballot): Promise<PendingStep>;
-  /**
-   * Updates the weights, the running statistics and the EMA. After an error here, the state is undefined and the worker
-   * must exit.
-   */
+  /** Updates the weights, running statistics and EMA. After an error the state is undefined; the worker must exit. */
   apply(pending: PendingStep): Promise<void>;
   discard(pending: PendingStep): void;
   /**
@@ -73,9 +64,7 @@ export interface Trainer extends AsyncDisposable {
   startOver(): void;
   /** Hashes the state that is replicated on all ranks, which excludes a sharded head. */
   readonly replica: ReplicaHashes;
-  /**
-   * Returns the SHA-256 of the replicated state. Two ranks have the same hash if and only if their replicas are equal.
-   */
+  /** Returns the SHA-256 of the replicated state, which two ranks share if and only if their replicas are equal. */
   weightsHash(): Promise<string>;
   /**
    * Switches to another process group, and divides the micro-batches among its ranks. The variables keep their values.
@@ -84,10 +73,7 @@ export interface Trainer extends AsyncDisposable {
    * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this world size
    */
   regroup(group: Group | null): void;
-  /**
-   * Compiles one missing graph that this world size would need, so that a resize is fast. Returns whether one was
-   * missing.
-   */
+  /** Compiles one missing graph of this world size, so that a resize is fast. Returns whether one was missing. */
   compileAhead(numRanks: number): boolean;
 }
 
@@ -96,10 +82,7 @@ export interface TrainingBatch extends Omit<ImageBatch, 'images'> {
   readonly images: Uint8Array | Float32Array;
 }
 
-/**
- * A rank's commit flags for one step, such as "stop after this step". The all-reduce combines all ranks' flags with a
- * logical OR.
- */
+/** A rank's commit flags for one step, such as "stop after it". The all-reduce combines them with a logical OR. */
 export interface Ballot {
   /**
    * Each flag is 0 or 1, and all ranks have equally many. After the all-reduce, a flag is above 0 if any rank set it.
@@ -107,9 +90,7 @@ export interface Ballot {
    * micro-batch.
    */
   readonly marks: Float32Array;
-  /**
-   * Writes this rank's flags into `marks`. It is called just before the last all-reduce, and possibly more than once.
-   */
+  /** Writes this rank's flags into `marks`. It is called just before the last all-reduce, possibly more than once. */
   mark(): void;
 }
 

@@ -1,10 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CheckpointReference } from '@circlet/training';
 
-/**
- * Tracks the checkpoints that rank 0 writes while training continues. It allows one at a time, and backs off after a
- * failure.
- */
+/** Tracks the checkpoints that rank 0 writes while training continues: one at a time, with backoff after a failure. */
 export interface BackgroundSaves {
   /**
    * Returns whether a checkpoint may start now. A required one waits for the previous write. A periodic one waits only
@@ -31,9 +28,7 @@ export interface BackgroundSavesDependencies {
   readonly nowMs: () => number;
   /** A periodic checkpoint waits this long for the previous one. */
   readonly patienceMs: number;
-  /**
-   * Is called when a checkpoint is complete and verified. The next one waits for it, so it can delete old checkpoints.
-   */
+  /** Is called when a checkpoint is verified. The next one waits for it, so it can delete old checkpoints. */
   readonly onSaved: (saved: CheckpointReference, seconds: number) => Promise<void>;
   /** Is called when a checkpoint was skipped, or, with `hasFailed`, could not be written. */
   readonly onMissed: (step: number, hasFailed: boolean, reason: string) => void;

@@ -18,10 +18,7 @@ import { isMultiple } from '../loop/validation.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
 
-/**
- * Why a checkpoint is saved: the recipe's interval (`due`), a new best validation, a request by the user, or the end of
- * the run.
- */
+/** Why a checkpoint is saved: the recipe's interval (`due`), a new best validation, a request, or the run's end. */
 export type SaveReason = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
 
 export interface Checkpoints {
@@ -51,7 +48,7 @@ export interface CheckpointDependencies {
   readonly ended: AbortSignal;
   readonly runFolder: RunFolder;
   readonly saves: BackgroundSaves;
-  /** Resolves when the ledger on disk records all batches before the given one. */
+  /** Resolves when the ledger (the file that records which batches were trained) has all batches before this one. */
   readonly flushLedger: (batches: number) => Promise<void>;
 }
 
@@ -89,8 +86,8 @@ export function checkpointEvents(link: ControlLink, metrics: WorkerMetrics): Che
 }
 
 /**
- * Creates the worker's checkpoint writer, which also deletes old checkpoints as the recipe says. It outlives the
- * generations, so a new generation never waits for the disk until its first checkpoint.
+ * Creates the worker's checkpoint writer, which also deletes old checkpoints as the recipe says. It is kept when
+ * workers join or leave, so training goes on without waiting for the disk.
  */
 export function checkpointSaves(dependencies: SavesDependencies): BackgroundSaves {
   const { recipe, stepsPerEpoch, progress, runFolder, nowMs, patienceMs = PATIENCE_MS, events } = dependencies;
@@ -115,17 +112,16 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
   });
 }
 
-/** Creates the `Checkpoints` that the training loop of one generation calls. */
+/** Creates the training loop's `Checkpoints` for one generation, which lasts until a worker joins or leaves. */
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
-  const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runFolder, saves, flushLedger } =
-    dependencies;
+  const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runFolder, saves } = dependencies;
   const folder = checkpointFolder(runFolder.path);
   const { isDue } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch);
   const checkpointInfo = () => ({
     epoch: progress.position / sampler.stepsPerEpoch,
     recipe: formatRecipe(recipe),
     sampler: samplerState(train, sampler, progress.position) as unknown as JsonValue,
-    // The seed and the position determine all random numbers of augmentation and dropout.
+    // The seed and the position (the number of batches drawn) determine all randomness of augmentation and dropout.
     random: { seed: recipe.seed, position: progress.position },
     metadata: {
       node: process.version,
@@ -147,16 +143,10 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
       // Every rank records the path, because all of them restore the best checkpoint together.
       if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
       const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
-      // The ledger is flushed first, so that it covers the saved weights even if a process is killed between the two
-      // writes.
-      const untilRecorded = (): Promise<void> => flushLedger(progress.position);
-      const { written } = await beginCheckpoint(
-        trainer,
-        group,
-        upload?.directory ?? folder,
-        checkpointInfo(),
-        untilRecorded,
-      ).catch(async (error: unknown) => {
+      // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
+      const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
+      const begun = beginCheckpoint(trainer, group, upload?.directory ?? folder, checkpointInfo(), flushLedger);
+      const { written } = await begun.catch(async (error: unknown) => {
         await upload?.discard();
         throw error;
       });
@@ -172,16 +162,11 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
   };
 }
 
-/** The recipe's schedule of checkpoints: at which steps they are saved, and which are never deleted. */
-export interface CheckpointSchedule {
-  isDue(step: number): boolean;
-  isKept(step: number): boolean;
-}
-
-function checkpointSchedule(recipe: CheckpointsRecipe, stepsPerEpoch: number): CheckpointSchedule {
+/** Returns the recipe's schedule of checkpoints: at which steps they are saved, and which are never deleted. */
+function checkpointSchedule(recipe: CheckpointsRecipe, stepsPerEpoch: number) {
   const { everySteps, keepEverySteps, keepEveryEpochs } = recipe;
   const interval = everySteps > 0 ? everySteps : stepsPerEpoch;
   const isKept = (step: number): boolean =>
     isMultiple(step, keepEverySteps) || isMultiple(step, keepEveryEpochs * stepsPerEpoch);
-  return { isKept, isDue: (step) => isMultiple(step, interval) || isKept(step) };
+  return { isKept, isDue: (step: number) => isMultiple(step, interval) || isKept(step) };
 }

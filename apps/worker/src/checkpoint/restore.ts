@@ -33,8 +33,7 @@ export async function restoreAll(
 }
 
 /**
- * Checks that this host computes like those that wrote the checkpoint, so that a deterministic run resumes with the
- * same bits.
+ * Checks that this host computes like those that wrote the checkpoint, so that a deterministic run keeps its bits.
  *
  * @param local - This host's properties as `name: value` lines. The list is empty unless the run is deterministic.
  * @throws OtherArithmeticError

@@ -1,7 +1,7 @@
 import { WorkerUsageError } from '@circlet/common';
 import { isIPv6Address, MAX_CONTROL_BYTES } from '@circlet/protocol';
 import { heartbeat, type JoinToken } from '@circlet/security';
-import { Dealer } from 'zeromq';
+import { Dealer, type EventType } from 'zeromq';
 import { joinKeys } from './join-keys.ts';
 
 /** One ZeroMQ connection to a coordinator. Disposing of it sends the queued messages first. */
@@ -14,9 +14,7 @@ export interface ControlConnection extends AsyncDisposable {
 export interface ConnectionHandlers {
   /** The handshake has succeeded. */
   opened(): void;
-  /**
-   * The handshake has failed, and ZeroMQ will retry. `wasAnswered` means that a coordinator rejected the credentials.
-   */
+  /** The handshake has failed, and ZeroMQ will retry. `wasAnswered` means that a coordinator rejected the token. */
   rejected(wasAnswered: boolean): void;
   message(bytes: Buffer): void;
   /** A connection that was open has closed. */
@@ -48,34 +46,19 @@ export function connectToCoordinator(
     isClosed = true;
     socket.close();
   };
-  const unlessClosed =
-    <A extends unknown[]>(then: (...args: A) => void) =>
-    (...args: A): void => {
-      if (!isClosed) then(...args);
-    };
-  socket.events.on(
-    'handshake',
-    unlessClosed(() => {
-      isOpen = true;
-      handlers.opened();
-    }),
-  );
-  socket.events.on(
-    'handshake:error:auth',
-    unlessClosed(() => handlers.rejected(true)),
-  );
-  socket.events.on(
-    'handshake:error:protocol',
-    unlessClosed(() => handlers.rejected(false)),
-  );
-  socket.events.on(
-    'handshake:error:other',
-    unlessClosed(() => handlers.rejected(false)),
-  );
-  socket.events.on(
-    'disconnect',
-    unlessClosed(() => isOpen && handlers.closed()),
-  );
+  const on = (event: EventType, handler: () => void): void => {
+    socket.events.on(event, () => {
+      if (!isClosed) handler();
+    });
+  };
+  on('handshake', () => {
+    isOpen = true;
+    handlers.opened();
+  });
+  on('handshake:error:auth', () => handlers.rejected(true));
+  on('handshake:error:protocol', () => handlers.rejected(false));
+  on('handshake:error:other', () => handlers.rejected(false));
+  on('disconnect', () => isOpen && handlers.closed());
   const listen = async (): Promise<void> => {
     for await (const [bytes] of socket) if (!isClosed) handlers.message(bytes as Buffer);
   };

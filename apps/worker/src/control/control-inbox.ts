@@ -9,12 +9,9 @@ export type MembershipMessage = Extract<
 
 /** The messages that the coordinator sends to this worker, as promises, flags and listeners. */
 export interface ControlInbox {
-  /**
-   * Waits for the next message of a kind. It rejects when the run is aborted, the coordinator is lost or the signal is
-   * aborted.
-   */
+  /** Waits for the next message of a kind. It rejects when `ended` or the signal is aborted. */
   expect<K extends ControlKind>(kind: K, signal?: AbortSignal): Promise<ControlBodies[K]>;
-  /** Sets the listener for the messages that start and end generations. */
+  /** Sets the listener for the messages that form and dissolve the process group as workers join or leave. */
   onMembership(listener: (message: MembershipMessage) => void): void;
   /** This signal is aborted when the coordinator ends the run or is lost. */
   readonly ended: AbortSignal;
@@ -29,7 +26,7 @@ export interface ControlInbox {
   onFlightWanted(listener: () => void): void;
   /** Sets the listener for requests for the timeline of one step. */
   onTimelineWanted(listener: (step: number) => void): void;
-  /** Sets the listener for the coordinator's requests for this worker's metrics. */
+  /** Sets the listener for requests for this worker's metrics. */
   onMetricsWanted(listener: () => void): void;
   /** Sets the listener for the coordinator's answers about the run folder. */
   onFileAnswer(listener: (answer: ControlBodies['fileAnswer']) => void): void;
@@ -48,7 +45,7 @@ export interface WritableInbox extends ControlInbox {
 /** Creates an inbox. It does no I/O, so a real connection and the cluster simulation can both feed it. */
 export function controlInbox(): WritableInbox {
   const ended = new AbortController();
-  const answered = pendingReplies(ended.signal);
+  const replies = pendingReplies(ended.signal);
   let stopRequested = false;
   let checkpointRequested = false;
   let membershipListener: (message: MembershipMessage) => void = () => undefined;
@@ -110,13 +107,13 @@ export function controlInbox(): WritableInbox {
         case 'recorded':
         case 'goodbye':
           if (message.kind === 'goodbye') membershipListener(message);
-          answered.deliver(message.kind, message.body);
+          replies.deliver(message.kind, message.body);
           break;
         default: // The coordinator's heartbeats need no answer.
           break;
       }
     },
-    expect: answered.expect,
+    expect: replies.expect,
     ended: ended.signal,
     get stopRequested() {
       return stopRequested;

@@ -20,12 +20,9 @@ export interface ControlLink extends ControlInbox, AsyncDisposable {
   setPhase(step: number, phase: string): void;
   /** Sets the completed fraction of that phase, from 0 to 1. */
   setShareDone(share: number): void;
-  /** Sets the function that returns this worker's position for the `comeBack` message after a reconnection. */
+  /** Sets the function that returns how far this worker has trained, which `comeBack` reports on reconnecting. */
   onComeBack(listener: () => Omit<ControlBodies['comeBack'], 'job'>): void;
-  /**
-   * Sets the listener that is called when a lost connection is open again. Messages outside `RELIABLE_KINDS` may have
-   * been lost.
-   */
+  /** Sets the listener for a reopened connection. Messages outside `RELIABLE_KINDS` may have been lost. */
   onReconnected(listener: () => void): void;
 }
 
@@ -39,10 +36,7 @@ const GOODBYE_MS = 30_000;
 /** The worker waits this long before it reconnects. */
 const RECONNECT_MS = 100;
 
-/**
- * These messages must arrive exactly once. Others need no resending, because the next one of their kind or `comeBack`
- * replaces them.
- */
+/** These messages must arrive exactly once. Any other is replaced by the next one of its kind or by `comeBack`. */
 const RELIABLE_KINDS: readonly ControlKind[] = [
   'available',
   'ready',
@@ -91,20 +85,17 @@ export async function joinCoordinator(
   const { ended } = inbox;
   const unacknowledged = outbox();
   let stage: Stage = 'joining';
+  /** This number grows each time a new coordinator takes the run over. */
   let incarnation = 0;
   let peerTimeoutMs = expectedPeerTimeoutMs;
   let membership: { readonly job: string; readonly token: JoinToken | null; readonly waitMs: number } | null = null;
-  /**
-   * These messages are sent in order after `welcomeBack`. A sequence number of 0 marks one that needs no
-   * acknowledgement.
-   */
+  /** These messages are sent in order after `welcomeBack`. One with sequence number 0 needs no acknowledgement. */
   let backlog: PendingMessage[] = [];
   let hasBeenOpen = false;
   let hasSentFinalMessage = false;
   let position = { step: 0, phase: 'joining', shareDone: 0 };
   let trainingPosition = (): Omit<ControlBodies['comeBack'], 'job'> => ({ generation: 0, batches: 0, refused: [] });
   let reconnected = (): void => undefined;
-  const end = (error: Error): void => inbox.end(error);
   ended.addEventListener('abort', () => clearTimeout(deadline), { once: true });
   inbox.onAcknowledged((sequence) => unacknowledged.acknowledge(sequence));
   inbox.onWelcomeBack(({ sequence, peerTimeoutMs: runTimeoutMs }) => {
@@ -154,8 +145,7 @@ export async function joinCoordinator(
     setShareDone: (shareDone) => (position = { ...position, shareDone }),
     onComeBack: (listener) => (trainingPosition = listener),
     async [Symbol.asyncDispose]() {
-      // The coordinator must read the final message before it sees this process exit. The wait ends if the coordinator
-      // is lost.
+      // The coordinator must read the final message before it sees this process exit, unless it is lost itself.
       if (hasSentFinalMessage) {
         const goodbye = link.expect('goodbye').catch(() => undefined);
         await Promise.race([goodbye, sleep(GOODBYE_MS + (membership?.waitMs ?? 0), undefined, { ref: false })]);
@@ -201,10 +191,9 @@ export async function joinCoordinator(
     backlog = [...unacknowledged.pending];
     connection?.send(encodeUnsequenced('comeBack', { job: membership.job, ...trainingPosition() }));
   };
-  const turnedAway = (wasAnswered: boolean): void => {
-    // If the token was accepted once, a rejection means that another program has the port for now, so the worker keeps
-    // trying.
-    if (!hasBeenOpen) end(new TurnedAwayError(address, explainRejection(token, wasAnswered)));
+  const rejected = (wasAnswered: boolean): void => {
+    // If the token was accepted once, another program has the port for now, so the worker keeps trying.
+    if (!hasBeenOpen) inbox.end(new TurnedAwayError(address, explainRejection(token, wasAnswered)));
   };
   const closed = (): void => {
     if (ended.aborted) return;
@@ -219,7 +208,7 @@ export async function joinCoordinator(
     clearTimeout(deadline);
     const seconds = Math.round(forMs / 1000);
     const giveUp = (): void =>
-      end(
+      inbox.end(
         membership !== null
           ? new CoordinatorGoneError(seconds)
           : new CoordinatorUnreachableError(address, `nobody answered within ${seconds} s`),
@@ -234,15 +223,10 @@ export async function joinCoordinator(
     incarnation = head.incarnation;
     inbox.receive(message);
   };
-  const failed = (error: unknown): void => end(error as Error);
+  const failed = (error: unknown): void => inbox.end(error as Error);
   const open = (): void => {
-    connection = connectToCoordinator(address, id, membership?.token ?? token, peerTimeoutMs, {
-      opened,
-      rejected: turnedAway,
-      message,
-      closed,
-      failed,
-    });
+    const handlers = { opened, rejected, message, closed, failed };
+    connection = connectToCoordinator(address, id, membership?.token ?? token, peerTimeoutMs, handlers);
   };
   let deadline: NodeJS.Timeout | undefined;
   let reconnectTimer: NodeJS.Timeout | undefined;

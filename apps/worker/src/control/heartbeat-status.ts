@@ -5,8 +5,9 @@ import type { ControlLink } from './control-link.ts';
 const INTERVAL_MS = 1_000;
 
 /**
- * Reports this worker's current phase and pending collective ops to the coordinator every second. It also sends the
- * flight record on request and when the run is aborted, because a hung worker has no other chance to send it.
+ * Sends `whereabouts` (this worker's current phase and pending collective ops) to the coordinator every second. It also
+ * sends the flight record (the log of its last operations) on request and when the run is aborted, because a hung
+ * worker has no other chance to send it.
  */
 export function sendHeartbeatStatus(
   link: Pick<ControlLink, 'send' | 'ended' | 'onFlightWanted'>,
@@ -24,10 +25,7 @@ export function sendHeartbeatStatus(
   };
 }
 
-/**
- * Reports that a compilation is about to block the event loop, so that the coordinator does not mistake the silence for
- * a hang.
- */
+/** Reports that a compilation will block the event loop, so that the coordinator does not take that for a hang. */
 export function announceCompiling(link: Pick<ControlLink, 'send'>, flight: FlightRecord): Disposable {
   const compiling = flight.overridePhase('compiling');
   link.send('whereabouts', flight.whereabouts());

@@ -19,10 +19,7 @@ export async function waitForFile(path: string, timeoutMs: number, signal: Abort
   while (!existsSync(path) && !signal.aborted && performance.now() < deadlineMs) await sleep(POLL_MS);
 }
 
-/**
- * Reads the join token from its file or from `CIRCLET_TOKEN`, and returns null if there is neither. @throws
- * WorkerUsageError, JoinTokenError
- */
+/** Reads the join token from its file or `CIRCLET_TOKEN`, if any. @throws WorkerUsageError, JoinTokenError */
 export function readJoinToken({ file, environment, warn }: JoinTokenSources): JoinToken | null {
   const fromEnvironment = environment['CIRCLET_TOKEN'];
   delete environment['CIRCLET_TOKEN'];

@@ -1,9 +1,6 @@
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
 
-/**
- * Pairs the coordinator's replies with the code that awaits them, by message kind. A reply may arrive before it is
- * awaited.
- */
+/** Pairs the coordinator's replies, by kind, with the code that awaits them. A reply may arrive before that. */
 export interface PendingReplies {
   deliver<K extends ControlKind>(kind: K, body: ControlBodies[K]): void;
   /** Waits for the next message of a kind. It rejects when the connection ends or the signal is aborted. */

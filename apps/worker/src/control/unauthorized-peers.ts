@@ -1,8 +1,6 @@
 import { countStrangers, type StrangerReason, strangerSentence } from '@circlet/security';
 
-/**
- * Collects the unauthorized connections and frames that this worker's sockets reject, even before it has joined a run.
- */
+/** Collects the unauthorized connections and frames ("strangers") that this worker rejects, even before it joins. */
 export interface RejectionLog {
   readonly onStranger: (reason: StrangerReason) => void;
   /** Starts to count and log rejections, including those that were buffered so far. */
@@ -19,8 +17,8 @@ export function rejectionLog(): RejectionLog {
   let onStranger = (reason: StrangerReason): void => void buffered.push(reason);
   return {
     onStranger: (reason) => onStranger(reason),
-    reportTo({ count, log: tell }) {
-      onStranger = countStrangers({ count, tell: (reason, num) => tell(strangerSentence(reason, num)) });
+    reportTo({ count, log }) {
+      onStranger = countStrangers({ count, tell: (reason, num) => log(strangerSentence(reason, num)) });
       buffered.splice(0).forEach(onStranger);
     },
   };

@@ -1,8 +1,10 @@
 import type { ControlLink } from './control-link.ts';
 
 /**
- * Reports that this rank has sent all its records of the batches before `batches`. Resolves when every rank has done so
- * and the coordinator has flushed the ledger to disk.
+ * Reports that this rank has sent all its records of the first `batches` batches. Resolves when every rank has done so
+ * and the coordinator has flushed its ledger, the file that records which batches were trained or skipped.
+ *
+ * @param generation - The number of the current process group, which grows whenever workers join or leave.
  */
 export async function untilRecorded(
   link: Pick<ControlLink, 'send' | 'expect'>,

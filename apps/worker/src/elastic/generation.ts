@@ -7,8 +7,8 @@ import type { StepObservers } from '../telemetry/step-reports.ts';
 const CONNECT_TIMEOUT_FACTOR = 2;
 
 /**
- * Connects the process group of a generation, like `init_process_group` in PyTorch. The group takes over the bound
- * sockets in `lanes`.
+ * Connects the process group of a generation (one fixed set of workers, like a rendezvous round of torchelastic), as
+ * `init_process_group` does in PyTorch. The group takes over the bound sockets in `lanes`.
  *
  * @throws CollectiveError if a member does not connect, or the signal's reason if it is aborted first.
  */
@@ -47,10 +47,7 @@ export async function formGroup(
       lanes[Symbol.dispose]();
       reject(signal.reason as Error);
     };
-    if (signal.aborted) {
-      abort();
-      return;
-    }
+    if (signal.aborted) return abort();
     signal.addEventListener('abort', abort, { once: true });
     connecting.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
   });

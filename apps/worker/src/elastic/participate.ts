@@ -4,7 +4,7 @@ import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes, type Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import type { SecurityMode } from '@circlet/security';
-import { allReduceCheck, type Trainer } from '@circlet/training';
+import { allReduceCheck } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import { checkpointEvents, checkpointSaves } from '../checkpoint/checkpoints.ts';
 import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
@@ -44,20 +44,17 @@ export interface ParticipateOptions {
   readonly printWarning: (text: string) => void;
 }
 
-/**
- * The TCP send queues are sampled at this interval, which tells busy from idle within seconds. A sample costs 0.1 ms.
- */
+/** The TCP send queues are sampled this often, which tells busy from idle within seconds. A sample costs 0.1 ms. */
 const QUEUE_SAMPLE_MS = 100;
 /** Step timings are reported as often as heartbeats. */
 const STEP_TIMING_MS = 1_000;
 
 /**
- * Trains in one generation after another, as the coordinator directs, until training has finished or this worker is
- * dismissed. `state-machine.ts` makes the decisions, and this function connects them to the real trainer, sockets and
- * checkpoints.
+ * Trains in one generation after another, until training has finished or the coordinator dismisses this worker. A
+ * generation is one fixed set of workers, like a rendezvous round of torchelastic. `state-machine.ts` makes the
+ * decisions, and this function connects them to the real trainer, sockets and checkpoints.
  *
- * @throws The reason why the control connection ended, or any failure of a task. A failed collective op ends only the
- * generation.
+ * @throws Why the control connection ended, or any failure but a collective op's, which ends only the generation.
  */
 export async function participate(
   worker: BuiltWorker,
@@ -72,10 +69,8 @@ export async function participate(
   const nowMs = (): number => performance.now();
   const flight = flightRecord(nowMs);
   // A worker that waits for the coordinator's disk or network is not hung.
-  const runFolder = runFolderClient(
-    welcome.runDirectory,
-    fileRequests(link, () => flight.markProgress()),
-  );
+  const sendFileRequest = fileRequests(link, () => flight.markProgress());
+  const runFolder = runFolderClient(welcome.runDirectory, sendFileRequest);
   const saves = checkpointSaves({
     recipe,
     stepsPerEpoch: data.sampler.stepsPerEpoch,
@@ -87,29 +82,23 @@ export async function participate(
   const log: RunLogger = (level, text) => link.send('note', { level, text });
   const sampled = timeline === null ? sampledTimeline(link) : null;
   let lanes: BoundLanes | null = null;
-  let trainer: Trainer | null = null;
   let isOver = false;
   using selfCheck = allReduceCheck(worker.engine);
 
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // After this worker has left, another rank writes checkpoints into the same folder.
     if (leave.aborted) await saves.settled();
-    const bound = await bindLanes({
-      ...(host === undefined ? {} : { host }),
-      security,
-      peerTimeoutMs: link.peerTimeoutMs,
-    });
+    const bound = await bindLanes({ ...(host !== undefined && { host }), security, peerTimeoutMs: link.peerTimeoutMs });
     if (isOver) {
       // The control connection ended during the bind, so no generation will close these sockets.
       bound[Symbol.dispose]();
       return null;
     }
     lanes = bound;
-    link.setPhase(currentTrainer().step, 'waiting for the next generation');
-    const { endpoints } = bound;
+    link.setPhase(trainer.step, 'waiting for the next generation');
     return {
-      ...trainingPosition(rankState, currentTrainer()),
-      endpoints: [...endpoints],
+      ...trainingPosition(rankState, trainer),
+      endpoints: [...bound.endpoints],
       arithmetic: [...worker.arithmetic],
       shardedHead: recipe.head.sharded,
       metricsAddress: `${worker.page.origin}/metrics`,
@@ -121,7 +110,7 @@ export async function participate(
     flight.begin(generation);
     const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
     const queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
-    const send: Parameters<typeof reportStepTiming>[0]['send'] = (timing) => link.send('pace', timing);
+    const send = (timing: ControlBodies['pace']): void => link.send('pace', timing);
     const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs: STEP_TIMING_MS });
     const bound = lanes as BoundLanes;
     lanes = null;
@@ -129,7 +118,7 @@ export async function participate(
     let replicas: ReplicaCheck | null = null;
     return {
       async form() {
-        link.setPhase(currentTrainer().step, 'forming the group');
+        link.setPhase(trainer.step, 'forming the group');
         metrics.setRank(rank, generation);
         const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
         group = formed;
@@ -158,7 +147,7 @@ export async function participate(
         };
         if (record.receivers.length > 0) {
           const isReceiver = record.receivers.includes(rank);
-          link.setPhase(currentTrainer().step, isReceiver ? 'receiving the state' : 'passing the state on');
+          link.setPhase(trainer.step, isReceiver ? 'receiving the state' : 'passing the state on');
         }
         const check = replicaCheck({
           trainer: rankTrainer,
@@ -214,7 +203,7 @@ export async function participate(
       train: (wishes) =>
         trainGeneration({
           worker,
-          trainer: currentTrainer(),
+          trainer,
           welcome,
           link,
           observers: { metrics, timeline: timeline ?? sampled, flight, stepTiming },
@@ -236,24 +225,17 @@ export async function participate(
 
   const onEnded = (): void => {
     const { reason } = link.ended as { readonly reason: unknown };
-    // The coordinator normally collects the flight records. Without it, each worker writes its own.
+    // The coordinator normally collects each worker's log of its last operations. Without it, each writes its own.
     if (!(reason instanceof CoordinatorGoneError)) return;
-    const { runDirectory } = welcome;
-    const destination = {
-      runDirectory,
-      fallbackFolder: join(homedir(), '.circlet'),
-      cause: reason.message,
-      rank: metrics.rank,
-    };
-    const file = writeLocalFlightRecord(destination, flight);
+    const fallbackFolder = join(homedir(), '.circlet');
+    const options = { runDirectory: welcome.runDirectory, fallbackFolder, cause: reason.message, rank: metrics.rank };
+    const file = writeLocalFlightRecord(options, flight);
     if (file !== null) printWarning(`This worker's last operations are recorded in ${file}`);
   };
   link.ended.addEventListener('abort', onEnded, { once: true });
 
-  /** The trainer is built before the state machine starts, so it is never null in these callbacks. */
-  const currentTrainer = (): Trainer => trainer as Trainer;
   link.setPhase(0, 'building');
-  trainer = await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize });
+  let trainer = await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize });
   while (trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
   using _heartbeats = sendHeartbeatStatus(link, flight);
   try {

@@ -1,6 +1,6 @@
 import type { Trainer } from '@circlet/training';
 
-/** Nothing is precompiled during this many first steps of a generation, because the user is waiting for them. */
+/** Nothing is precompiled during this many first steps of a process group, because the user is waiting for them. */
 const FIRST_STEPS = 3;
 /** Tracing starts this long after the gradient graph, so that TensorFlow computes while JavaScript traces. */
 const TRACE_DELAY_MS = 20;

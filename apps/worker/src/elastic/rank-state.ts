@@ -4,9 +4,10 @@ import { broadcastJson, copyState, type JsonValue, type Trainer } from '@circlet
 import { decodeProgress, initialProgress, type Progress } from '../loop/progress.ts';
 import type { SkippedBatch } from '../loop/step-result.ts';
 
-type Prepare = ControlBodies['prepare'];
-
-/** A worker's training state apart from its tensors. It outlives each generation. */
+/**
+ * A worker's training state apart from its tensors. It outlives each generation, which is one fixed set of workers like
+ * a rendezvous round of torchelastic.
+ */
 export interface RankState {
   /** Whether the trainer holds the run's current weights and optimizer state, and so can pass them to other ranks. */
   hasState: boolean;
@@ -21,15 +22,12 @@ export function initialRankState(): RankState {
   return { hasState: false, progress: initialProgress(), healedAt: -Infinity, refused: [] };
 }
 
-/**
- * Records a skipped batch. Every rank reports these when the generation ends, because rank 0's report may be lost with
- * it.
- */
+/** Records a skipped batch. Every rank reports these when the generation ends, in case rank 0 is lost. */
 export function recordSkippedBatch({ refused }: RankState, { step, batch, pending }: SkippedBatch): void {
   refused.push({ step, batch, loss: pending.loss, gradientNorm: pending.gradientNorm });
 }
 
-/** Returns the training position that a worker reports between two generations. */
+/** Returns how far this worker has trained, which it reports between two generations. */
 export function trainingPosition(
   { hasState, progress, refused }: RankState,
   { step }: Pick<Trainer, 'step'>,
@@ -39,10 +37,7 @@ export function trainingPosition(
 
 /** The operations with which all ranks of a generation reach the same state. */
 export interface SyncDependencies {
-  /**
-   * Compares the replicas of all ranks except `receivers`, and repairs those that differ. It throws if no majority
-   * agrees.
-   */
+  /** Compares the weights of all ranks but `receivers`, and repairs those that differ. Throws without a majority. */
   readonly settle: (receivers: readonly number[]) => Promise<void>;
   /** Restores a checkpoint on all ranks and returns its progress, or null if the run has no checkpoint. */
   readonly restoreCheckpoint: () => Promise<{ readonly progress: JsonValue } | null>;
@@ -63,13 +58,11 @@ export async function syncRankState(
   rankState: RankState,
   trainer: Trainer,
   group: Group,
-  record: Prepare,
+  { source, receivers }: ControlBodies['prepare'],
   { settle, restoreCheckpoint, initialize, onProgress }: SyncDependencies,
 ): Promise<void> {
-  const { source, receivers } = record;
   if (source >= 0) {
-    // The progress is adopted only after the copy, so a rank whose copy is interrupted keeps the position of its old
-    // weights.
+    // The progress is adopted after the copy, so that after an interrupted copy it still matches the old weights.
     const progress = await broadcastJson(group, source, rankState.progress, 'progress');
     if (receivers.length > 0) {
       await settle(receivers);

@@ -16,8 +16,8 @@ import type { RankState } from './rank-state.ts';
 import { judgeReplicas, type ReplicaVerdict } from './replica-verdict.ts';
 
 /**
- * Keeps the replicas (each rank's copy of the weights and the optimizer state) equal. The check runs when a step's commit flags show
- * different hashes, before every checkpoint, and before the state is copied to a new worker.
+ * Keeps the replicas (each rank's copy of the weights and the optimizer state) equal. The check runs when the hashes
+ * that the ranks exchange in each step differ, before every checkpoint, and before the state is copied to a new worker.
  */
 export interface ReplicaCheck {
   /**
@@ -51,7 +51,7 @@ export interface ReplicaEvidence {
   readonly step: number;
   readonly generation: number;
   readonly verdict: string;
-  /** The ranks that are healed or quarantined. */
+  /** The ranks that are healed (overwritten with the majority's replica) or quarantined (removed from the run). */
   readonly ranks: readonly number[];
   /** Each rank's GPU or CPU model. */
   readonly devices: readonly string[];
@@ -131,12 +131,8 @@ export function replicaCheck(dependencies: ReplicaCheckDependencies): ReplicaChe
         throw new ReplicasUndecidedError(trainer.step, hashes.map(fingerprint), unlikeDevices(hashes, devices));
       };
       if (verdict.kind === 'set aside' && verdict.ranks.includes(group.rank)) {
-        throw new ReplicaUnsoundError(
-          group.rank,
-          trainer.step,
-          WINDOW_STEPS,
-          unlikeDevices(comparison.hashes, devices),
-        );
+        const unlike = unlikeDevices(comparison.hashes, devices);
+        throw new ReplicaUnsoundError(group.rank, trainer.step, WINDOW_STEPS, unlike);
       }
       if (verdict.kind === 'undecided') return giveUp(comparison);
       if (verdict.kind !== 'heal') return;

@@ -1,9 +1,9 @@
-/** One rank's replica in a comparison. Every rank has the same list of these. */
+/** One rank's replica, which is its copy of the weights and optimizer state. Every rank has the same list of these. */
 export interface ComparedReplica {
   readonly rank: number;
   /** Equal replicas have equal fingerprints. */
   readonly fingerprint: string;
-  /** Whether the rank was healed so recently that another divergence gets it quarantined. */
+  /** Whether the replica was repaired so recently that another divergence removes the rank from the run. */
   readonly wasHealedLately: boolean;
 }
 
@@ -11,7 +11,7 @@ export type ReplicaVerdict =
   | { readonly kind: 'equal' }
   /** `ranks` receive the state of `source`, which belongs to the majority. */
   | { readonly kind: 'heal'; readonly ranks: readonly number[]; readonly source: number }
-  /** `ranks` have diverged again, so they are quarantined. */
+  /** `ranks` have diverged again, so they are removed from the run. */
   | { readonly kind: 'set aside'; readonly ranks: readonly number[] }
   /** No majority agrees. */
   | { readonly kind: 'undecided' };

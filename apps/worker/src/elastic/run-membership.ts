@@ -4,7 +4,7 @@ import type { ControlLink } from '../control/control-link.ts';
 import { AbandonedError } from '../errors.ts';
 import { initialMembership, type MembershipEffect, type MembershipEvent, step } from './state-machine.ts';
 
-/** A worker's tasks in one generation, which is a process group with fixed members. */
+/** A worker's tasks in one generation: one fixed set of workers, like a rendezvous round of torchelastic. */
 export interface GenerationWork {
   /** Connects the process group and synchronizes the training state. Resolves to the `ready` message. */
   form(): Promise<ControlBodies['ready']>;
@@ -12,9 +12,7 @@ export interface GenerationWork {
   train(wishes: () => Wishes): Promise<ControlBodies['finished'] | null>;
   /** Aborts the group's collective ops on all ranks. */
   abort(reason: string): void;
-  /**
-   * Releases the generation once it is idle. With `keepsGroup` the sockets stay open, so that peers notice nothing yet.
-   */
+  /** Releases the idle generation. With `keepsGroup` the sockets stay open, so that peers notice nothing yet. */
   end(keepsGroup: boolean): Promise<void>;
 }
 
@@ -23,10 +21,7 @@ export interface MembershipDependencies {
     ControlLink,
     'send' | 'onMembership' | 'onComeBack' | 'ended' | 'stopRequested' | 'checkpointRequested'
   >;
-  /**
-   * Binds sockets for the next generation and returns the `available` message, or null if the worker has ended
-   * meanwhile.
-   */
+  /** Binds sockets for the next generation and returns the `available` message, or null if the worker has ended. */
   readonly prepareAvailable: () => Promise<Omit<ControlBodies['available'], 'generation'> | null>;
   /** Returns this worker's position in the data, which the coordinator needs after a reconnection. */
   readonly dataPosition: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
@@ -46,11 +41,10 @@ interface ActiveGeneration {
 }
 
 /**
- * Runs the worker's membership state machine: it feeds events to the pure `step` function and performs the effects that
- * it returns, until training has finished or the coordinator dismisses this worker.
+ * Takes this worker from one generation to the next, until training has finished or the coordinator dismisses it. It
+ * feeds events to the state machine's pure `step` function and performs the effects that it returns.
  *
- * @throws The reason why the control connection ended, or any failure of a task. A failed collective op ends only the
- * generation.
+ * @throws Why the control connection ended, or any failure but a collective op's, which ends only the generation.
  */
 export async function runMembership(dependencies: MembershipDependencies): Promise<void> {
   const { link, prepareAvailable, dataPosition, begin, leave, onFailure } = dependencies;
@@ -114,10 +108,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     dispatch(finished === null ? { kind: 'drained' } : { kind: 'finished', finished });
   }
 
-  /**
-   * Starts a task of the current generation. A failed collective op ends the generation, and any other error ends the
-   * worker.
-   */
+  /** Starts a task of the generation. A failed collective op ends the generation, and any other error the worker. */
   function startTask(task: (work: GenerationWork) => Promise<void>): void {
     const generation = current as ActiveGeneration;
     const { signal } = generation.controller;

@@ -8,8 +8,9 @@ import type { ControlBodies } from '@circlet/protocol';
 export type Stage = 'building' | 'waiting' | 'forming' | 'ready' | 'training' | 'unwinding' | 'finished' | 'gone';
 
 /**
- * The state of a worker's membership in a run, from its join to the end of its connection. The `step` function changes
- * it.
+ * The state of a worker in an elastic run, which is a series of generations. A generation is one fixed set of workers,
+ * like a rendezvous round of torchelastic. The coordinator announces it (`prepare`), starts it once all are ready
+ * (`commit`), and ends it after the current step (`drain`) or at once (`abandon`).
  */
 export interface MembershipState {
   readonly stage: Stage;
@@ -37,17 +38,16 @@ export type MembershipEvent =
   | { readonly kind: 'leave'; readonly reason: string }
   | { readonly kind: 'goodbye' };
 
+type SentKind = 'ready' | 'suspect' | 'leaving' | 'finished';
+
+/** Sends a message to the coordinator. */
 type SendEffect = {
-  [K in 'ready' | 'suspect' | 'leaving' | 'finished']: {
-    readonly kind: 'say';
-    readonly message: K;
-    readonly body: ControlBodies[K];
-  };
-}['ready' | 'suspect' | 'leaving' | 'finished'];
+  [K in SentKind]: { readonly kind: 'say'; readonly message: K; readonly body: ControlBodies[K] };
+}[SentKind];
 
 export type MembershipEffect =
   | SendEffect
-  /** Sends `available`, with this worker's training position after the given generation. */
+  /** Sends `available`, which says how far this worker has trained after the given generation. */
   | { readonly kind: 'stand'; readonly generation: number }
   | { readonly kind: 'form'; readonly record: ControlBodies['prepare'] }
   | { readonly kind: 'train' }
@@ -55,7 +55,7 @@ export type MembershipEffect =
   | { readonly kind: 'cancel'; readonly reason: string }
   /** Closes a generation that is already idle. An `unwound` event follows. */
   | { readonly kind: 'dissolve' }
-  /** Sets the commit flag that makes all ranks leave the generation after the step. */
+  /** Sets the flag, exchanged with the gradients, that makes all ranks leave the generation after the step. */
   | { readonly kind: 'askToRegroup' }
   /** Ends the state machine, so that the worker can exit. */
   | { readonly kind: 'go' };

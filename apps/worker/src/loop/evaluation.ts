@@ -16,10 +16,7 @@ import type { Trainer } from '@circlet/training';
 import type { HeldOut, TrainingData } from '@circlet/training/loader';
 
 interface HeldOutOptions extends Required<EmbeddingOptions> {
-  /**
-   * Whether the ranks divide whole batches instead of single images, so that the batches do not depend on the world
-   * size.
-   */
+  /** Whether the ranks divide whole batches instead of images, so that no batch depends on the world size. */
   readonly inBlocks: boolean;
   /** Called on a rank whose images or embeddings cannot be evaluated. All ranks then skip this evaluation. */
   readonly onSkipped: (error: Error) => void;
@@ -37,8 +34,7 @@ const FAILED = -1;
  * Embeds the held-out images, divided among the ranks, and computes the retrieval metrics on rank 0.
  *
  * @param onEmbedded - Receives all embeddings on rank 0, after they were scored.
- * @returns The metrics on rank 0. It is null on other ranks, without held-out classes, and if the evaluation was
- * skipped.
+ * @returns The metrics on rank 0. It is null on other ranks, without held-out classes, or after a skipped evaluation.
  */
 export async function evaluateUnseen(
   trainer: Trainer,
@@ -56,10 +52,8 @@ export async function evaluateUnseen(
   const bound = (rank: number): number => Math.min(numImages, unit * Math.floor((rank * numUnits) / group.size));
   const first = bound(group.rank);
   const localItems = Int32Array.from({ length: bound(group.rank + 1) - first }, (_, index) => first + index);
-  const local = await embedItems(trainer, (wanted) => heldOut.load(wanted), localItems, dimension, {
-    signal,
-    onShare,
-  }).catch(skipEvaluation(onSkipped));
+  const embedding = embedItems(trainer, (wanted) => heldOut.load(wanted), localItems, dimension, { signal, onShare });
+  const local = await embedding.catch(skipEvaluation(onSkipped));
   const options = { name: 'evaluation', signal };
   const ones = Array.from({ length: group.size }, () => 1);
   const counts = [...(await group.allGather(Int32Array.of(local?.items_N.length ?? FAILED), ones, options))];
@@ -86,10 +80,7 @@ export function skipEvaluation(onSkipped: (error: Error) => void): (error: unkno
   };
 }
 
-/**
- * Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if the pixels do not fit in
- * memory.
- */
+/** Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if they exceed the memory. */
 export async function evaluateRawPixels(data: TrainingData, unseen: ImageDataset): Promise<RetrievalScores | null> {
   const { height, width, channels } = data.shape;
   const numValues = height * width * channels;

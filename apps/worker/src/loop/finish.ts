@@ -33,7 +33,7 @@ export interface FinishContext {
   readonly log: RunLogger;
   /** Is called before earlier weights are restored, because training cannot continue from those. */
   readonly onRestore: () => void;
-  /** This signal is aborted when the generation is abandoned. */
+  /** This signal is aborted when the process group is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
 }
 
@@ -58,13 +58,11 @@ export async function finishTraining(finish: FinishContext): Promise<string> {
   if (!finish.complete || unseen === null) return model;
   let scores = await evaluateBest(finish);
   let { step } = trainer;
-  const pretrained = recipe.validation.keepPretrained === true ? await evaluatePretrained(finish) : null;
-  // Where only the trained weights cannot be evaluated, they are at fault: their embeddings are not finite, for example.
+  const keepsPretrained = recipe.validation.keepPretrained === true;
+  const pretrained = keepsPretrained ? await evaluatePretrained(finish) : null;
+  // Trained weights that alone cannot be evaluated count as worse, as when their embeddings are not finite.
   const isWorse = pretrained !== null && (scores === null || isWorseThan(scores, pretrained, recipe.validation));
-  if (
-    recipe.validation.keepPretrained === true &&
-    (await broadcastScalar(group, 'pretrained', Number(isWorse))) === 1
-  ) {
+  if (keepsPretrained && (await broadcastScalar(group, 'pretrained', Number(isWorse))) === 1) {
     await writeModel(finish);
     scores = await evaluateTest(finish);
     step = 0;
@@ -174,10 +172,8 @@ async function waitForRetry(
     log('warn', `${failure.message}. ${retryNote}. If you stop the run before it succeeds, they are lost.`);
   for (let waitedMs = 0; waitedMs < retryMs; waitedMs += STOP_POLL_MS) {
     if (link.stopRequested) {
-      log(
-        'warn',
-        `the run stopped without saving the model of step ${step}, so the steps after the last checkpoint are lost`,
-      );
+      const loss = 'the steps after the last checkpoint are lost';
+      log('warn', `the run stopped without saving the model of step ${step}, so ${loss}`);
       throw failure;
     }
     await sleep(STOP_POLL_MS, undefined, { signal });

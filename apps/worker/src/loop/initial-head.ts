@@ -12,7 +12,10 @@ interface InitialHeadOptions {
   readonly onProgress: (share: number) => void;
 }
 
-/** Applies `head.init`. Every rank must call it, after the pretrained weights are in place and only when the run does not resume. */
+/**
+ * Applies `head.init: mean-embeddings`, which sets each class weight to the mean embedding of a few of its images.
+ * Every rank must call it, after the pretrained weights are loaded and only when the run does not resume.
+ */
 export async function initializeHead(
   trainer: Trainer,
   group: Group,
@@ -26,10 +29,6 @@ export async function initializeHead(
   onBegin(items.length);
   await using loader = imageLoader(train, { shape, seed, resize, maxBroken, prefetch: 0 });
   const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
-  await initializeHeadFromEmbeddings(
-    trainer,
-    group,
-    { items, labels, numClasses: train.classes.length, load },
-    progress,
-  );
+  const samples = { items, labels, numClasses: train.classes.length, load };
+  await initializeHeadFromEmbeddings(trainer, group, samples, progress);
 }

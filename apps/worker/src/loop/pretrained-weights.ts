@@ -7,8 +7,7 @@ import type { RunLogger } from '../checkpoint/restore.ts';
 /**
  * Loads the recipe's initial weights, if it names a file, on rank 0 and broadcasts them. Every rank must call it.
  *
- * @throws WeightsError on rank 0 if the file does not match the network. The other ranks then wait until the group is
- * aborted.
+ * @throws WeightsError on rank 0 if the file does not match the network. The others wait until the group is aborted.
  */
 export async function loadInitialWeights(
   trainer: Trainer,

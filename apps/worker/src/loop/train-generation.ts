@@ -38,19 +38,18 @@ export interface GenerationOptions {
   readonly group: Group;
   readonly replicas: ReplicaCheck;
   readonly wishes: () => Wishes;
-  /** This signal is aborted when the generation is abandoned. */
+  /** This signal is aborted when the generation is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Sets up the training loop for one process group (a generation) and runs it, until training ends or the members
- * change.
+ * Sets up and runs the training loop for one generation (one fixed set of workers, like a rendezvous round of
+ * torchelastic), until training ends or the workers change.
  *
  * @returns The `finished` message for the coordinator, or null if the ranks left for the next generation.
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
-  const { worker, trainer, welcome, link, observers, rankState, saves, runFolder, group, replicas, wishes, signal } =
-    options;
+  const { worker, trainer, welcome, link, observers, rankState, saves, runFolder, group, replicas, signal } = options;
   const { data, recipe, threads, engine } = worker;
   const { progress } = rankState;
   const { rank, size, generation } = group;
@@ -59,16 +58,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   data.deal(localMicroBatches);
   const begin = performance.now();
   const images = localMicroBatches.count * (recipe.batch.global / welcome.numShards);
-  const {
-    onLoaded,
-    onStep,
-    onSkipped: onRefused,
-    onValidated,
-  } = stepReporting(link, observers, data, recipe, {
-    images,
-    rank,
-    flops: trainer.flopsPerStep ?? 0,
-  });
+  const reporting = stepReporting(link, observers, data, recipe, { images, rank, flops: trainer.flopsPerStep ?? 0 });
+  const warn = (text: string): void => link.send('note', { level: 'warn', text });
   const density = densityReporter({
     send: (message) => link.send('density', message),
     nowMs: () => performance.now(),
@@ -77,7 +68,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   const record = recordSteps({
     recipe,
-    welcome: { worldSize: size },
+    worldSize: size,
     runFolder,
     images,
     gradientShapes: trainer.gradientShapes,
@@ -89,34 +80,25 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     link.setShareDone(fraction);
     observers.flight.markProgress();
   };
-  const evaluate: FinishContext['evaluate'] = (heldOut, { isBaseline = false } = {}) =>
-    evaluateUnseen(
-      trainer,
-      heldOut,
-      group,
-      dimension,
-      {
-        inBlocks: recipe.deterministic,
-        signal,
-        onShare,
-        onSkipped({ message }) {
-          link.send('note', { level: 'warn', text: `the evaluation at step ${trainer.step} was skipped: ${message}` });
-        },
-      },
-      heldOut === data.test && !isBaseline ? showRetrievals : undefined,
-    );
+  const evaluate: FinishContext['evaluate'] = (heldOut, { isBaseline = false } = {}) => {
+    const onSkipped = ({ message }: Error): void =>
+      warn(`the evaluation at step ${trainer.step} was skipped: ${message}`);
+    const settings = { inBlocks: recipe.deterministic, signal, onShare, onSkipped };
+    const onEmbedded = heldOut === data.test && !isBaseline ? showRetrievals : undefined;
+    return evaluateUnseen(trainer, heldOut, group, dimension, settings, onEmbedded);
+  };
   // The dashboard's example retrievals are optional, so a failure here is only a warning.
   const showRetrievals = async (all: Embedded): Promise<void> => {
     const { unseen } = data.split;
     if (unseen === null) return;
     using similarityBlock = engineSimilarity();
     const shown = await retrievals(trainer.step, all, unseen, data, similarityBlock).catch((error: Error) => {
-      link.send('note', { level: 'warn', text: `the dashboard will show no images: ${error.message}` });
+      warn(`the dashboard will show no images: ${error.message}`);
       return null;
     });
     if (shown !== null) link.send('retrievals', shown);
   };
-  const recorded = (batches: number): Promise<void> => untilRecorded(link, generation, batches, signal);
+  const flushLedger = (batches: number): Promise<void> => untilRecorded(link, generation, batches, signal);
   const checkpoints = generationCheckpoints({
     trainer,
     recipe,
@@ -128,7 +110,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     ended: signal,
     runFolder,
     saves,
-    flushLedger: recorded,
+    flushLedger,
   });
   if (recipe.model.linearProbe === true) {
     link.setPhase(trainer.step, COMPUTING_FEATURES);
@@ -146,19 +128,19 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     trainer,
     data,
     progress,
-    onLoaded,
+    onLoaded: reporting.onLoaded,
     onStep(result) {
-      onStep(result);
+      reporting.onStep(result);
       record.add(result);
       density.step(result.step, result.pending);
     },
-    onSkipped(refused) {
-      recordSkippedBatch(rankState, refused);
-      onRefused(refused);
+    onSkipped(batch) {
+      recordSkippedBatch(rankState, batch);
+      reporting.onSkipped(batch);
     },
     maxSkipped: recipe.optimizer.maxRefused,
     async flushSkippedBatches() {
-      await recorded(progress.position);
+      await flushLedger(progress.position);
       return join(welcome.runDirectory, REFUSED_FILE);
     },
     precompileForResize: precompileForResize(
@@ -174,7 +156,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       observers.flight.phase(step, phase);
     }, observers.timeline?.phase),
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
-    nextCommitFlags: () => stepBallot(group.size, trainer, wishes),
+    nextCommitFlags: () => stepBallot(group.size, trainer, options.wishes),
     replicas,
     validation: periodicValidation({
       settings: recipe.validation,
@@ -182,7 +164,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       group,
       progress,
       step: () => trainer.step,
-      evaluate: async () => onValidated(trainer.step, await evaluate(data.validation ?? data.test)),
+      evaluate: async () => reporting.onValidated(trainer.step, await evaluate(data.validation ?? data.test)),
     }),
     checkpoints,
   });
@@ -190,7 +172,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const trainSeconds = (performance.now() - begin) / 1000;
   const { step } = trainer;
   observers.flight.phase(step, 'evaluation');
-  if (rank === 0) await record.write((text) => link.send('note', { level: 'warn', text }));
+  if (rank === 0) await record.write(warn);
   const complete = ending === 'complete';
   const modelPath = await finishTraining({
     trainer,

@@ -21,6 +21,7 @@ export interface TrainingLoop {
   readonly barrier: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
+  /** Compares the ranks' copies of the weights, and repairs those that differ. */
   readonly replicas: ReplicaCheck;
   /** Compiles graphs for neighboring world sizes while the step runs. */
   readonly precompileForResize: () => void;
@@ -38,9 +39,7 @@ export interface TrainingLoop {
   readonly flushSkippedBatches: () => Promise<string>;
 }
 
-/**
- * The run fails if the weights' hashes differ this many times in a row although a full comparison finds no difference.
- */
+/** The run fails if the weights' hashes differ this many times in a row while a full comparison finds them equal. */
 const MAX_HASH_MISMATCHES = 5;
 
 /** The reason why the loop returned. */
@@ -49,13 +48,13 @@ export type LoopExit =
   | 'complete'
   /** The user or the scheduler stopped the run. */
   | 'stopped'
-  /** The workers change, and the next generation continues from this step. */
+  /** A worker joins or leaves, and the next process group continues from this step. */
   | 'drained';
 
 /**
  * Runs the training loop: load a batch, compute and all-reduce the gradients, and apply them. All ranks take the same
- * branches, because the commit flags are summed over the ranks and validation scores are broadcast. The loop starts
- * with any validation or checkpoint that the previous generation left undone.
+ * branches, because their flags are summed and validation scores are broadcast. The loop starts with any validation or
+ * checkpoint that a change of workers interrupted.
  */
 export async function train(loop: TrainingLoop): Promise<LoopExit> {
   const { trainer, data, progress, phases, nextCommitFlags, checkpoints, replicas, signal } = loop;
@@ -67,8 +66,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     if (isDone) return 'complete';
     if (lastFlags.stop) return 'stopped';
     if (lastFlags.regroup) {
-      // A rank that leaves closes the group, which would leave a peer that still receives its last bucket a step
-      // behind.
+      // Leaving closes the group, which would leave a peer that still receives its last bucket a step behind.
       await loop.barrier();
       return 'drained';
     }
@@ -76,11 +74,11 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     const batch = progress.position;
     const microBatches = await phases.run('waiting for data', step, () => unlessAborted(data.batches(batch), signal));
     loop.onLoaded();
-    const { pending, decided: agreed } = await phases.run('gradients', step, async () => {
+    const { pending, agreed } = await phases.run('gradients', step, async () => {
       const commitFlags = await nextCommitFlags();
       const computing = trainer.gradients(microBatches, signal, commitFlags);
       loop.precompileForResize();
-      return { pending: await computing, decided: commitFlags.outcome() };
+      return { pending: await computing, agreed: commitFlags.outcome() };
     });
     if (agreed.differ) {
       trainer.discard(pending);

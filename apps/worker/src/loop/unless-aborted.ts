@@ -1,7 +1,4 @@
-/**
- * Waits for a promise that cannot be cancelled, such as a decoder's or a disk's, but rejects as soon as the signal is
- * aborted.
- */
+/** Waits for a promise that cannot be cancelled, such as a disk's, but rejects as soon as the signal is aborted. */
 export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   signal.throwIfAborted();
   let abort: () => void = () => undefined;

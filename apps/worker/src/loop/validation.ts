@@ -26,9 +26,7 @@ export interface ValidationDependencies {
   readonly evaluate: () => Promise<RetrievalScores | null>;
 }
 
-/**
- * Validates on held-out classes at the recipe's interval, and tracks the best score for checkpoints and early stopping.
- */
+/** Validates on held-out classes at the recipe's interval, and tracks the best score, as early stopping needs. */
 export function periodicValidation(dependencies: ValidationDependencies): Validation {
   const { settings, stepsPerEpoch, group, progress, step, evaluate } = dependencies;
   const interval = settings.everySteps > 0 ? settings.everySteps : Math.round(settings.everyEpochs * stepsPerEpoch);

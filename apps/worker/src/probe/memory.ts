@@ -13,8 +13,7 @@ const ELEMENTS = 4_000_000;
 const ROUNDS = 5;
 
 /**
- * Times an all-reduce with one other probe process. It keeps the fastest round, because other load can only slow a
- * round down.
+ * Times an all-reduce with one other probe process. The fastest round counts, because other load only slows it down.
  *
  * @throws ConnectError, PeerLostError
  */

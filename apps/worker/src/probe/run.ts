@@ -4,7 +4,8 @@ import { probeTensorflow } from './tensorflow.ts';
 import { probeTraining, type TrialSettings } from './training.ts';
 
 /**
- * Runs one probe and sends its parent, over IPC, either the result or the error with its code.
+ * Runs one of `circlet doctor`'s tests of this host, and sends the parent process the result or the error with its
+ * code.
  *
  * @param settings - The training probe's settings as JSON.
  */

@@ -27,7 +27,7 @@ export function runtimeInfo(runtime: Runtime): RuntimeInfo {
 export interface TensorflowProbe extends RuntimeInfo {
   readonly directory: string;
   readonly source: string;
-  /** Whether bf16 programs are computed in bf16. */
+  /** Whether bf16 is computed natively, and not emulated in float32. */
   readonly isBf16Native: boolean;
   /** The time from loading the libraries to the first matrix product. */
   readonly seconds: number;

@@ -6,7 +6,7 @@ import { allReduceCheck, buildNetwork, createTrainer, planShards, type Trainer }
 import { probeGroup, type Rendezvous } from './group.ts';
 import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
 
-/** The doctor gives the same settings to the workers on the GPUs and to the reference worker on the CPU. */
+/** `circlet doctor` gives the same settings to the workers on the GPUs and to the reference worker on the CPU. */
 export interface TrialSettings {
   /** The global batch has this many micro-batches, one for each GPU. */
   readonly numMicroBatches: number;

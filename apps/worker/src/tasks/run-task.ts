@@ -11,25 +11,26 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const warn = (line: string): void => void process.stderr.write(`${line}\n`);
 const stream = process.stderr;
 
-/** Each task loads its code when it runs, because all of it at once opens more files than some hosts allow. */
-const TASKS: { [Name in TaskName]: (options: TaskOptions<Name>, onProgress: OnProgress) => Promise<TaskResult<Name>> } =
-  {
-    join,
-    async evaluate(options, onProgress) {
-      const { evaluateModel } = await import('@circlet/inference/evaluate');
-      return evaluateModel({ ...options, labels: options, print, terminal: stream, onProgress });
-    },
-    embed: async (options, onProgress) =>
-      (await import('@circlet/inference/embed')).embedImages(options, { print, stream, onProgress }),
-    search: async (options) => (await import('@circlet/inference/search')).search(options, { print, stream }),
-    compare: async (options) => (await import('@circlet/inference/compare')).compareImages(options, print),
-    api: async (options) => (await import('@circlet/inference/api')).serveApi(options, { print, stream }),
-    summarise: async (options) => (await import('@circlet/inference/summary')).summarise({ ...options, print }),
-    'gradient-maps': async (options) =>
-      (await import('@circlet/inference/gradient-maps')).gradientMaps({ ...options, print }),
-  };
+type Task<Name extends TaskName> = (options: TaskOptions<Name>, onProgress: OnProgress) => Promise<TaskResult<Name>>;
 
-/** Runs a task in this process, on the device and with the plugins that its options name. */
+/** Each task loads its code when it runs, because all of it at once opens more files than some hosts allow. */
+const TASKS: { [Name in TaskName]: Task<Name> } = {
+  join,
+  async evaluate(options, onProgress) {
+    const { evaluateModel } = await import('@circlet/inference/evaluate');
+    return evaluateModel({ ...options, labels: options, print, terminal: stream, onProgress });
+  },
+  embed: async (options, onProgress) =>
+    (await import('@circlet/inference/embed')).embedImages(options, { print, stream, onProgress }),
+  search: async (options) => (await import('@circlet/inference/search')).search(options, { print, stream }),
+  compare: async (options) => (await import('@circlet/inference/compare')).compareImages(options, print),
+  api: async (options) => (await import('@circlet/inference/api')).serveApi(options, { print, stream }),
+  summarise: async (options) => (await import('@circlet/inference/summary')).summarise({ ...options, print }),
+  'gradient-maps': async (options) =>
+    (await import('@circlet/inference/gradient-maps')).gradientMaps({ ...options, print }),
+};
+
+/** Runs a task (train, evaluate, embed, …) in this process, on the device and with the plugins of its options. */
 export async function runTask<Name extends TaskName>(
   { name, options }: TaskRequest<Name>,
   onProgress: OnProgress,
@@ -49,6 +50,7 @@ export function endWithParent(): void {
 
 async function join(options: TaskOptions<'join'>): Promise<number> {
   const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
+  // Only a worker that a coordinator started has a slot, which is its index among those workers.
   const starter = slot < 0 ? 'user' : options.supervised === true ? 'task' : 'coordinator';
   // A coordinator's own worker outlives it, to wait for a successor.
   if (starter === 'coordinator') process.off('disconnect', endWithParent);
@@ -65,22 +67,7 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   const { selectDevice } = await import('@circlet/tensorflow/hardware');
   await selectDevice(options.device ?? 'auto', { training: { threads }, warn: printWarning });
   const { joinRun } = await import('../join.ts');
-  return joinRun({
-    ...{
-      coordinator,
-      host,
-      data,
-      threads,
-      decoders,
-      slot,
-      peerTimeoutMs,
-      metrics,
-      patienceMs,
-      leave,
-      print: printLine,
-      printWarning,
-    },
-    token: readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning }),
-    circletVersion: CIRCLET_VERSION,
-  });
+  const token = readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning });
+  const settings = { coordinator, host, data, threads, decoders, slot, peerTimeoutMs, metrics, patienceMs };
+  return joinRun({ ...settings, token, leave, print: printLine, printWarning, circletVersion: CIRCLET_VERSION });
 }

@@ -1,9 +1,6 @@
 import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
 
-/**
- * Measures the offset between this worker's clock and the coordinator's, so that the timelines of all ranks can be
- * aligned.
- */
+/** Measures the offset between this worker's clock and the coordinator's, to align the timelines of all ranks. */
 export interface ClockReadings extends Disposable {
   /** Records the coordinator's reply to a clock query. */
   answered(answer: ControlBodies['clockAnswer']): void;

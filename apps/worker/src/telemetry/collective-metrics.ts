@@ -1,10 +1,7 @@
 import type { CollectiveReport, Wait } from '@circlet/collective';
 import { Counter, Histogram, type Registry } from 'prom-client';
 
-/**
- * The Prometheus metrics of a worker's collective ops: their durations, their bytes, and the time spent waiting for
- * each peer.
- */
+/** The Prometheus metrics of a worker's collective ops: their durations, their bytes, and the wait for each peer. */
 export interface CollectiveMetrics {
   collective(report: CollectiveReport): void;
   wait(wait: Wait): void;
@@ -13,13 +10,10 @@ export interface CollectiveMetrics {
   readonly waiting: Counter;
 }
 
-/**
- * The buckets grow by a factor of 4, from 0.1 ms (a barrier within a host) to 13 s (a large gradient over a slow
- * network).
- */
+/** The buckets grow fourfold, from 0.1 ms (a barrier within a host) to 13 s (a large gradient on a slow network). */
 const BUCKETS = [0.0001, 0.0004, 0.0016, 0.0064, 0.0256, 0.1024, 0.4096, 1.6384, 6.5536, 13.1072];
 
-/** Registers the metrics. `rank` returns the worker's current rank, which can change between generations. */
+/** Registers the metrics. `rank` returns the worker's current rank, which can change when workers join or leave. */
 export function collectiveMetrics(registry: Registry, rank: () => number): CollectiveMetrics {
   const registers = [registry];
   // The label has few values, because the recipe fixes the gradient buckets and the other ops.

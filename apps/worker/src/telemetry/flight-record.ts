@@ -10,14 +10,11 @@ type Waiting = ControlBodies['whereabouts']['waiting'][number];
  * current when it is read.
  */
 export interface FlightRecord {
-  /** Starts a generation, to which the following entries belong. */
+  /** Starts a generation (one fixed set of workers), to which the following entries belong. */
   begin(generation: number): void;
   /** Ends the current phase of a step and starts the next. */
   phase(step: number, phase: string): void;
-  /**
-   * Records progress that involves no collective op, such as another batch of an evaluation, so that the phase does not
-   * look hung.
-   */
+  /** Records progress without a collective op, such as a batch of an evaluation, so that the phase looks alive. */
   markProgress(): void;
   /** Reports `label` instead of the current phase until the result is disposed of. */
   overridePhase(label: string): Disposable;
@@ -32,6 +29,7 @@ export interface FlightRecord {
 interface PhaseActivity {
   readonly phase: string;
   readonly beginMs: number;
+  /** The time of the last progress. */
   movedMs: number;
   endMs: number | null;
 }
@@ -49,10 +47,10 @@ export function flightRecord(nowMs: () => number): FlightRecord {
   const ring: RingEntry[] = [];
   let next = 0;
   let [generation, step] = [0, 0];
-  const newPhase = (phase: string, beginMs: number): PhaseActivity => ({
+  const newPhase = (phase: string, atMs: number): PhaseActivity => ({
     phase,
-    beginMs,
-    movedMs: beginMs,
+    beginMs: atMs,
+    movedMs: atMs,
     endMs: null,
   });
   let current = newPhase('building', nowMs());
@@ -93,17 +91,12 @@ export function flightRecord(nowMs: () => number): FlightRecord {
       const collectives = ring.flatMap(({ generation: entryGeneration, activity }) =>
         entryGeneration === generation && 'lane' in activity ? [activity] : [],
       );
-      const markProgress = collectives.map(({ movedMs, endMs }) => Math.max(movedMs, endMs ?? 0));
+      const progressTimes = collectives.map(({ movedMs, endMs }) => Math.max(movedMs, endMs ?? 0));
       const waiting = collectives
         .filter(({ endMs }) => endMs === null)
         .flatMap((activity) => pendingWaits(activity).map((wait) => waitingOf(activity, wait, at)));
-      return {
-        generation,
-        step,
-        phase: phaseOverride ?? current.phase,
-        idleSeconds: (at - Math.max(current.movedMs, ...markProgress)) / 1000,
-        waiting,
-      };
+      const idleSeconds = (at - Math.max(current.movedMs, ...progressTimes)) / 1000;
+      return { generation, step, phase: phaseOverride ?? current.phase, idleSeconds, waiting };
     },
     entries() {
       const at = nowMs();
@@ -136,21 +129,9 @@ function entryOf({ generation, step, activity }: RingEntry, atMs: number): Entry
     const nothing = { lane: '', sequence: 0, phase: '', chunk: 0, waits: [], failed: false };
     return { generation, step, kind: 'phase', name: activity.phase, ...nothing, ...times };
   }
-  const { name, lane, sequence, phase, chunk, hasFailed } = activity;
+  const { name, lane, sequence, phase, chunk, hasFailed: failed } = activity;
   const waits = pendingWaits(activity).map(
     ({ kind, peer }) => ({ receive: `receive from ${peer}`, send: `send to ${peer}`, everybody: 'everybody' })[kind],
   );
-  return {
-    generation,
-    step,
-    kind: 'collective',
-    name,
-    lane,
-    sequence,
-    phase,
-    chunk,
-    waits,
-    failed: hasFailed,
-    ...times,
-  };
+  return { generation, step, kind: 'collective', name, lane, sequence, phase, chunk, waits, failed, ...times };
 }

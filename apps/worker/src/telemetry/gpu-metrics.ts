@@ -28,31 +28,18 @@ const QUERY_TIMEOUT_MS = 4_000;
 const QUERY = 'index,utilization.gpu,memory.used,memory.total,temperature.gpu,power.draw';
 
 export function gpuMetrics(registry: Registry): GpuMetrics {
-  const registers = [registry];
-  const utilization = new Gauge({
-    name: 'circlet_gpu_utilization_ratio',
-    help: 'Fraction of time in which a kernel was running on the GPU, as nvidia-smi reports it.',
-    labelNames: ['gpu'],
-    registers,
-  });
-  const memory = new Gauge({
-    name: 'circlet_gpu_memory_bytes',
-    help: 'GPU memory that is "used" by any process, and in "total".',
-    labelNames: ['gpu', 'state'],
-    registers,
-  });
-  const temperature = new Gauge({
-    name: 'circlet_gpu_temperature_celsius',
-    help: 'Temperature of the GPU.',
-    labelNames: ['gpu'],
-    registers,
-  });
-  const power = new Gauge({
-    name: 'circlet_gpu_power_watts',
-    help: 'Power draw of the GPU.',
-    labelNames: ['gpu'],
-    registers,
-  });
+  const gauge = (name: string, help: string, labelNames = ['gpu']): Gauge =>
+    new Gauge({ name, help, labelNames, registers: [registry] });
+  const utilization = gauge(
+    'circlet_gpu_utilization_ratio',
+    'Fraction of time in which a kernel was running on the GPU, as nvidia-smi reports it.',
+  );
+  const memory = gauge('circlet_gpu_memory_bytes', 'GPU memory that is "used" by any process, and in "total".', [
+    'gpu',
+    'state',
+  ]);
+  const temperature = gauge('circlet_gpu_temperature_celsius', 'Temperature of the GPU.');
+  const power = gauge('circlet_gpu_power_watts', 'Power draw of the GPU.');
   return {
     utilization,
     memory,
@@ -80,8 +67,7 @@ export function watchGpus(visible: string | undefined, onReadings: (gpus: readon
     });
   };
   query();
-  const timer = setInterval(query, INTERVAL_MS);
-  timer.unref();
+  const timer = setInterval(query, INTERVAL_MS).unref();
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
@@ -92,12 +78,8 @@ export function parseGpuReadings(text: string): GpuReading[] {
     .filter(([index = '']) => /^\d+$/.test(index))
     .map(([index = '', ...cells]) => {
       const [percent = null, used = null, total = null, celsius = null, watts = null] = cells.map(parseCell);
-      const [utilization, usedBytes, totalBytes] = [
-        scaled(percent, 0.01),
-        scaled(used, 2 ** 20),
-        scaled(total, 2 ** 20),
-      ];
-      return { index, utilization, usedBytes, totalBytes, celsius, watts };
+      const [usedBytes, totalBytes] = [scaled(used, 2 ** 20), scaled(total, 2 ** 20)];
+      return { index, utilization: scaled(percent, 0.01), usedBytes, totalBytes, celsius, watts };
     });
 }
 

@@ -15,7 +15,8 @@ export interface LocalFlightRecordOptions {
 }
 
 /**
- * Writes this worker's flight record to a file, for when the coordinator is lost and cannot collect it.
+ * Writes this worker's flight record (the log of its last operations, like PyTorch's NCCL flight recorder) and its
+ * whereabouts (its current phase) to a file, for when the coordinator is lost and cannot collect them.
  *
  * @returns The path, or null if no step has begun or neither folder can be written.
  */
@@ -39,8 +40,7 @@ export function writeLocalFlightRecord(options: LocalFlightRecordOptions, flight
       writeFileSync(path, text);
       return path;
     } catch {
-      // The next folder is tried. This error is not logged, because it would distract from the reason why the worker
-      // ends.
+      // The next folder is tried. Logging this error would distract from the reason why the worker ends.
     }
   }
   return null;

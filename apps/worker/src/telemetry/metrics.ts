@@ -6,7 +6,7 @@ import { type GpuMetrics, gpuMetrics } from './gpu-metrics.ts';
 /** A worker's Prometheus metrics. */
 export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'wait'> {
   readonly registry: Registry;
-  /** The rank in the most recent generation, or −1 before the first. */
+  /** The rank in the most recent generation (one fixed set of workers), or −1 before the first. */
   readonly rank: number;
   /** The coordinator sums these metrics over all workers. */
   readonly parts: {
@@ -27,7 +27,9 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   /** Labels all metrics with the rank that this worker has in a new generation. */
   setRank(rank: number, generation: number): void;
   step(step: StepMetrics): void;
+  /** Counts a batch that was skipped because its loss or gradient was not finite. */
   refused(): void;
+  /** Counts a rejected connection, frame or request. */
   stranger(reason: StrangerReason): void;
   /** Counts a checkpoint's outcome. For a saved one, `seconds` is the time from its start to its final rename. */
   checkpoint(outcome: 'saved' | 'failed' | 'left out', seconds?: number): void;
@@ -52,16 +54,15 @@ export interface StepMetrics {
 
 /** The buckets double from 10 ms (a small network on a GPU) to 40 s (ResNet100 on a few cores). */
 const STEP_BUCKETS = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12, 10.24, 20.48, 40.96];
-/**
- * The buckets grow by a factor of 4, from 50 ms (a small network on a fast disk) to 14 minutes (a large head on a slow
- * one).
- */
+/** The buckets grow fourfold, from 50 ms (a small network, a fast disk) to 14 minutes (a large head, a slow disk). */
 const WRITE_BUCKETS = [0.05, 0.2, 0.8, 3.2, 12.8, 51.2, 204.8, 819.2];
 
 export function workerMetrics(): WorkerMetrics {
   const registry = new Registry();
   let currentRank = -1;
   const registers = [registry];
+  const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
+  const gauge = (name: string, help: string): Gauge => new Gauge({ name, help, registers });
   collectDefaultMetrics({ register: registry });
   const phases = new Histogram({
     name: 'circlet_worker_phase_duration_seconds',
@@ -82,48 +83,29 @@ export function workerMetrics(): WorkerMetrics {
     labelNames: ['part'],
     registers,
   });
-  const loss = new Gauge({
-    name: 'circlet_worker_loss',
-    help: 'Mean loss over the global batch of the last step.',
-    registers,
-  });
-  const rate = new Gauge({ name: 'circlet_worker_learning_rate', help: 'Learning rate of the last step.', registers });
-  const images = new Counter({
-    name: 'circlet_worker_images_total',
-    help: 'Images that this worker has trained on.',
-    registers,
-  });
-  const steps = new Counter({
-    name: 'circlet_worker_steps_total',
-    help: 'Optimizer steps that this worker applied.',
-    registers,
-  });
-  const refused = new Counter({
-    name: 'circlet_worker_steps_refused_total',
-    help: 'Steps that were skipped because the loss or gradient was not finite.',
-    registers,
-  });
+  const loss = gauge('circlet_worker_loss', 'Mean loss over the global batch of the last step.');
+  const rate = gauge('circlet_worker_learning_rate', 'Learning rate of the last step.');
+  const images = counter('circlet_worker_images_total', 'Images that this worker has trained on.');
+  const steps = counter('circlet_worker_steps_total', 'Optimizer steps that this worker applied.');
+  const refused = counter(
+    'circlet_worker_steps_refused_total',
+    'Steps that were skipped because the loss or gradient was not finite.',
+  );
   const strangers = new Counter({
     name: 'circlet_worker_strangers_total',
     help: 'Connections, frames and HTTP requests that this worker rejected as unauthorized or malformed.',
     labelNames: ['reason'],
     registers,
   });
-  const skipped = new Gauge({
-    name: 'circlet_worker_broken_images',
-    help: 'Corrupt images that this worker skipped.',
-    registers,
-  });
-  const flops = new Counter({
-    name: 'circlet_worker_flops_total',
-    help: 'Floating-point operations of convolutions and matrix products in applied steps, forward and backward.',
-    registers,
-  });
-  const hardwareLimit = new Gauge({
-    name: 'circlet_worker_hardware_limit_flops',
-    help: 'Peak FLOP/s of large matrix products on this worker in the precision of the recipe, measured at startup.',
-    registers,
-  });
+  const brokenImages = gauge('circlet_worker_broken_images', 'Corrupt images that this worker skipped.');
+  const flops = counter(
+    'circlet_worker_flops_total',
+    'Floating-point operations of convolutions and matrix products in applied steps, forward and backward.',
+  );
+  const hardwareLimit = gauge(
+    'circlet_worker_hardware_limit_flops',
+    'Peak FLOP/s of large matrix products on this worker in the precision of the recipe, measured at startup.',
+  );
   const collectives = collectiveMetrics(registry, () => currentRank);
   const gpus = gpuMetrics(registry);
   const checkpoints = new Counter({
@@ -138,11 +120,7 @@ export function workerMetrics(): WorkerMetrics {
     buckets: WRITE_BUCKETS,
     registers,
   });
-  const generations = new Gauge({
-    name: 'circlet_worker_generation',
-    help: 'Number of the generation that this worker belongs to.',
-    registers,
-  });
+  const generations = gauge('circlet_worker_generation', 'Number of the generation that this worker belongs to.');
   let run = '';
   const updateLabels = (): void =>
     registry.setDefaultLabels({
@@ -151,7 +129,7 @@ export function workerMetrics(): WorkerMetrics {
     });
   return {
     registry,
-    parts: { phases, waiting, allReduce, flops, hardwareLimit, brokenImages: skipped, strangers, collectives, gpus },
+    parts: { phases, waiting, allReduce, flops, hardwareLimit, brokenImages, strangers, collectives, gpus },
     collective: collectives.collective,
     wait: collectives.wait,
     setPeakFlops: (flopsPerSecond) => hardwareLimit.set(flopsPerSecond),
@@ -175,7 +153,7 @@ export function workerMetrics(): WorkerMetrics {
       allReduce.inc({ part: 'exposed' }, step.allReduceSeconds - step.hiddenSeconds);
       loss.set(step.loss);
       rate.set(step.learningRate);
-      skipped.set(step.skipped);
+      brokenImages.set(step.skipped);
       flops.inc(step.flops);
       images.inc(step.images);
       steps.inc();

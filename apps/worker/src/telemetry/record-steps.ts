@@ -3,18 +3,14 @@ import { availableParallelism, cpus } from 'node:os';
 import { join } from 'node:path';
 import type { RunFolder } from '@circlet/checkpoint';
 import { gradientMatrices, type StepProfile, stepRecorder } from '@circlet/prediction';
-import type { ControlBodies } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { StepResult } from '../loop/step-result.ts';
 
-/**
- * Collects step timings for profile.json, from which `circlet predict` estimates how training scales. Rank 0 writes the
- * file.
- */
+/** Collects step timings for profile.json, from which `circlet predict` estimates how training scales. */
 export interface StepRecord {
   add(result: StepResult): void;
   /**
-   * Writes profile.json, unless the run was too short or had one worker and so no all-reduce.
+   * Writes profile.json on rank 0, unless the run was too short or had one worker and so no all-reduce.
    *
    * @param warn - Receives a failed write, which must not end a worker that holds the trained weights.
    */
@@ -23,7 +19,7 @@ export interface StepRecord {
 
 export interface StepRecordOptions {
   readonly recipe: Recipe;
-  readonly welcome: Pick<ControlBodies['welcome'], 'worldSize'>;
+  readonly worldSize: number;
   readonly runFolder: RunFolder;
   /** The number of images that this worker trains on in a step. */
   readonly images: number;
@@ -34,16 +30,8 @@ export interface StepRecordOptions {
   readonly now: () => Date;
 }
 
-export function recordSteps({
-  recipe,
-  welcome,
-  runFolder,
-  images,
-  gradientShapes,
-  threads,
-  engine,
-  now,
-}: StepRecordOptions): StepRecord {
+export function recordSteps(options: StepRecordOptions): StepRecord {
+  const { recipe, worldSize, runFolder, images, gradientShapes, threads, engine, now } = options;
   const recorder = stepRecorder();
   return {
     add({ pending, seconds }) {
@@ -67,7 +55,7 @@ export function recordSteps({
           command: 'coordinator:launch',
           engine,
           machine: `${availableParallelism()} × ${cpu?.model ?? process.arch}`,
-          workers: welcome.worldSize,
+          workers: worldSize,
           threads: threads ?? null,
         },
       });
@@ -76,9 +64,7 @@ export function recordSteps({
       const text = `${JSON.stringify(profile, null, 1)}\n`;
       await runFolder
         .saveFile('profile.json', (file) => writeFile(file, text))
-        .catch((error: unknown) =>
-          warn(`cannot write ${path}: ${(error as Error).message}. circlet predict cannot use this run.`),
-        );
+        .catch(({ message }: Error) => warn(`cannot write ${path}: ${message}. circlet predict cannot use this run.`));
     },
   };
 }

@@ -62,22 +62,22 @@ function edges(waiting: Readable): Readable {
 }
 
 export async function totalsOf(metrics: WorkerMetrics): Promise<Total[]> {
-  const own = process.cpuUsage();
+  const cpu = process.cpuUsage();
   const usage: Total[] = [
     { metric: 'circlet_workers_resident_bytes', labels: [], value: process.memoryUsage.rss() },
-    { metric: 'circlet_workers_cpu_seconds_total', labels: [], value: (own.user + own.system) / 1e6 },
+    { metric: 'circlet_workers_cpu_seconds_total', labels: [], value: (cpu.user + cpu.system) / 1e6 },
   ];
   const totals = await Promise.all(sourcesOf(metrics).map(read));
   return [...totals.flat(), ...usage];
 }
 
-async function read({ metric, labels, source: of, series }: Source): Promise<Total[]> {
-  const { name, values } = await of.get();
+async function read({ metric, labels, source, series }: Source): Promise<Total[]> {
+  const { name, values } = await source.get();
   const isWanted = ({ metricName }: Partial<MetricValueWithName<string>>): boolean =>
     series === undefined || metricName === `${name}${series}`;
-  return values.filter(isWanted).map(({ labels: own, value }) => ({
+  return values.filter(isWanted).map(({ labels: labelValues, value }) => ({
     metric,
-    labels: labels.map((label) => String(own[label] ?? '')),
+    labels: labels.map((label) => String(labelValues[label] ?? '')),
     value,
   }));
 }

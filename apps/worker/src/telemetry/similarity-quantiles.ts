@@ -1,10 +1,7 @@
 import { SIMILARITY_QUANTILES } from '@circlet/protocol';
 import type { AnchorSimilarities } from '@circlet/training';
 
-/**
- * Returns the `SIMILARITY_QUANTILES` of a sample's positive or negative similarities, linearly interpolated, or none
- * for an empty sample.
- */
+/** Returns the linearly interpolated quantiles of a sample's positive or negative similarities, if it has any. */
 export function quantilesOf(
   sample: readonly AnchorSimilarities[] | null,
   kind: keyof AnchorSimilarities,

@@ -22,6 +22,7 @@ export interface StepObservers {
   readonly metrics: WorkerMetrics;
   /** This is null if no timeline was requested. */
   readonly timeline: StepTimeline | null;
+  /** The log of the last operations, which explains hangs. */
   readonly flight: FlightRecord;
   readonly stepTiming: StepTimingReporter;
 }
@@ -53,15 +54,8 @@ export function stepReporting(
     },
     onStep({ step, batch, pending, seconds }: StepResult) {
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
-      metrics.step({
-        ...communicationTimes(pending),
-        seconds,
-        loss,
-        learningRate,
-        images,
-        skipped: data.skipped.length,
-        flops,
-      });
+      const skipped = data.skipped.length;
+      metrics.step({ ...communicationTimes(pending), seconds, loss, learningRate, images, skipped, flops });
       timeline?.applied(step, pending);
       stepTiming.step(step, seconds, pending);
       if (!isRankZero) return;

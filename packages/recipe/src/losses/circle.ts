@@ -12,25 +12,15 @@ interface CircleOptions {
   detachWeights: boolean;
 }
 
+const optionalNumber = z.number().nullable().default(null);
+
 const circle = {
   gamma: z.number().positive().describe('Scale γ. The paper uses 256 for faces, 128 for re-ID and 80 for retrieval.'),
   margin: z.number().describe('Relaxation margin m. The paper uses 0.25, and 0.4 for retrieval.'),
-  optimumPositive: z
-    .number()
-    .nullable()
-    .default(null)
-    .describe('Optimum O_p of the positive similarities. null means 1 + m.'),
-  optimumNegative: z
-    .number()
-    .nullable()
-    .default(null)
-    .describe('Optimum O_n of the negative similarities. null means −m.'),
-  deltaPositive: z
-    .number()
-    .nullable()
-    .default(null)
-    .describe('Margin Δ_p of the positive similarities. null means 1 − m.'),
-  deltaNegative: z.number().nullable().default(null).describe('Margin Δ_n of the negative similarities. null means m.'),
+  optimumPositive: optionalNumber.describe('Optimum O_p of the positive similarities. null means 1 + m.'),
+  optimumNegative: optionalNumber.describe('Optimum O_n of the negative similarities. null means −m.'),
+  deltaPositive: optionalNumber.describe('Margin Δ_p of the positive similarities. null means 1 − m.'),
+  deltaNegative: optionalNumber.describe('Margin Δ_n of the negative similarities. null means m.'),
   detachWeights: z
     .boolean()
     .default(true)

@@ -58,11 +58,8 @@ function initialState(engine: Engine, compression: Compression, seed: number): R
     const [error, q] = [specs[errorName(index)], specs[warmStartName(index)]] as [TensorSpec, TensorSpec];
     state[errorName(index)] = engine.upload(error, new Float32Array(numValues([error])));
     // Dropout masks use the seeds [seed, n] with n ≥ 0.
-    const uniform = statelessUniform([seed, -1 - index], numValues([q]));
-    state[warmStartName(index)] = engine.upload(
-      q,
-      uniform.map((value) => value - 0.5),
-    );
+    const warmStart = statelessUniform([seed, -1 - index], numValues([q])).map((value) => value - 0.5);
+    state[warmStartName(index)] = engine.upload(q, warmStart);
   });
   return state;
 }

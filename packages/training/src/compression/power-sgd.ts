@@ -18,10 +18,7 @@ type Tensors = Readonly<Record<string, tf.Tensor>>;
 /** This scalar input holds 1 / world size. It is an input so that a resize needs no new graph. */
 export const INVERSE_WORLD_SIZE = 'powersgd/share';
 
-/**
- * Returns the name of the input and output that holds a stack's error buffer, [K, M, N]: the part of the gradients not
- * sent yet.
- */
+/** Names the input and output that holds a stack's error buffer, [K, M, N]: the part of the gradients not yet sent. */
 export function errorName(stack: number): string {
   return `powersgd/error/${stack}`;
 }
@@ -108,6 +105,7 @@ function roundColumns(x_KRN: tf.Tensor, bits: number): tf.Tensor {
   const offset_K1N = tf.mul(tf.max(tf.abs(x_KRN), 1, true), 2 ** (25 - bits));
   return tf.sub(tf.add(x_KRN, offset_K1N), offset_K1N);
 }
+
 /** The weight of the last warm start in the next one. It only matters where Q is zero, which would otherwise stay zero for good. */
 const LAST_Q_WEIGHT = 1e-14;
 

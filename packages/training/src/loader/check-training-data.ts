@@ -7,7 +7,7 @@ const MAX_SAMPLED_STEPS = 200;
 /** A pair-level loss gets a warning if a smaller fraction of its anchors has a positive. */
 const MIN_ANCHOR_FRACTION = 0.1;
 
-/** This is the result of the checks when none of them has failed. */
+/** The result of the checks when none of them has failed. */
 export interface CheckedData {
   readonly sampler: PlannedSampler;
   /** Its `unseen` is null if no metric can be computed on the held-out images. */
@@ -107,6 +107,7 @@ function positivesAdvice(train: ImageDataset, globalBatch: number): string {
 /** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
 function anchorFraction({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
   let numAnchors = 0;
+  // A position is a batch's index in the sampler's stream, and a shard is a micro-batch.
   for (let position = 0; position < MAX_SAMPLED_STEPS; position++) {
     const [epoch, step] = [Math.floor(position / sampler.stepsPerEpoch), position % sampler.stepsPerEpoch];
     const sizes = new Map<number | undefined, number>();
@@ -133,11 +134,7 @@ export function evaluationProblem(heldOut: ImageDataset): string | null {
     if (part !== 'query' && part !== 'gallery') return;
     hasCameras &&= sourceIndex !== undefined;
     if (part === 'query') queries.push(item);
-    else
-      galleryCameras.set(
-        classIndex,
-        (galleryCameras.get(classIndex) ?? new Set<number | undefined>()).add(sourceIndex),
-      );
+    else galleryCameras.set(classIndex, new Set(galleryCameras.get(classIndex)).add(sourceIndex));
   });
   if (queries.length === 0) {
     if (countPaired(classSizes(heldOut)) > 0) return null;

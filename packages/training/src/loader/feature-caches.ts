@@ -10,7 +10,7 @@ export interface FillOptions {
   readonly isStopped: () => boolean;
 }
 
-/** This names a split, and those of its items whose features are computed ahead of time. */
+/** A split, and those of its items whose features are computed ahead of time. */
 interface FillRequest {
   readonly images: ImageDataset;
   readonly loader: Pick<Loader, 'load'>;

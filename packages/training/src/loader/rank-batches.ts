@@ -7,7 +7,10 @@ import { type ReplacedImage, replacedImages } from './replaced-images.ts';
 /** This many batches are prefetched. */
 export const AHEAD = 3;
 
-/** This loads one rank's micro-batches (shards) of each global batch, like a `DistributedSampler` with a `DataLoader`. */
+/**
+ * Loads one rank's micro-batches (shards) of each global batch, like a `DistributedSampler` with a `DataLoader`. A
+ * position is a global batch's index in the sampler's stream, counted over all epochs.
+ */
 export interface RankBatches {
   /** Assigns this rank a new range of micro-batches, and drops what was prefetched for the old one. */
   deal(shardRange: RankShards): void;
@@ -35,13 +38,10 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
   const { train, sampler, globalBatch, lastStep, loader, extraShards, currentCache } = options;
   let shardRange: RankShards = { first: 0, count: 0 };
   const requests = (position: number) => {
-    const epochAndStep = placeOfStep(sampler, position);
+    const { epoch, step } = placeOfStep(sampler, position);
     return Array.from({ length: shardRange.count }, (_, index) => {
       const shard = shardRange.first + index;
-      return {
-        items: sampler.shard(epochAndStep.epoch, epochAndStep.step, shard),
-        augment: { ...epochAndStep, shard },
-      };
+      return { items: sampler.shard(epoch, step, shard), augment: { epoch, step, shard } };
     });
   };
   let lastPrefetched = -1;

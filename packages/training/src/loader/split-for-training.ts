@@ -15,7 +15,11 @@ export interface TrainingSplit extends CheckedData {
   readonly validation: ImageDataset | null;
 }
 
-/** Splits a data set as the recipe says, and plans the batches of its training part. @throws DataError, TrainingDataError */
+/**
+ * Splits a data set as the recipe says, and plans its training batches, each of `numShards` micro-batches.
+ *
+ * @throws DataError, TrainingDataError
+ */
 export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShards: number): TrainingSplit {
   const { validation, ...unrotated } = withValidation(splitDataset(dataset, recipe.data), recipe.validation.classEvery);
   const split = recipe.data.quarterTurns ? { ...unrotated, train: withQuarterTurns(unrotated.train) } : unrotated;

@@ -18,7 +18,7 @@ import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
 import { splitForTraining } from './split-for-training.ts';
 
-/** This is a held-out split with a way to load its images. */
+/** A held-out split, with a way to load its images. */
 export interface HeldOut {
   readonly dataset: ImageDataset;
   /** Returns what `Trainer.embed` takes: the pixels, or the cached features of a linear probe. */
@@ -31,7 +31,7 @@ interface CacheOptions extends FillOptions {
   readonly includesHeldOut: boolean;
 }
 
-/** This is one rank's access to the data of a run: its training batches, and the held-out splits. */
+/** One rank's access to the data of a run: its training batches, and the held-out splits. */
 export interface TrainingData extends RankBatches, AsyncDisposable {
   readonly split: DatasetSplit;
   /** These are shown before the first step, for example if the run cannot be evaluated. */

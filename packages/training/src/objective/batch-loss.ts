@@ -18,12 +18,11 @@ export interface BatchLossInputs {
 }
 
 /**
- * Computes the losses that need the global batch: pair-level ones, and class-level ones with a sharded head. Every rank
- * gets the same value, and the full gradient of the embeddings.
+ * Computes the losses that need the global batch: pair-level ones, and class-level ones if the head (the class weights)
+ * is sharded over the ranks. Every rank gets the same value, and the full gradient of the embeddings.
  *
  * @param gathered The all-gathered network outputs [B, D], one for each of `batchLossInputs`.
- * @param numRanks The number of ranks that compute this. The statistics are divided by it, so that they can be summed
- * over ranks.
+ * @param numRanks The number of ranks that compute this. The statistics are divided by it, as they are all-reduced.
  */
 export function batchObjective(
   plan: TrainingPlan,
@@ -43,10 +42,7 @@ export function batchObjective(
   return sumOfObjectives(terms);
 }
 
-/**
- * Each rank compares all samples with its own classes, and all-gathers only a few numbers per sample from the other
- * ranks.
- */
+/** Each rank compares all samples with its own classes, and all-gathers only a few numbers per sample. */
 function shardedClassObjective(
   { losses, head, rank, ranks, recipe }: TrainingPlan,
   gathered: Readonly<Partial<Record<LossInput, tf.Tensor2D>>>,

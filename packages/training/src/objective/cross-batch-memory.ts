@@ -1,6 +1,6 @@
 import { type EmbeddingMemory, remember } from '@circlet/loss';
 import type { MemoryRecipe } from '@circlet/recipe';
-import type { DeviceTensor, Engine, HostArray, Program, ProgramScope, Variable } from '@circlet/tensorflow';
+import type { DeviceTensor, Engine, HostArray, ProgramScope, Variable } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 
@@ -54,7 +54,25 @@ export function memoryStep(
 ): MemoryStep | null {
   const { memory } = plan;
   if (memory === null) return null;
-  const program = compileMemoryUpdate(engine, plan, variables);
+  const { global } = plan.recipe.batch;
+  const program = engine.compile({
+    name: 'remember',
+    precision: 'fp32',
+    ports: false,
+    inputs: {
+      [BATCH_EMBEDDINGS]: { shape: [global, plan.model.network.embeddingDimension], dtype: 'float32' },
+      [BATCH_LABELS]: { shape: [global], dtype: 'int32' },
+    },
+    variables,
+    body(scope) {
+      const embeddings_BD = scope.inputs[BATCH_EMBEDDINGS] as tf.Tensor2D;
+      const labels_B = scope.inputs[BATCH_LABELS] as tf.Tensor1D;
+      const updated = remember(memoryIn(plan, scope.variables) as EmbeddingMemory, embeddings_BD, labels_B);
+      scope.assign(EMBEDDINGS, updated.embeddings_MD);
+      scope.assign(LABELS, tf.cast(updated.labels_M, 'float32'));
+      return {};
+    },
+  });
   return {
     async run({ [BATCH_EMBEDDINGS]: embeddings, [BATCH_LABELS]: labels }, step) {
       if (step < memory.warmupSteps) return;
@@ -65,35 +83,4 @@ export function memoryStep(
     },
     [Symbol.dispose]: () => program[Symbol.dispose](),
   };
-}
-
-function compileMemoryUpdate(
-  engine: Engine,
-  plan: TrainingPlan,
-  variables: Readonly<Record<string, Variable>>,
-): Program {
-  const { recipe, model } = plan;
-  const { global } = recipe.batch;
-  return engine.compile({
-    name: 'remember',
-    precision: 'fp32',
-    ports: false,
-    inputs: {
-      [BATCH_EMBEDDINGS]: { shape: [global, model.network.embeddingDimension], dtype: 'float32' },
-      [BATCH_LABELS]: { shape: [global], dtype: 'int32' },
-    },
-    variables,
-    body(scope) {
-      const embeddings_BD = scope.inputs[BATCH_EMBEDDINGS] as tf.Tensor2D;
-      const labels_B = scope.inputs[BATCH_LABELS] as tf.Tensor1D;
-      const { embeddings_MD, labels_M } = remember(
-        memoryIn(plan, scope.variables) as EmbeddingMemory,
-        embeddings_BD,
-        labels_B,
-      );
-      scope.assign(EMBEDDINGS, embeddings_MD);
-      scope.assign(LABELS, tf.cast(labels_M, 'float32'));
-      return {};
-    },
-  });
 }

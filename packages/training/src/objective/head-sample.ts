@@ -1,16 +1,11 @@
 import { keyedRandom, randomUse } from '@circlet/data';
 import type { HeadPlan } from '../plan/head-plan.ts';
 
-/**
- * The class weights (rows of the head) that one rank uses in a step of Partial FC, and the labels renumbered to match.
- */
+/** The class weights (rows of the head) that one rank uses in a step of Partial FC, with the labels to match. */
 export interface HeadSample {
   /** These ascending indices select among this rank's rows. */
   readonly rows: Int32Array;
-  /**
-   * For each sample of the global batch, this is the index of its class among the sampled rows of all ranks, or −1 for
-   * an invalid class.
-   */
+  /** The index of each sample's class among the sampled rows of all ranks, or −1 for an invalid class. */
   readonly labels: Int32Array;
 }
 

@@ -13,8 +13,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { LossInput, Losses, WeightedLoss } from './losses.ts';
 import { type AnchorShard, type BatchResult, lossOfShardedAnchors } from './sharded-anchors.ts';
 
-// Shapes: B = samples of the micro-batch, or of the global batch after an all-gather; D = embedding dimension; C =
-// classes.
+// Shapes: B = samples of the micro-batch, or of the global batch after an all-gather; D = dimension; C = classes.
 
 /**
  * Each step reports four statistics: the mean positive similarity, the mean negative similarity, the fraction of pairs
@@ -30,10 +29,7 @@ export interface Objective {
   readonly statistics: tf.Tensor1D;
   /** This is the first loss's sample of similarities (see `LossResult`), or null if another graph computes it. */
   readonly sample_2RK: tf.Tensor3D | null;
-  /**
-   * The global batch's [B, D] embeddings for the cross-batch memory, without gradient. They are present only if this
-   * graph all-gathers them.
-   */
+  /** The global batch's detached embeddings for the cross-batch memory, if this graph all-gathers them. */
   readonly remembered_BD?: tf.Tensor2D;
 }
 
@@ -102,10 +98,7 @@ interface WeightedResult {
   readonly result: BatchResult;
 }
 
-/**
- * Sums losses that are equal on all ranks. The statistics are divided by `numRanks`, because they are all-reduced
- * later.
- */
+/** Sums losses that are equal on all ranks. The statistics are divided by `numRanks`, as they are all-reduced later. */
 export function shareOfRanks(results: readonly WeightedResult[], numRanks: number): Objective {
   const first = results[0]?.result;
   return {

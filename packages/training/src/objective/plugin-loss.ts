@@ -40,11 +40,8 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition): PairL
     const given = inputs();
     const value = callPlugin(definition, () => built(given));
     const [size] = labels.shape;
-    if (
-      !(value instanceof tf.Tensor) ||
-      value.dtype !== 'float32' ||
-      !['', String(size)].includes((value as tf.Tensor).shape.join())
-    ) {
+    const isLoss = value instanceof tf.Tensor && value.dtype === 'float32';
+    if (!isLoss || !['', String(size)].includes((value as tf.Tensor).shape.join())) {
       throw pluginFailure(
         definition,
         `returned ${describeValue(value)}. Return a float32 scalar tensor, or a tensor [${size}] with one loss for each sample.`,
@@ -91,18 +88,14 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition): PairL
 function buildFunction(definition: LossDefinition, { level = 'pair', options }: LossEntry): Built {
   const built = callPlugin(definition, () => definition.build({ options: optionsFor(definition, options) }));
   if (typeof built !== 'function') {
-    throw pluginFailure(
-      definition,
-      `returned ${describeValue(built)} from build. Return a function of the loss's inputs.`,
-    );
+    const problem = `returned ${describeValue(built)} from build. Return a function of the loss's inputs.`;
+    throw pluginFailure(definition, problem);
   }
   const { kind = level, logits = 'cosine', weightsPerClass = 1 } = built as Built;
   if (kind !== level) throw pluginFailure(definition, `built a ${kind}-level loss. Define it with level: '${kind}'.`);
   if (logits !== 'cosine' || weightsPerClass !== 1) {
-    throw pluginFailure(
-      definition,
-      'built a loss of inner products or sub-centers. Name that built-in loss in the recipe instead.',
-    );
+    const problem = 'built a loss of inner products or sub-centers. Name that built-in loss in the recipe instead.';
+    throw pluginFailure(definition, problem);
   }
   return built as Built;
 }
@@ -111,13 +104,8 @@ function pairInputs(embeddings: tf.Tensor2D, labels: tf.Tensor1D): PairLossInput
   const same = equalMask(labels, labels);
   const indices = tf.range(0, labels.size, 1, 'int32');
   const positives = tf.sub<tf.Tensor2D>(same, equalMask(indices, indices));
-  return {
-    embeddings,
-    labels,
-    cosines: classLogits.cosine(embeddings, embeddings),
-    positives,
-    negatives: tf.sub(1, same),
-  };
+  const cosines = classLogits.cosine(embeddings, embeddings);
+  return { embeddings, labels, cosines, positives, negatives: tf.sub(1, same) };
 }
 
 function equalMask(rows: tf.Tensor1D, columns: tf.Tensor1D): tf.Tensor2D {

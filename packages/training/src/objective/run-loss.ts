@@ -59,19 +59,18 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
     const { value, ...rest } = batchObjective(plan, gathered, compared, ranks.length);
     const rows =
       plan.memory === null ? {} : { remembered_BD: gathered[plan.losses.pairLevel[0]?.input ?? 'embeddings'] };
-    return { value: countedOnce(value, ranks.length), ...rest, ...rows } as Objective;
+    const counted = straightThrough(value, (x) => tf.div(x, ranks.length));
+    return { value: counted, ...rest, ...rows } as Objective;
   });
 }
 
-/**
- * With gradient caching, the embeddings' gradient was computed in an earlier pass. This term has the value 0 and that
- * gradient.
- */
+/** With gradient caching, an earlier pass computed the embeddings' gradient. This term has it, and the value 0. */
 function cachedBatchLoss(plan: TrainingPlan, outputs: Outputs, inputs: Tensors): Objective {
   const local_BD = outputs[batchLossInputs(plan)[0] as LossInput];
-  return fp32(() =>
-    withoutStatistics(withoutValue(tf.sum(tf.mul(local_BD, inputs['embeddingGradients'] as tf.Tensor)))),
-  );
+  return fp32(() => {
+    const surrogate: tf.Scalar = tf.sum(tf.mul(local_BD, inputs['embeddingGradients'] as tf.Tensor));
+    return withoutStatistics(straightThrough(surrogate, (x) => tf.zerosLike(x)));
+  });
 }
 
 /** Wraps a term of the loss that has no statistics. */
@@ -79,16 +78,7 @@ function withoutStatistics(value: tf.Scalar): Objective {
   return { value, statistics: tf.zeros([NUM_STATISTICS]), sample_2RK: null };
 }
 
-/** Returns value / count, with the gradient of the undivided value. */
-function countedOnce(value: tf.Scalar, count: number): tf.Scalar {
-  return straightThrough(value, (x) => tf.div(x, count));
-}
-
-/** Returns 0, with the gradient of the value. */
-function withoutValue(value: tf.Scalar): tf.Scalar {
-  return straightThrough(value, (x) => tf.zerosLike(x));
-}
-
+/** Returns `forward(value)`, but passes the gradient through as if it were the identity. */
 function straightThrough(value: tf.Scalar, forward: (x: tf.Scalar) => tf.Scalar): tf.Scalar {
   const op = tf.customGrad((...args) => ({
     value: forward(args[0] as tf.Scalar),

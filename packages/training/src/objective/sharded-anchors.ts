@@ -16,17 +16,10 @@ export interface AnchorShard {
 /** A loss over the global batch. It is equal on all ranks, except for the sample of similarities. */
 export type BatchResult = Pick<LossResult, 'loss' | 'statistics' | 'sample_2RK'>;
 
-/**
- * From this many pairs in a step, dividing them among the ranks saves more time than the extra all-reduce takes
- * (docs/benchmarks.md).
- */
+/** From this many pairs in a step, dividing them saves more than the extra all-reduce costs (docs/benchmarks.md). */
 const MIN_PAIRS_TO_SHARD = 1_024 * 1_024;
 
-/**
- * Returns whether each rank computes only the pairs of its own anchors.
- *
- * @param capacity - The size of the cross-batch memory, or 0 without one.
- */
+/** Returns whether each rank computes only its anchors' pairs. `capacity` is the cross-batch memory's size, or 0. */
 export function shardsAnchors({ batch, deterministic }: Recipe, capacity: number): boolean {
   return batch.shardAnchors ?? (!deterministic && batch.global * (batch.global + capacity) >= MIN_PAIRS_TO_SHARD);
 }
@@ -46,10 +39,8 @@ export function lossOfShardedAnchors(
   labels_B: tf.Tensor1D,
   memory: EmbeddingMemory | undefined,
 ): BatchResult {
-  const [local_AD, remote_MD] = splitLocalAndRemote(
-    withSummedGradient(gathered_BD, { name: 'anchors/embeddings' }),
-    shard,
-  );
+  const shared_BD = withSummedGradient(gathered_BD, { name: 'anchors/embeddings' });
+  const [local_AD, remote_MD] = splitLocalAndRemote(shared_BD, shard);
   const [localLabels_A, remoteLabels_M] = splitLocalAndRemote(labels_B, shard);
   const partners = {
     embeddings_MD: memory === undefined ? remote_MD : tf.concat([remote_MD, memory.embeddings_MD]),

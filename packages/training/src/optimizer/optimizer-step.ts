@@ -118,11 +118,8 @@ function compileUpdate(
             group.rateFactor === 1 ? shared.learningRate : tf.mul(shared.learningRate, group.rateFactor);
           const gradient = inputs[gradientName(group.name)] as tf.Tensor;
           const rows_K = isHead ? (inputs[HEAD_ROWS] as tf.Tensor1D | undefined) : undefined;
-          updateGroup(
-            recipe.optimizer,
-            { group, gradient, scalars: { ...shared, learningRate }, rows_K, allowsFusedAdam },
-            scope,
-          );
+          const scalars = { ...shared, learningRate };
+          updateGroup(recipe.optimizer, { group, gradient, scalars, rows_K, allowsFusedAdam }, scope);
         }
       };
       // XLA compiles all flat groups as one cluster. Each large parameter has its own, so that their temporaries need not coexist.

@@ -17,9 +17,7 @@ export function scheduleFactor(
 ): number {
   const warmupSteps =
     schedule.warmupSteps > 0 ? schedule.warmupSteps : Math.round(schedule.warmupEpochs * stepsPerEpoch);
-  if (step < warmupSteps) {
-    return schedule.warmupFrom + (1 - schedule.warmupFrom) * (step / warmupSteps);
-  }
+  if (step < warmupSteps) return schedule.warmupFrom + (1 - schedule.warmupFrom) * (step / warmupSteps);
   const progress = Math.min(1, (step - warmupSteps) / Math.max(1, totalSteps - warmupSteps));
   switch (schedule.kind) {
     case 'constant':

@@ -26,7 +26,7 @@ export interface Update {
   /** The gradient before clipping. */
   readonly gradient: tf.Tensor;
   readonly scalars: UpdateScalars;
-  /** For a sampled head, the rows that the gradient belongs to. The other rows and their slots stay as they are. */
+  /** With Partial FC, the sampled rows of the class weights. The other rows and their optimizer state do not change. */
   readonly rows_K: tf.Tensor1D | undefined;
   /** Whether Adam may use TensorFlow's in-place op. */
   readonly allowsFusedAdam: boolean;
@@ -38,7 +38,7 @@ export interface Update {
  */
 const SIMD_VALUES = 16;
 
-/** Adds the ops that update one parameter group and its slots to a graph. All of them are elementwise. */
+/** Adds the elementwise ops that update one parameter group and its optimizer state ("slots") to a traced graph. */
 export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: ProgramScope): void {
   const { group, scalars, rows_K } = update;
   const inPlace = !group.isFlat && rows_K === undefined;
@@ -98,11 +98,8 @@ function adam({ kind, beta1, beta2, epsilon }: Adam, update: Update, scope: Prog
 }
 
 /** The same step as {@link adam} up to rounding, in one pass over memory. */
-function adamInPlace(
-  { kind, beta1, beta2, epsilon }: Adam,
-  { group, gradient, scalars }: Update,
-  scope: ProgramScope,
-): void {
+function adamInPlace(optimizer: Adam, { group, gradient, scalars }: Update, scope: ProgramScope): void {
+  const { kind, beta1, beta2, epsilon } = optimizer;
   const { name, weightDecay } = group;
   scope.applyAdam({
     variable: name,

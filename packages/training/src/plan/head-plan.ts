@@ -2,9 +2,7 @@ import { classRange } from '@circlet/loss';
 import type { Recipe } from '@circlet/recipe';
 import { TrainingPlanError } from '../errors.ts';
 
-/**
- * Describes which rows of the classification head (the class weights) a rank holds, and how many of them a step uses.
- */
+/** Which rows of the classification head (the class weights) a rank holds, and how many of them a step uses. */
 export interface HeadPlan {
   /** The number of classes on all ranks together. */
   readonly numClasses: number;
@@ -55,10 +53,7 @@ export function planHead(
   return { ...common, ...localRange, rowsInStep, sampled: sampleRate < 1 };
 }
 
-/**
- * Returns how many rows a rank samples. Graphs have static shapes, so the size must suffice even if all classes of a
- * batch are on this rank.
- */
+/** Returns how many rows a rank samples. Shapes are static, so there must be room for all classes of a batch. */
 function sampleSize(numRows: number, sampleRate: number, globalBatch: number): number {
   return Math.min(numRows, Math.max(Math.ceil(numRows * sampleRate), globalBatch));
 }

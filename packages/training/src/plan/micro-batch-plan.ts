@@ -1,7 +1,4 @@
-/**
- * The micro-batches (shards) of one rank. They are consecutive, so that concatenating the ranks gives the global batch
- * in order.
- */
+/** One rank's micro-batches (shards). They are consecutive, so the ranks together have the global batch in order. */
 export interface RankShards {
   readonly first: number;
   readonly count: number;

@@ -1,9 +1,6 @@
 /** A forward or backward pass on this rank, for timelines. Its times are seconds since the step's `beginMs`. */
 export interface Pass {
-  /**
-   * The two passes are reported as one where the time of the loss cannot be measured: on GPUs, and in deterministic
-   * mode.
-   */
+  /** The two passes are reported as one where the loss cannot be timed: on GPUs, and in deterministic mode. */
   readonly name: 'forward' | 'backward' | 'forward and backward';
   readonly beginSeconds: number;
   readonly endSeconds: number;
@@ -19,10 +16,7 @@ export interface RunTimes {
 
 export interface StepTimes {
   readonly beginMs: number;
-  /**
-   * With gradient caching, this is when the first forward pass and the loss's gradient were finished. Otherwise it is
-   * null.
-   */
+  /** With gradient caching, the end of the first forward pass and of the loss's gradient. Otherwise it is null. */
   readonly embeddedMs: number | null;
   readonly runs: readonly RunTimes[];
   /** This is when the last gradient was computed. After it, the last graph only waited for the all-reduce. */

@@ -17,6 +17,7 @@ import { buildModel, HEAD, type Model } from './model.ts';
 export type Place = Pick<Group, 'rank' | 'size'>;
 
 export interface TrainerOptions {
+  /** The engine compiles traced functions into TensorFlow graphs, like `torch.compile`. */
   readonly engine: Engine;
   /** The process group. With null, this rank trains alone, or waits for `regroup` as `place` describes. */
   readonly group: Group | null;
@@ -32,28 +33,21 @@ export interface TrainerOptions {
   /** The length of the learning rate schedule. */
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
-  /**
-   * The consistency check hashes one of this many slices of the weights in each step. Default: enough slices to make
-   * that cheap.
-   */
+  /** The consistency check hashes one of this many slices of the weights in each step. Default: enough to be cheap. */
   readonly numReplicaSlices?: number;
 }
 
 /**
  * How the losses over the global batch (pair-level ones, and class-level ones with a sharded head) get all embeddings.
  *
- * `direct`: each rank executes one graph in a step, with an all-gather inside it.
- *
- * `cached`: some rank accumulates gradients, so all ranks use gradient caching. They compute the embeddings first, and
- * feed the loss's gradient into a second forward and backward pass.
- *
- * `none`: there is no such loss.
+ * - `direct`: each rank executes one graph in a step, with an all-gather inside it.
+ * - `cached`: some rank accumulates gradients, so all ranks use gradient caching. They compute the embeddings first,
+ * and feed the loss's gradient into a second forward and backward pass.
+ * - `none`: there is no such loss.
  */
 export type Gathering = 'none' | 'direct' | 'cached';
 
-/**
- * Everything that a rank's graphs are built from. It is equal on all ranks, except for `rank` and what follows from it.
- */
+/** Everything that a rank's graphs are built from. Only `rank` and what follows from it differ between ranks. */
 export interface TrainingPlan {
   readonly recipe: Recipe;
   readonly model: Model;
@@ -78,10 +72,7 @@ export interface TrainingPlan {
   readonly numRuns: number;
   /** The samples in one run: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
   readonly runSize: number;
-  /**
-   * A run passes this many micro-batches through the network separately, each with its own batch statistics and dropout
-   * mask.
-   */
+  /** The micro-batches in one run. Each has its own forward pass, batch statistics and dropout mask. */
   readonly batchesInRun: number;
   /** The number of samples of the global batch that each rank embeds. */
   readonly rowCounts: readonly number[];
@@ -133,8 +124,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const shardSize = global / numShards;
   const synchronised = recipe.model.batchNorm === 'synchronised';
   const runsAtOnce = synchronised || (recipe.batch.keepActivations && !recipe.deterministic);
-  // Deterministic mode always uses the graphs for single micro-batches, so that the bits do not depend on the world
-  // size.
+  // Deterministic mode always runs single micro-batches, so that the bits do not depend on the world size.
   const cached = !runsAtOnce && (recipe.deterministic || ranks.some(({ count }) => count > 1));
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
@@ -145,8 +135,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     );
   }
   const rowCounts = ranks.map(({ count }) => count * shardSize);
-  // Collective ops are ordered by their depth in the graph, which is only certain to agree if all ranks' graphs have
-  // the same ops.
+  // Collective ops are ordered by their depth in the graph, which surely agrees only if all graphs have the same ops.
   const haveSameOps = !runsAtOnce || synchronised || numShards % size === 0;
   const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head);

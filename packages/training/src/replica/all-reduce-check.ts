@@ -1,14 +1,11 @@
 import type { Group } from '@circlet/collective';
 import { allReduce } from '@circlet/ops';
-import type { DeviceTensor, Engine } from '@circlet/tensorflow';
+import type { Collectives, DeviceTensor, Engine } from '@circlet/tensorflow';
 import type { Tensor } from '@tensorflow/tfjs-core';
 import { AllReduceCheckError } from '../errors.ts';
 import { groupCollectives } from '../step/group-collectives.ts';
 
-/**
- * Checks before training that an all-reduce works on the path that gradients take: from the device through a compiled
- * graph and the process group, and back.
- */
+/** Checks before training that an all-reduce is right on the gradients' whole path: device, graph, process group. */
 export interface AllReduceCheck extends Disposable {
   /**
    * All ranks of the group must call this at the same point.
@@ -41,23 +38,16 @@ export function allReduceCheck(engine: Engine): AllReduceCheck {
   return {
     async run(group, signal) {
       const collectives = groupCollectives(group, 'fp32');
-      using values = engine.upload(
-        spec,
-        Float32Array.from({ length: LENGTH }, (_, index) => inputOf(group.rank, index)),
-      );
-      const outputs = await program.run(
-        { values },
-        {
-          ...(signal === undefined ? {} : { signal }),
-          collectives: {
-            ...collectives,
-            async allReduce(port, buffers, stop) {
-              await collectives.allReduce(port, buffers, stop);
-              buffers.forEach((buffer) => buffer.forEach((sum, index) => (buffer[index] = sum + HOST_OFFSET)));
-            },
-          },
+      const input = Float32Array.from({ length: LENGTH }, (_, index) => inputOf(group.rank, index));
+      using values = engine.upload(spec, input);
+      const withOffset: Collectives = {
+        ...collectives,
+        async allReduce(port, buffers, stop) {
+          await collectives.allReduce(port, buffers, stop);
+          buffers.forEach((buffer) => buffer.forEach((sum, index) => (buffer[index] = sum + HOST_OFFSET)));
         },
-      );
+      };
+      const outputs = await program.run({ values }, { ...(signal && { signal }), collectives: withOffset });
       using sums = outputs['sums'] as DeviceTensor;
       const actual = await sums.read();
       const expected = expectedSums(group.size);

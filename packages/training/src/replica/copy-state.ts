@@ -20,7 +20,7 @@ export async function copyState(
   group: Group,
   source: number,
   receivers: readonly number[] = Array.from({ length: group.size }, (_, rank) => rank),
-  onProgress: (broadcastPiece: number) => void = () => undefined,
+  onProgress: (fraction: number) => void = () => undefined,
 ): Promise<void> {
   if (group.size === 1) return;
   const isSource = group.rank === source;
@@ -49,12 +49,8 @@ export async function copyState(
   await group.broadcast(sourceDigest, source, { name: 'state checksum' });
   if (!isReceiver) return;
   if (!localDigest.equals(sourceDigest)) {
-    throw new StateCopyError(
-      group.rank,
-      source,
-      localDigest.toString('hex'),
-      Buffer.from(sourceDigest).toString('hex'),
-    );
+    const sent = Buffer.from(sourceDigest).toString('hex');
+    throw new StateCopyError(group.rank, source, localDigest.toString('hex'), sent);
   }
   await trainer.restore({ step: steps[0] as number, tensors });
 }

@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { Trainer } from '../trainer.ts';
 
-/** The hashes of all ranks' replicas. Every rank has the same comparison. */
+/** The hashes of each rank's replica (its copy of the weights and optimizer state). All ranks have the same ones. */
 export interface ReplicaComparison {
   readonly step: number;
   /** The hashes by rank and then by slice, each as 16 hexadecimal digits. A rank that is not compared has none. */
@@ -9,8 +9,7 @@ export interface ReplicaComparison {
 }
 
 /**
- * Hashes every slice of each rank's replica, and all-gathers the hashes. All ranks must call it, and the compared ones
- * at the same step.
+ * Hashes each rank's replica in slices, and all-gathers the hashes. All ranks must call it, the compared at one step.
  *
  * @param isCompared - Default: every rank is compared.
  */

@@ -4,10 +4,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { numValues } from '../plan/model.ts';
 import { numReplicaSlices, sliceReplica, type TensorRange } from './replica-slices.ts';
 
-/**
- * Hashes a replica (the state that is equal on all ranks) in slices. Each step compares one slice, which finds silent
- * corruption cheaply.
- */
+/** Hashes a replica (the state that is equal on all ranks) in slices. Comparing one in each step finds corruption. */
 export interface ReplicaHashes {
   /** The number of slices. Every value belongs to exactly one of them. */
   readonly numSlices: number;

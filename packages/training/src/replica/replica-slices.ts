@@ -12,19 +12,13 @@ const MAX_SLICES = 64;
 /** `bitHash` accepts at most this many values. */
 const MAX_SLICE_VALUES = 2 ** 22;
 
-/**
- * Returns the number of slices in which a replica of this size is hashed, so that one slice takes a small part of a
- * step.
- */
+/** Returns in how many slices a rank's state is hashed, so that checking one slice takes a small part of a step. */
 export function numReplicaSlices(numValues: number): number {
   const preferred = Math.min(MAX_SLICES, Math.ceil(numValues / MIN_SLICE_VALUES));
   return Math.max(1, preferred, Math.ceil(numValues / MAX_SLICE_VALUES));
 }
 
-/**
- * Divides the concatenation of tensors into slices whose lengths differ by at most one. Some slices are empty if there
- * are more slices than values.
- */
+/** Divides the concatenated tensors into slices whose lengths differ by at most one. Some slices may be empty. */
 export function sliceReplica(
   tensors: readonly { readonly name: string; readonly length: number }[],
   numSlices: number,

@@ -80,10 +80,8 @@ export function withViews(engine: Engine): Engine {
 
 /** Takes a snapshot of each variable. The views of a flat variable share one snapshot and one copy to the host. */
 export function snapshotAll(variables: readonly Variable[]): DeviceTensor[] {
-  const shared = new Map<
-    FlatVariable,
-    { tensor: DeviceTensor; users: Set<DeviceTensor>; values?: Promise<HostArray> }
-  >();
+  type SharedSnapshot = { tensor: DeviceTensor; users: Set<DeviceTensor>; values?: Promise<HostArray> };
+  const shared = new Map<FlatVariable, SharedSnapshot>();
   return variables.map((variable) => {
     if (!(variable instanceof VariableView)) return variable.snapshot();
     const { flat, spec, begin, end } = variable;

@@ -75,16 +75,10 @@ export async function initializeHeadFromEmbeddings(
   await trainer.restore({ step, tensors: initialized });
 }
 
-/**
- * Fills `output` with unit embeddings, and leaves zeros for corrupt images. The last batch is padded with the first
- * images.
- */
+/** Fills `output` with unit embeddings, or zeros for corrupt images. The first images pad the last batch. */
 async function embedBatch(trainer: Trainer, images: HeadImages, start: number, output: Float32Array): Promise<void> {
   const { items } = images;
-  const requested = Int32Array.from(
-    { length: BATCH_SIZE },
-    (_, index) => items[(start + index) % items.length] as number,
-  );
+  const requested = new Int32Array(BATCH_SIZE).map((_, index) => items[(start + index) % items.length] as number);
   const batch = await images.load(requested);
   const embeddings_BD = await trainer.embedInTrainingMode(batch.images, BATCH_SIZE);
   const dimension = embeddings_BD.length / BATCH_SIZE;

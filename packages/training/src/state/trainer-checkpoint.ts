@@ -89,10 +89,7 @@ export async function saveCheckpoint(
   await written;
 }
 
-/**
- * Writes a checkpoint's draft, and postpones any error. Rank 0 must keep receiving rows when its disk is full, or the
- * other ranks would hang.
- */
+/** Writes a draft and postpones any error: with a full disk rank 0 must keep receiving, or the others would hang. */
 interface DraftWriter {
   /** Runs `write` unless an earlier write has failed. It never throws. */
   unlessFailed(write: (draft: CheckpointDraft) => Promise<void>): Promise<void>;
@@ -148,11 +145,9 @@ async function writeHeld(
 }
 
 /**
- * Writes the weights that evaluation uses as a model file. These are the EMA's if the recipe keeps one. Every rank must
- * call it.
+ * Writes the weights that evaluation uses, the EMA's if the recipe keeps one, as a model file. Every rank must call it.
  *
- * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`) on rank 0. No partial file is left, and all ranks can try
- * again.
+ * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`) on rank 0. No partial file is left, so all can try again.
  */
 export async function saveModel(trainer: Trainer, group: Group | null, path: string): Promise<void> {
   using held = trainer.hold();
@@ -210,9 +205,7 @@ function isWriter(group: Group | null): boolean {
   return group === null || group.rank === 0;
 }
 
-/**
- * Yields a tensor's rows, from all ranks if it is sharded. It reads the tensor from the device at the first iteration.
- */
+/** Yields a tensor's rows, from all ranks if it is sharded. The first iteration reads it from the device. */
 async function* rowsOf({ shape, part, read }: HeldTensor, group: Group | null): AsyncGenerator<Float32Array> {
   yield* rowsOfAllRanks({ shape, values: await read(), ...(part === undefined ? {} : { part }) }, group);
 }
@@ -229,9 +222,7 @@ async function drainShardedRows(
   }
 }
 
-/**
- * Leaving a `for await` loop ends a generator. This wrapper lets a second loop continue where the first one stopped.
- */
+/** Leaving a `for await` loop ends a generator. This wrapper lets a second loop continue where the first stopped. */
 function resumable<T>(generator: AsyncGenerator<T>): AsyncIterable<T> {
   return { [Symbol.asyncIterator]: () => ({ next: () => generator.next() }) };
 }

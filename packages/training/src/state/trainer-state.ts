@@ -20,7 +20,9 @@ export function modelTensors<T>({ tensors }: { readonly tensors: ReadonlyMap<str
 
 /** Takes copy-on-write snapshots of variables, which stay on the device until they are read. */
 export function holdVariables(variables: readonly Variable[], head: HeadPlan | null, step: number): HeldState {
-  const part = head?.sharded === true ? rangeOf(head) : undefined;
+  const part: RowRange | undefined = head?.sharded
+    ? { firstRow: head.firstRow, totalRows: head.totalRows, rowsPerClass: head.weightsPerClass }
+    : undefined;
   const snapshots = snapshotAll(variables);
   const tensors = new Map(
     variables.map((variable, index) => {
@@ -35,11 +37,7 @@ export function holdVariables(variables: readonly Variable[], head: HeadPlan | n
       return [name, held] as const;
     }),
   );
-  return {
-    step,
-    tensors,
-    [Symbol.dispose]: () => tensors.forEach((tensor) => tensor[Symbol.dispose]()),
-  };
+  return { step, tensors, [Symbol.dispose]: () => tensors.forEach((tensor) => tensor[Symbol.dispose]()) };
 }
 
 /** Copies a held state to the host. */
@@ -89,8 +87,4 @@ export async function mustHaveEqualReplicas(trainer: Trainer, group: Group): Pro
   const hashes = counts.map((length, rank) => all.subarray(rank * length, (rank + 1) * length).toString('hex'));
   const differing = hashes.flatMap((hash, rank) => (hash === hashes[0] ? [] : [rank]));
   if (differing.length > 0) throw new ReplicasDifferError(trainer.step, differing);
-}
-
-function rangeOf({ firstRow, totalRows, weightsPerClass: rowsPerClass }: HeadPlan): RowRange {
-  return { firstRow, totalRows, rowsPerClass };
 }

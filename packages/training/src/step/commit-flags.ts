@@ -29,12 +29,12 @@ export interface StepBallot extends Ballot {
 const NUM_REQUESTS = 3;
 
 /**
- * Creates the next step's commit flags. They are summed over the ranks, so all ranks stop, resize or save at the same
- * step if any of them asks for it.
+ * Creates the next step's commit flags: a few numbers that are all-reduced with the gradients, so that all ranks stop,
+ * resize or save at the same step if any of them asks for it.
  *
- * The flags also check that the replicas are equal. They hold the step number and the hash of one slice of the replica,
- * another slice in every step. Each of those bits has two flags, one set by the ranks where the bit is 1 and one by the
- * others. The ranks agree if no bit comes back with both flags set. That takes 780 bytes for any world size.
+ * The flags also check that all ranks' weights are equal. They hold the step number and the hash of one slice of the
+ * weights, another in every step. Each of those bits has two flags, one set by the ranks where the bit is 1 and one by
+ * the others. The ranks agree if no bit comes back with both flags set. That takes 780 bytes for any world size.
  */
 export async function stepBallot(
   worldSize: number,

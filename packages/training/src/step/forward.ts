@@ -10,10 +10,7 @@ import type { TrainingPlan } from '../plan/training-plan.ts';
 /** The results of a forward pass in training mode. */
 export interface TrainingForward {
   readonly outputs: Readonly<Record<LossInput, tf.Tensor2D>>;
-  /**
-   * The batch mean and variance of every batch norm, concatenated in the order of the model's buffers and summed over
-   * the micro-batches.
-   */
+  /** The batch norms' means and variances, concatenated in the buffers' order and summed over the micro-batches. */
   readonly batchStatistics: tf.Tensor1D;
   /** The network's auxiliary loss for each micro-batch. Most networks have none. */
   readonly penalties: readonly tf.Scalar[];
@@ -26,7 +23,7 @@ export function normalise(images_BHWC: tf.Tensor, { mean, deviation }: DataRecip
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
-/** Returns the spec of a training program's input `images`. A linear probe trains on the backbone's features in their place. */
+/** Returns the spec of a training graph's input `images`. A linear probe takes the backbone's features instead. */
 export function imagesSpec({ model: { network }, runSize }: TrainingPlan): TensorSpec {
   return network.probe === undefined
     ? { shape: [runSize, ...network.inputShape], dtype: 'uint8' }
@@ -46,19 +43,11 @@ export function forwardRun(
   inputs: Tensors,
 ): TrainingForward {
   const images = inputs['images'] as tf.Tensor;
-  const batches = tf.split(
-    model.network.probe === undefined ? normalise(images, recipe.data.normalization) : images,
-    parameters.length,
-  );
+  const input = model.network.probe === undefined ? normalise(images, recipe.data.normalization) : images;
+  const batches = tf.split(input, parameters.length);
   const seeds = tf.unstack(inputs['dropoutSeeds'] as tf.Tensor);
-  const forwards = parameters.map((microBatchParameters, index) =>
-    forwardTraining(
-      model,
-      microBatchParameters,
-      batches[index] as tf.Tensor,
-      recipe.model.batchNorm,
-      seeds[index] as tf.Tensor,
-    ),
+  const forwards = parameters.map((weights, index) =>
+    forwardTraining(model, weights, batches[index] as tf.Tensor, recipe.model.batchNorm, seeds[index] as tf.Tensor),
   );
   const [first, ...rest] = forwards as [TrainingForward, ...TrainingForward[]];
   if (rest.length === 0) return first;

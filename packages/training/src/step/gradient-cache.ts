@@ -14,10 +14,7 @@ import { gradientName, headRowsInput, overShards, parameterInStep, SIMILARITIES 
 import { groupCollectives } from './group-collectives.ts';
 import { concatenatedFloats, readAndDispose } from './host-arrays.ts';
 
-/**
- * The results of the losses over the global batch. They have the same bits on all ranks, except for the head's
- * gradient.
- */
+/** The results of the losses over the global batch. All but the head's gradient have the same bits on all ranks. */
 export interface CachedGradients {
   readonly loss: number;
   readonly statistics: Float32Array;
@@ -25,17 +22,11 @@ export interface CachedGradients {
   readonly similarities: DeviceTensor;
   /** The loss's gradient for this rank's embeddings, in micro-batch order. */
   readonly localGradients: Float32Array;
-  /**
-   * With a sharded head, this holds the gradient of this rank's rows, which the caller must dispose, and the squared
-   * norm of the full head's gradient.
-   */
+  /** With a sharded head: the gradient of this rank's rows, which the caller disposes, and the full squared norm. */
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
   /** The [B, D] embeddings of the global batch. */
   readonly embeddings: Float32Array;
-  /**
-   * The timings of the collective ops that the losses waited for, in order. Sharded anchors and a sharded head need
-   * them.
-   */
+  /** The timings of the collective ops that the losses waited for. Sharded anchors and a sharded head need such ops. */
   readonly ports: readonly PortTimes[];
 }
 
@@ -121,10 +112,7 @@ export function compileTrainingEmbedding(
     name: 'training-embedding',
     precision: recipe.precision,
     ports: false,
-    inputs: {
-      images: imagesSpec(plan),
-      dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
-    },
+    inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' } },
     variables: parameters,
     body: ({ inputs, variables }) => {
       const { outputs } = forwardRun(plan, [variables], inputs);
@@ -159,10 +147,7 @@ export function compileBatchLoss(
       labels: { shape: [global], dtype: 'int32' },
       ...headRowsInput(plan),
     },
-    variables: {
-      ...(sharded ? { [HEAD]: parameters[HEAD] as Variable } : {}),
-      ...memory,
-    },
+    variables: { ...(sharded ? { [HEAD]: parameters[HEAD] as Variable } : {}), ...memory },
     body: (scope) => {
       let statistics: tf.Tensor1D = tf.zeros([NUM_STATISTICS]);
       let sample_2RK: tf.Tensor3D = tf.zeros([2, 0, 0]);
@@ -177,18 +162,10 @@ export function compileBatchLoss(
         return objective.value;
       })([scope.inputs['embeddings'] as tf.Tensor, ...(sharded ? [parameterInStep(plan, HEAD, scope)] : [])]);
       const [gradients, headGradient] = grads as [tf.Tensor, tf.Tensor | undefined];
-      return {
-        loss: value,
-        gradients,
-        statistics,
-        [SIMILARITIES]: sample_2RK,
-        ...(headGradient === undefined
-          ? {}
-          : {
-              [gradientName(HEAD)]: headGradient,
-              [HEAD_SQUARED_NORM]: overShards(plan, sumOfSquares(headGradient)),
-            }),
-      };
+      const outputs = { loss: value, gradients, statistics, [SIMILARITIES]: sample_2RK };
+      if (headGradient === undefined) return outputs;
+      const squaredNorm = overShards(plan, sumOfSquares(headGradient));
+      return { ...outputs, [gradientName(HEAD)]: headGradient, [HEAD_SQUARED_NORM]: squaredNorm };
     },
   });
 }

@@ -24,10 +24,7 @@ export interface MicroBatchPosition {
   readonly last: boolean;
 }
 
-/**
- * This float32 vector is summed together with the gradients. It holds the loss, the loss's statistics, and batch norm's
- * batch statistics.
- */
+/** This float32 vector is summed with the gradients. It holds the loss, its statistics, and those of batch norm. */
 export const TOTALS = 'totals';
 
 /** The last graph outputs the squared L2 norms of the backbone's and the head's gradient under this name. */
@@ -128,13 +125,9 @@ export function compileGradients(
       // XLA never compiles the all-reduce or the norm, so that they keep TensorFlow's order of additions.
       const { local, loss, lastOnly } = plan.recipe.xla === true ? fusible(passes) : passes();
       const sums = position.first ? local : accumulate(local, plan, scope);
-      const outputs = position.last
-        ? {
-            ...withNormsAndFlatGradients(engine, plan, parameters, allReduceGradients(sums, plan, scope.inputs)),
-            ...lastOnly,
-          }
-        : sums;
-      return { ...outputs, [FORWARD_SECONDS]: secondsUntil(loss) };
+      if (!position.last) return { ...sums, [FORWARD_SECONDS]: secondsUntil(loss) };
+      const outputs = withNormsAndFlatGradients(engine, plan, parameters, allReduceGradients(sums, plan, scope.inputs));
+      return { ...outputs, ...lastOnly, [FORWARD_SECONDS]: secondsUntil(loss) };
     },
   });
 }
@@ -157,7 +150,8 @@ interface LocalResults {
 
 function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResults {
   const trainable = computedGradients(plan);
-  const scale = scope.inputs[LOSS_SCALE];
+  const { inputs } = scope;
+  const scale = inputs[LOSS_SCALE];
   // With kept activations, one graph holds several micro-batches. Each further one gets its own copy of the parameters,
   // because tfjs would add the gradients of a shared tensor in 16 bits.
   const copied = trainable.filter(({ name }) => name !== HEAD);
@@ -172,13 +166,8 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
       ...scope.variables,
       ...Object.fromEntries(specs.map(({ name }) => [name, rest.shift() as tf.Tensor])),
     }));
-    const forward = forwardRun(plan, parameters, scope.inputs);
-    const { value, statistics, sample_2RK, remembered_BD } = lossOfRun(
-      plan,
-      forward,
-      parameters[0] as Tensors,
-      scope.inputs,
-    );
+    const forward = forwardRun(plan, parameters, inputs);
+    const { value, statistics, sample_2RK, remembered_BD } = lossOfRun(plan, forward, parameters[0] as Tensors, inputs);
     // tfjs disposes every tensor that a differentiated function does not return, unless it is kept.
     auxiliary = {
       statistics: tf.keep(statistics),
@@ -194,8 +183,7 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
     ...copies.flat(),
   ]);
   const { statistics, sample_2RK, batchStatistics, remembered_BD } = auxiliary as NonNullable<typeof auxiliary>;
-  // Every micro-batch has the same weight in the running statistics. SyncBatchNorm's statistics are equal on all ranks
-  // already.
+  // All micro-batches weigh the same in the running statistics. SyncBatchNorm's are equal on all ranks already.
   const weight = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numShards;
   const local: Record<string, tf.Tensor> = {
     [TOTALS]: fp32(() => tf.concat([tf.reshape(value, [1]), statistics, tf.mul(batchStatistics, weight)])),
@@ -206,8 +194,7 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
     // The loss scale is removed at once, so accumulation, the norm and clipping are the same in every precision.
     gradient: scale === undefined ? (grads[index] as tf.Tensor) : unscaled(grads[index] as tf.Tensor, scale),
   }));
-  // The backward pass reaches the last micro-batch first. Adding in that order frees each gradient as soon as it
-  // exists.
+  // The backward pass reaches the last micro-batch first. Adding in that order frees each gradient at once.
   for (const { output, gradient } of gradients.toReversed()) {
     const sum = local[output];
     local[output] = sum === undefined ? gradient : fp32(() => tf.add(sum, gradient));
@@ -241,10 +228,8 @@ function allReduceGradients(sums: Tensors, plan: TrainingPlan, inputs: Tensors):
   }
   gradientBuckets(shared, plan.recipe.collective).forEach(({ names: parameters, bf16 }, bucket) => {
     const names = parameters.map(gradientName);
-    const results = allReduceBucket(
-      names.map((name) => sums[name] as tf.Tensor),
-      { name: `bucket${bucket}`, bf16 },
-    );
+    const gradients = names.map((name) => sums[name] as tf.Tensor);
+    const results = allReduceBucket(gradients, { name: `bucket${bucket}`, bf16 });
     names.forEach((name, position) => (outputs[name] = results[position] as tf.Tensor));
   });
   outputs[TOTALS] = allReduce(sums[TOTALS] as tf.Tensor, { name: TOTALS, lane: 'bulk' });

@@ -28,31 +28,30 @@ import { similaritySampling } from './similarity-sample.ts';
 import type { NeededProgram, StepPrograms } from './step-programs.ts';
 
 /** The all-reduced gradients of a global batch, which stay on the device, and the step's measurements. */
-export interface StepGradients {
+export interface StepGradients extends Pick<
+  PendingStep,
+  'loss' | 'seconds' | 'beginMs' | 'passes' | 'exchanges' | 'similarities'
+> {
   /** The gradients and the totals, named as the optimizer step expects them. The caller must dispose them. */
   readonly tensors: Readonly<Record<string, DeviceTensor>>;
   /** For a sampled head, the rows that its gradient belongs to. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
   /** For a cross-batch memory, the global batch's labels, and its embeddings unless they are among `tensors`. */
   readonly batch: Readonly<Record<string, HostArray>>;
-  readonly loss: number;
   /** The four values of `PendingStep.statistics`, in their order. */
   readonly statistics: readonly number[];
   readonly squaredNorms: { readonly backbone: number; readonly head: number };
-  readonly seconds: PendingStep['seconds'];
-  readonly beginMs: PendingStep['beginMs'];
-  readonly passes: PendingStep['passes'];
-  readonly exchanges: PendingStep['exchanges'];
-  readonly similarities: PendingStep['similarities'];
 }
 
 /** The part of a training step before the optimizer: forward, backward and all-reduce over this rank's micro-batches. */
 export interface GradientStep {
   readonly planHash: string;
-  /** This rank's floating-point operations in one step. It is null on the eager engine. */
+  /** This rank's floating-point operations in one step. It is null if the engine runs eagerly, without graphs. */
   readonly flops: number | null;
   run(microBatches: readonly TrainingBatch[], options: GradientOptions): Promise<StepGradients>;
 }
+
+type SignalOption = { signal?: AbortSignal };
 
 interface GradientOptions {
   readonly step: number;
@@ -94,10 +93,7 @@ export function gradientStep(
   const collectives = plan.ports && group !== null ? groupCollectives(group, recipe.collective.wire) : undefined;
 
   /** Returns the global batch's labels if a loss needs them, and otherwise this rank's. */
-  const gatherLabels = async (
-    runs: readonly TrainingBatch[],
-    options: { signal?: AbortSignal },
-  ): Promise<Int32Array> => {
+  const gatherLabels = async (runs: readonly TrainingBatch[], options: SignalOption): Promise<Int32Array> => {
     const labels = concatenatedLabels(runs);
     if (plan.gathering === 'none' || group === null) return labels;
     return waited(group.allGather(labels, plan.rowCounts, { name: 'labels', lane: 'urgent', ...options }));
@@ -131,7 +127,7 @@ export function gradientStep(
       const { allLabels, headRows } = sampleHeadRows(await gatherLabels(runs, options), step);
       const cached = (await cache?.compute(runs, { labels: allLabels, headRows, dropoutSeeds }, signal)) ?? null;
       const cachedHead = cached?.head ?? null;
-      const embeddedMs = performance.now();
+      const embeddedMs = cached === null ? null : performance.now();
       const times: RunTimes[] = [];
       let sample = cached?.similarities;
       const ports: PortTimes[] = [];
@@ -157,10 +153,8 @@ export function gradientStep(
           const program = programs[index] as Program;
           const outputs = await program.run(values, {
             ...options,
-            ...(runCollectives === undefined
-              ? {}
-              : { collectives: withCommitFlags(runCollectives, program, commitFlags) }),
-            ...(last ? { onPort } : {}),
+            ...(runCollectives && { collectives: withCommitFlags(runCollectives, program, commitFlags) }),
+            ...(last && { onPort }),
           });
           disposeAll(sums);
           sums = outputs;
@@ -202,12 +196,7 @@ export function gradientStep(
           },
           beginMs,
           similarities,
-          passes: passesOf({
-            beginMs,
-            embeddedMs: cached === null ? null : embeddedMs,
-            runs: times,
-            backwardEndMs: readyMs,
-          }),
+          passes: passesOf({ beginMs, embeddedMs, runs: times, backwardEndMs: readyMs }),
           exchanges: [...(cached?.ports ?? []), ...ports.sort((a, b) => a.port.index - b.port.index)].map((times) =>
             exchangeTimes(times, beginMs),
           ),
@@ -232,13 +221,14 @@ export function gradientStep(
 async function valuesOfRankZero(
   values: Float32Array,
   group: Group | null,
-  options: { signal?: AbortSignal },
+  options: SignalOption,
 ): Promise<Float32Array> {
   if (group === null || group.size === 1) return values;
   if (group.rank !== 0) values.fill(0);
   await group.allReduce([values], { name: 'gradient norm', lane: 'urgent', wire: 'fp32', ...options });
   return values;
 }
+
 function removeOutput(outputs: Record<string, DeviceTensor>, name: string): DeviceTensor | undefined {
   const { [name]: output } = outputs;
   delete outputs[name];

@@ -35,28 +35,22 @@ export function microBatchTree(
   return {
     collectives: (run) => ({
       async allReduce({ name, lane }, buffers, signal) {
-        const shard = localShards.first + run;
+        const microBatch = localShards.first + run;
         const earlierSums = partialSums.get(name) ?? [];
-        const leaf = { subtree: { begin: shard, end: shard + 1 }, sum: buffers };
+        const leaf = { subtree: { begin: microBatch, end: microBatch + 1 }, sum: buffers };
         if (run < numRuns - 1) {
-          // The graph's buffers are only valid during this call, so they are copied unless they were added to an
-          // earlier sum.
+          // The graph's buffers are valid only during this call, so they are copied unless an earlier sum took them in.
           const sums = addUp<Values>(numShards, [...earlierSums, leaf], addInto);
-          partialSums.set(
-            name,
-            sums.map((each) =>
-              each.sum === buffers ? { ...each, sum: buffers.map((buffer) => buffer.slice()) } : each,
-            ),
-          );
+          const copied = (each: SubtreeSum<Values>) => ({ ...each, sum: buffers.map((buffer) => buffer.slice()) });
+          const kept = sums.map((each) => (each.sum === buffers ? copied(each) : each));
+          partialSums.set(name, kept);
           return;
         }
         // The sum goes into the last micro-batch's buffers, because the graph reads its result from them.
         const sums = addUp<Values>(numShards, [...earlierSums, leaf], (left, right) => addInto(right, left));
         partialSums.delete(name);
-        await group?.allReduceTree(
-          sums.map(({ sum }) => sum),
-          { name, lane, signal, leaves: ranks },
-        );
+        const subtreeSums = sums.map(({ sum }) => sum);
+        await group?.allReduceTree(subtreeSums, { name, lane, signal, leaves: ranks });
       },
       allGather: ({ name }) => {
         throw new Error(`nothing is gathered inside the program of a shard, but '${name}' is`);

@@ -12,9 +12,8 @@ export interface Overlap {
 }
 
 /**
- * Measures the overlap from the timings of a graph's collective ops ("ports"). Only those of the `bulk` stream count,
- * which carries the gradient buckets one after another. The `urgent` ones block the computation, so they never overlap
- * with it.
+ * Measures the overlap from the timings of a graph's collective ops ("ports"). Only the `bulk` stream counts, which
+ * carries the gradient buckets in turn. The `urgent` ops block the computation, so they never overlap with it.
  */
 export function overlapOf(times: readonly PortTimes[]): Overlap | null {
   const bulk = times.filter(({ port }) => port.lane === 'bulk');

@@ -1,8 +1,6 @@
 import type { Program } from '@circlet/tensorflow';
 
-/**
- * A cache of compiled graphs. After a resize, it supplies every graph that an earlier world size has already needed.
- */
+/** Caches programs (compiled graphs), so that a return to an earlier world size compiles nothing. */
 export interface ProgramStore extends Disposable {
   /** Returns the graph with this key, and compiles it if it is missing. */
   take(key: string, compile: () => Program): Program;
@@ -13,9 +11,7 @@ export function programStore(): ProgramStore {
   const programs = new Map<string, Program>();
   return {
     take(key, compile) {
-      const cached = programs.get(key);
-      if (cached !== undefined) return cached;
-      const program = compile();
+      const program = programs.get(key) ?? compile();
       programs.set(key, program);
       return program;
     },

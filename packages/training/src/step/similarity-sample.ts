@@ -1,10 +1,7 @@
 import type { DeviceTensor } from '@circlet/tensorflow';
 import type { AnchorSimilarities } from '../trainer.ts';
 
-/**
- * Once a second is often enough for a plot. Reading the 4,096 pairs makes the host wait for the device
- * (docs/design-notes.md#telemetry-and-the-dashboard).
- */
+/** Once a second is enough for a plot, and each read of the 4,096 pairs makes the host wait for the device. */
 const INTERVAL_MS = 1_000;
 
 export interface SimilaritySampling {
@@ -12,10 +9,7 @@ export interface SimilaritySampling {
   take(sample_2RK: DeviceTensor | undefined): Promise<readonly AnchorSimilarities[] | null>;
 }
 
-/**
- * Samples the similarities that the dashboard plots. The graph outputs them in every step, but only reading them takes
- * time.
- */
+/** Samples the similarities that the dashboard plots. Every step outputs them, but only reading them takes time. */
 export function similaritySampling(nowMs: () => number): SimilaritySampling {
   let lastMs = -Infinity;
   return {

@@ -5,7 +5,7 @@ import { compileBatchLoss, compileTrainingEmbedding } from './gradient-cache.ts'
 import { compileGradients, type MicroBatchPosition } from './gradient-programs.ts';
 import type { ProgramStore } from './program-store.ts';
 
-/** A graph that a step needs, which may not be compiled yet. Graphs with equal keys are interchangeable. */
+/** A program (a traced graph) that a step needs, which may not be compiled yet. Equal keys mean equal programs. */
 export interface NeededProgram {
   readonly key: string;
   readonly compile: () => Program;
@@ -70,10 +70,9 @@ function isRankDependent({ gathering, head }: TrainingPlan): boolean {
 
 /** Compiles the first of these graphs that the store lacks, and returns whether there was one. */
 export function compileNext(store: ProgramStore, needed: readonly StepPrograms[]): boolean {
-  const all = needed.flatMap(({ runs, cache }) => [
-    ...runs,
-    ...(cache === null ? [] : [cache.embedding, cache.batchLoss]),
-  ]);
+  const all = needed.flatMap(({ runs, cache }) =>
+    cache === null ? runs : [...runs, cache.embedding, cache.batchLoss],
+  );
   const missing = all.find(({ key }) => !store.has(key));
   if (missing === undefined) return false;
   store.take(missing.key, missing.compile).prepare();

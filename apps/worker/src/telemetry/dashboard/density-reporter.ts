@@ -2,10 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import type { PendingStep } from '@circlet/training';
 import { pairDensity } from './pair-density.ts';
 
-/**
- * Sends the distribution of a batch's similarities to the coordinator every two seconds, for the dashboard's (s_n, s_p)
- * plot.
- */
+/** Sends the histogram of a batch's negative and positive similarities to the dashboard every two seconds. */
 export interface DensityReporter {
   /** Is called after each applied step. */
   step(step: number, pending: Pick<PendingStep, 'similarities'>): void;

@@ -8,9 +8,8 @@ const MIN_SIMILARITY = -0.5;
 type Density = Omit<ControlBodies['density'], 'step' | 'betweenImages'>;
 
 /**
- * Returns a 2D histogram of (s_n, s_p) over every pair of a negative and a positive of the same anchor, which are the
- * pairs that Circle loss weighs. An anchor's pairs are the outer product of two 1D histograms, so they are never
- * listed.
+ * Returns a 2D histogram of the similarities (s_n, s_p) of every negative and positive of the same anchor, the pairs
+ * that Circle loss weighs. An anchor adds the outer product of two 1D histograms, so the pairs are never listed.
  *
  * @returns Cells from 0 to 255 on a square-root scale, or null if no anchor has both a positive and a negative.
  */

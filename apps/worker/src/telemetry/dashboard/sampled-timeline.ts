@@ -4,16 +4,10 @@ import { type StepTimeline, stepTimeline } from '../step-timeline.ts';
 
 /** Each requested timeline adds one clock reading, and only this many are kept. */
 const MAX_READINGS = 32;
-/**
- * A reading whose offset differs by more than this comes from a new coordinator's clock. Drift is only about 0.3 s an
- * hour.
- */
+/** A reading whose offset differs by more than this is of a new coordinator. Clocks drift only 0.3 s an hour. */
 const OTHER_CLOCK_MS = 1_000;
 
-/**
- * Returns a timeline that sends only the single steps that the coordinator requests for the dashboard. It leaves out
- * collective ops and their waits.
- */
+/** Returns a timeline that sends only the single steps that the dashboard requests, without their collective ops. */
 export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWanted' | 'onClockAnswer'>): StepTimeline {
   let wanted = -1;
   let readings: ClockReading[] = [];

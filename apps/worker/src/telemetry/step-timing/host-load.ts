@@ -6,9 +6,7 @@ export interface HostLoad {
   /** The one-minute load average. */
   readonly load: number;
   readonly cores: number;
-  /**
-   * The fraction of time in which a process waited for a CPU, from Linux's pressure stall information over ten seconds.
-   */
+  /** The fraction of the last ten seconds in which a process waited for a CPU (Linux's pressure stall information). */
   readonly cpuPressure: number;
   /** The fraction of time that the hypervisor gave to other virtual machines. */
   readonly cpuSteal: number;
@@ -32,10 +30,7 @@ function cpuPressure(): number {
   return percent === undefined ? -1 : Number(percent) / 100;
 }
 
-/**
- * Parses the clock ticks in `cpu user nice system idle iowait irq softirq steal guest guest_nice`. Guest time is part
- * of user time.
- */
+/** Parses the ticks in `cpu user nice system idle iowait irq softirq steal guest …`. User time includes guest time. */
 function cpuTimes(): { readonly total: number; readonly steal: number } | null {
   const [, ticks] = /^cpu +(.*)$/m.exec(readOrEmpty('/proc/stat')) ?? [];
   if (ticks === undefined) return null;
@@ -43,7 +38,7 @@ function cpuTimes(): { readonly total: number; readonly steal: number } | null {
   return { total: values.reduce((sum, value) => sum + value, 0), steal: values[7] ?? 0 };
 }
 
-function readOrEmpty(path: string): string {
+export function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

@@ -27,13 +27,8 @@ export interface StepTimingDependencies {
 
 const ZERO_SUMS = { steps: 0, seconds: 0, dataSeconds: 0, computeSeconds: 0, exchangedBytes: 0 };
 
-export function reportStepTiming({
-  send,
-  load,
-  queues,
-  nowMs,
-  intervalMs,
-}: StepTimingDependencies): StepTimingReporter {
+export function reportStepTiming(dependencies: StepTimingDependencies): StepTimingReporter {
+  const { send, load, queues, nowMs, intervalMs } = dependencies;
   let sums = ZERO_SUMS;
   let lastMs = nowMs();
   return {

@@ -1,12 +1,10 @@
-import { readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { endianness } from 'node:os';
+import { readOrEmpty } from './host-load.ts';
 
 /** Samples how often the TCP connection to each rank has unacknowledged bytes. */
 export interface SendQueues extends Disposable {
-  /**
-   * Returns the fraction of busy samples for each rank since the last call. Ranks that were never busy are left out.
-   */
+  /** Returns each rank's fraction of busy samples since the last call, without the ranks that were never busy. */
   take(): { readonly to: number; readonly share: number }[];
 }
 
@@ -59,10 +57,7 @@ function busyRanks(table: string, rankAt: ReadonlyMap<string, number>): Set<numb
   return ranks;
 }
 
-/**
- * Formats `tcp://10.0.0.2:50000` as the kernel's table does, `0200000A:C350`. Other kinds of endpoints give an empty
- * string.
- */
+/** Formats `tcp://10.0.0.2:50000` as the kernel's table does, `0200000A:C350`. Other endpoints give ''. */
 export function connectionKey(endpoint: string): string {
   const [, host = '', port = ''] = /^tcp:\/\/(.+):(\d+)$/.exec(endpoint) ?? [];
   if (!isIPv4(host)) return '';
@@ -74,9 +69,5 @@ export function connectionKey(endpoint: string): string {
 }
 
 function readTcpTable(): string {
-  try {
-    return readFileSync('/proc/self/net/tcp', 'utf8');
-  } catch {
-    return '';
-  }
+  return readOrEmpty('/proc/self/net/tcp');
 }
