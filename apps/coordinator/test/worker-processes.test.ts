@@ -54,7 +54,7 @@ describe('a worker that exits', () => {
     onTestFinished(() => silent.close());
     await silent.bind('tcp://127.0.0.1:*');
     let numEnded = 3;
-    const busy = { ...tree, numEndedForMemory: () => numEnded };
+    const busy = { ...tree, numOomKills: () => numEnded };
     const workers = startWorkers(
       {
         ...each,
