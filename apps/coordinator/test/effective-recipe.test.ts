@@ -7,7 +7,7 @@ import { failure, usageError } from '../../../vitest.matchers.ts';
 import {
   changesOfOrder,
   effectiveRecipe,
-  mustHaveInitialWeights,
+  assertHasInitialWeights,
   readRecipe,
   shardsFor,
 } from '../src/settings/effective-recipe.ts';
@@ -59,8 +59,8 @@ describe('effectiveRecipe', () => {
     const set = ['model.initialWeights=weights/none.pth'];
     const recipe = effectiveRecipe(quickstart, { set });
     expect(recipe.model.initialWeights).toBe(join(process.cwd(), 'weights/none.pth'));
-    expect(() => mustHaveInitialWeights(recipe)).toThrow(usageError('model.initialWeights', 'weights/none.pth'));
-    expect(() => mustHaveInitialWeights(quickstart)).not.toThrow();
+    expect(() => assertHasInitialWeights(recipe)).toThrow(usageError('model.initialWeights', 'weights/none.pth'));
+    expect(() => assertHasInitialWeights(quickstart)).not.toThrow();
   });
 
   it('resolves runs/latest in the path of the initial weights', () => {

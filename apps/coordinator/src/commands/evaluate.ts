@@ -3,7 +3,7 @@ import type { Command } from '../cli/command.ts';
 import { integer } from '../cli/shared-flags.ts';
 import { taskCommand } from '../cli/task-command.ts';
 import { evaluate, type EvaluateOptions } from '../operations/use-model.ts';
-import { MOST_WORKERS } from '../settings/parse-values.ts';
+import { MAX_WORKERS } from '../settings/parse-values.ts';
 
 export const command: Command<EvaluateOptions> = {
   group: 'Use a model',
@@ -16,7 +16,7 @@ export const command: Command<EvaluateOptions> = {
       value: 'N',
       help: 'Number of processes that share MegaFace’s distractors, on one GPU each',
       default: '1',
-      parse: integer(1, MOST_WORKERS),
+      parse: integer(1, MAX_WORKERS),
     },
   ],
   examples: [

@@ -8,7 +8,7 @@ import type { Command } from '../cli/command.ts';
 import { DEFAULT_RECIPE } from '../operations/coordinate.ts';
 import { autoPrecision, numWorkersOf } from '../settings/defaults.ts';
 import { effectiveRecipe, readRecipe, type RecipeFlags, shardsFor } from '../settings/effective-recipe.ts';
-import { deviceChoice, MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
+import { deviceChoice, MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, SET, THREADS } from '../cli/shared-flags.ts';
 import { taskCommand } from '../cli/task-command.ts';
 import { runTask } from '../operations/use-model.ts';
@@ -118,7 +118,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const margins = numbers('--margins', flags.margins, (value) => Math.abs(value) < 1, 'between -1 and 1');
   const device = deviceChoice(flags.device);
   const { gpus } = await chooseGpus(device, process.env);
-  const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MOST_WORKERS);
+  const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MAX_WORKERS);
   const { value: numWorkers } = numWorkersOf(workers, null, gpus);
   const { value: auto } = autoPrecision(null, gpus.slice(0, numWorkers));
   const asked = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);

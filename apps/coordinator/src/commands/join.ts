@@ -8,7 +8,7 @@ import { integer } from '../cli/shared-flags.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
 import { startWorker } from '../processes/worker-program.ts';
 import { threadsOf } from '../settings/defaults.ts';
-import { deviceChoice, MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
+import { deviceChoice, MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 
 type JoinOptions = TaskOptions<'join'> & { readonly workers?: number };
 
@@ -23,7 +23,7 @@ export const command: Command<JoinOptions> = {
       name: 'workers',
       value: 'N',
       help: 'Number of workers to start; default: one for each GPU, or 1 on a CPU',
-      parse: integer(1, MOST_WORKERS),
+      parse: integer(1, MAX_WORKERS),
     },
   ],
   examples: ['join --coordinator=tcp://10.0.0.1:7000 --token-file=join.token'],

@@ -13,7 +13,7 @@ import {
 } from '../cli/shared-flags.ts';
 import { LAUNCH_DEFAULTS, type LaunchFlags } from '../operations/coordinate.ts';
 import { launch } from '../operations/launch.ts';
-import { MOST_WORKERS } from '../settings/parse-values.ts';
+import { MAX_WORKERS } from '../settings/parse-values.ts';
 
 /** The heading of the flags that `serve` lacks. */
 export const MULTI_NODE = 'Multi-node (docs/multi-node.md)';
@@ -100,7 +100,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         name: 'workers',
         value: 'N',
         help: 'Number of worker processes on all nodes; default: one for each GPU, 2 on a CPU, or the resumed run’s',
-        parse: integer(1, MOST_WORKERS),
+        parse: integer(1, MAX_WORKERS),
       },
       { ...THREADS, parse: recipeValue },
       DEVICE,
@@ -121,7 +121,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         name: 'nodes',
         value: 'N',
         help: 'Number of tasks that run this command; default: the launcher’s, or WORLD_SIZE',
-        parse: integer(1, MOST_WORKERS),
+        parse: integer(1, MAX_WORKERS),
       },
       { name: 'node-rank', value: 'N', help: 'Index of this task, from 0; default: the launcher’s', parse: integer(0) },
       {

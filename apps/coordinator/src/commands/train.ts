@@ -4,7 +4,7 @@ import { MODES } from '../auto-recipe/situation.ts';
 import type { Command } from '../cli/command.ts';
 import { integer, LABEL_FLAGS, OUTPUT_FLAGS, OUTSIDE_LINKS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
 import { DEFAULT_MODEL, train, type TrainOptions } from '../operations/train.ts';
-import { MOST_WORKERS } from '../settings/parse-values.ts';
+import { MAX_WORKERS } from '../settings/parse-values.ts';
 import { command as launch } from './launch.ts';
 
 const FLAGS_OF_LAUNCH: readonly string[] = [
@@ -36,7 +36,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
       name: 'workers',
       value: 'N',
       help: 'Number of worker processes; default: one for each GPU when fine-tuning, else 1',
-      parse: integer(1, MOST_WORKERS),
+      parse: integer(1, MAX_WORKERS),
     },
     OUTSIDE_LINKS,
     { name: 'check', help: 'Print the chosen recipe, without training' },

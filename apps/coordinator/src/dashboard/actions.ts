@@ -21,7 +21,10 @@ export interface ActionDependencies {
 
 const REASON = 'a dashboard user asked for it';
 
-/** Returns the routes of the dashboard's buttons, which dispatch the same events as signals and workers do. */
+/**
+ * Returns the routes of the dashboard's buttons: stop the run, save a checkpoint, and drain a worker (let it leave
+ * after this step). They dispatch the same events as signals and workers do.
+ */
 export function actionRoutes({ token, state, dispatch, send, log, nowMs }: ActionDependencies): PageRoutes {
   const action = (act: PageAction['act']): PageAction => ({ token, act });
   const refused = (text: string): ReturnType<PageAction['act']> => ({ status: 409, text });

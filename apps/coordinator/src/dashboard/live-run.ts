@@ -29,7 +29,10 @@ import { NO_PLOTS, type DashboardPlots } from './plots-format.ts';
 import { stepTimelines } from './step-timelines.ts';
 import { workerList } from './worker-list.ts';
 
-/** Builds the dashboard's view of a run from worker messages and membership changes, and publishes it on `feed`. */
+/**
+ * Builds the dashboard's view of a run from worker messages and membership changes (workers that join or leave), and
+ * publishes it on `feed`. A generation is one process group, which lasts until such a change.
+ */
 export interface LiveRun extends Disposable {
   readonly feed: LiveFeed;
   /** Handles a worker's message. */

@@ -1,7 +1,10 @@
 import type { Marker } from '@circlet/dashboard';
 import { describeEvent, type EventDescription } from '../output/event-text.ts';
 
-/** Turns a run's events into the dashboard's sentences and the markers on its curves. */
+/**
+ * Turns a run's events into the dashboard's sentences and the markers on its curves. A generation is one process group,
+ * which lasts until a worker joins or leaves.
+ */
 export interface Milestones {
   /** Records an event that happened after `step` steps. Returns its description, or null if it is not shown. */
   record(event: string, fields: Readonly<Record<string, unknown>>, step: number): EventDescription | null;

@@ -8,7 +8,10 @@ import {
   countRemaining,
 } from '../membership/state.ts';
 
-/** The dashboard's table of workers. A lost worker stays in it for a while, so that the user notices. */
+/**
+ * The dashboard's table of workers. A lost one stays in it for a while, so that the user notices. The generation is the
+ * process group that trains now, and to drain a worker is to let it leave that group after a step.
+ */
 export interface WorkerList {
   receive(id: string, heartbeat: ControlBodies['heartbeat']): void;
   changed(before: MembershipState, after: MembershipState): void;

@@ -6,7 +6,10 @@ import type { Report } from '../output/report.ts';
 import type { Progress, RunShape } from '../output/reporter.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 
-/** The state that a new coordinator needs to take over a run. The keys and the ledger are in separate files. */
+/**
+ * The state that a new coordinator needs to take over a run, including the `membership` (which workers train). The keys
+ * and the ledger of trained samples are in separate files.
+ */
 export interface DurableState {
   readonly job: DurableJob;
   /** The worker processes that the coordinator started itself. */

@@ -7,7 +7,10 @@ import type { DurableState } from './durable-state.ts';
 import { MAX_COORDINATOR_STATE_BYTES } from './limits.ts';
 import { decodeState, encodeState } from './state-format.ts';
 
-/** The file in which a coordinator saves its state, so that another can take over if it is killed. */
+/**
+ * The file in which a coordinator saves its state, so that another can take over if it is killed. Each coordinator of a
+ * run has its own, named by its number (`incarnation`).
+ */
 export interface StateFile {
   /** How many coordinators the run has had, this one included. */
   readonly incarnation: number;

@@ -8,7 +8,10 @@ export interface FlightMember {
   readonly pid: number;
 }
 
-/** Writes each worker's last operations to the run folder after a failure or hang, like PyTorch's flight recorder. */
+/**
+ * Writes each worker's last operations (its flight record) and current phase (`whereabouts`) to the run folder after a
+ * failure or hang, like PyTorch's flight recorder.
+ */
 export interface FlightRecords {
   receive(id: string, record: ControlBodies['flightRecord']): void;
   /**

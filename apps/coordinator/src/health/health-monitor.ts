@@ -10,12 +10,17 @@ import { type FlightMember, flightRecordName, flightRecords } from './flight-rec
 import { hangText } from './hang/hang-text.ts';
 import { hangWatch } from './hang/hang-watch.ts';
 
-/** Detects hangs and their cause, and writes a flight record of the workers' last operations when something fails. */
+/**
+ * Detects when training hangs, and names the rank or lost message that causes it. After a hang or a dead worker, it
+ * saves a flight record: a file with each worker's last operations, like PyTorch's flight recorder. Workers report
+ * their `whereabouts` (current phase and pending collective ops) every second. A generation is one process group, which
+ * lasts until a worker joins or leaves.
+ */
 export interface HealthMonitor {
   /** Handles a worker's message, and returns whether no other part of the job needs it. */
   message(from: string, message: ControlMessage): boolean;
   tick(): void;
-  /** Handles a membership event. When a worker is lost, the survivors are asked for their flight records. */
+  /** Handles an event of events.jsonl. When a worker dies, the survivors are asked for their flight records. */
   event(event: string, fields: Readonly<Record<string, unknown>>): void;
   /** Writes the flight record of a failed run, after its workers have exited. */
   failed(cause: string): void;
@@ -33,7 +38,7 @@ export interface HealthMonitorDependencies {
 }
 
 /** Only this many lost workers get a flight record, so that a run on preemptible hosts does not fill its disk. */
-const MAX_LOSS_RECORDS = 16;
+const MAX_LOST_WORKER_RECORDS = 16;
 
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
   const { reporter, metrics, directory, requestFlightRecord, onPermanentHang, state, nowMs } = dependencies;
@@ -41,7 +46,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
     members.map(({ id, rank, join: { host, pid } }) => ({ id, rank, host, pid }));
   /** The members of the last generation that trained, including lost ones. */
   let lastTrained: readonly FlightMember[] | null = null;
-  let numLosses = 0;
+  let numLostWorkers = 0;
   const { numShards, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
   const watch = hangWatch(
     numShards,
@@ -96,10 +101,13 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
     event(event, { host, pid, code, reason }) {
       // A worker may be lost before the next tick, so the members are recorded at once.
       if (event === 'training started' || event === 'generation committed') updateTrainingMembers();
-      // A worker that failed has reported its own reason, such as a corrupt image.
+      // A worker that reported its own error, such as a corrupt image, needs no flight record to explain it.
       if (event !== 'worker lost' || !WORKER_LOSS_CODES.includes(String(code)) || lastTrained === null) return;
       // Losing a worker that did not train affects no other.
-      if (!lastTrained.some((member) => member.host === host && member.pid === pid) || ++numLosses > MAX_LOSS_RECORDS)
+      if (
+        !lastTrained.some((member) => member.host === host && member.pid === pid) ||
+        ++numLostWorkers > MAX_LOST_WORKER_RECORDS
+      )
         return;
       const { members } = state();
       const survivors = lastTrained.filter(({ id }) => members.some((member) => member.id === id));

@@ -22,7 +22,11 @@ import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { openRunDirectory } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
-/** Opens the run folder and connects the parts of a job. It is synchronous, so no message finds a part missing. */
+/**
+ * Opens the run folder and connects the parts of a job, such as `membership`, which decides which workers train, and
+ * the ledger, which logs the trained samples. A `predecessor` is a killed coordinator whose run this one takes over.
+ * The function is synchronous, so no message finds a part missing.
+ */
 export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
   const { options, reporter, predecessor, incarnation, resumed, metrics, warn, timeMs } = context;
   const { recipe, runs } = options;

@@ -6,7 +6,10 @@ import type { MembershipState } from '../membership/state.ts';
 import type { DurableJob } from '../failover/durable-state.ts';
 import type { StateFile } from '../failover/state-file.ts';
 
-/** Keeps the coordinator's state on disk, so that another coordinator can take over at any moment. */
+/**
+ * Keeps the coordinator's state on disk, so that another coordinator can take over at any moment. It holds the
+ * `membership` (which workers train) and follows the ledger (the log of trained samples).
+ */
 export interface FailoverWriter {
   /** Saves the state before workers are sent its effects. Returns false if another coordinator has taken over. */
   save(state: MembershipState): boolean;

@@ -67,7 +67,7 @@ export interface ScheduledJob {
   onReport(report: { readonly complete: boolean }): void;
 }
 
-/** The tasks of a job, each of which runs some of its workers. */
+/** The tasks of a job: the processes that a launcher such as Slurm started, each of which runs some workers. */
 export interface TaskGroup {
   /** The address at which all tasks reach this node. */
   readonly address: string;

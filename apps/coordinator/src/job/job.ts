@@ -60,7 +60,7 @@ export interface JobEndpoints {
   readonly pageTokenFile: string;
 }
 
-/** A job with its run folder, its membership and everything that observes it. */
+/** A job with its run folder, its `membership` (which decides which workers train) and everything that observes it. */
 export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly directory: RunDirectory;
   /** Null unless the run is kept in object storage. */

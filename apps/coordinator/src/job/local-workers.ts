@@ -13,7 +13,7 @@ import {
 
 /**
  * A worker's last message, its disconnection and its exit arrive in any order. The exit is reported after this delay,
- * so that an error message can come first. The delay is shorter than a failed collective op waits for its cause.
+ * so that its error message can come first. After a failed collective op, the others wait longer than this for news.
  */
 const EXIT_REPORT_DELAY_MS = 1_500;
 /** Workers that were asked to exit are killed after this time. */
@@ -26,14 +26,16 @@ export interface LocalWorkersDependencies {
   readonly membership: MembershipDriver;
   readonly reporter: Reporter;
   readonly tree: ProcessTree;
-  /** The clock of membership decisions, in ms. */
+  /** The clock by which workers time out, in ms. */
   readonly timeMs: () => number;
 }
 
 /**
- * Starts the workers of this host, or of all tasks of the job, and reports their exits to the membership.
+ * Starts the worker processes of this host, and reports each exit to `membership`, the state machine that decides which
+ * workers train. A worker is known by its slot, an index that it keeps across restarts. In a multi-node job, the other
+ * tasks (the processes that Slurm or torchrun started) start their share of the workers too.
  *
- * @param adopted - After a failover, the previous coordinator's workers. No new ones are started then.
+ * @param adopted - The running workers of a killed coordinator that this one replaces. No new ones are started then.
  */
 export function startLocalWorkers(
   { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,

@@ -16,7 +16,10 @@ import { skippedBatchLog } from './skipped-batch-log.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { describeDevices, deviceWarnings, workerDevices } from '../run-folder/worker-devices.ts';
 
-/** Reports a run's events to the user, the metrics and events.jsonl, and collects the data of the final report. */
+/**
+ * Reports a run's events to the user, the metrics and events.jsonl, and collects the data of the final report. A
+ * generation is one process group, which lasts until a worker joins or leaves.
+ */
 export interface RunObserver {
   message(message: ControlMessage): void;
   /** Logs an event. One with a `code` is also counted as a failure. */

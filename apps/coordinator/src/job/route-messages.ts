@@ -37,7 +37,11 @@ export interface MessageReceivers {
   readonly timeMs: () => number;
 }
 
-/** Returns the handler that passes each worker message to the parts of the job that use it. */
+/**
+ * Returns the handler that passes each worker message to the parts of the job that use it. `membership` decides which
+ * workers train, and the ledger logs the trained samples. `incarnation` numbers the run's coordinators, so a higher one
+ * in a message means that this one has been replaced.
+ */
 export function messageRouter(receivers: MessageReceivers): ControlHandlers['message'] {
   const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
   const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;

@@ -20,7 +20,7 @@ const TICK_MS = 500;
 const TICKS_PER_SECOND = 2;
 
 /**
- * Runs one job from membership to report, and returns the exit code.
+ * Coordinates one training job from the workers' start to the final report, and returns the exit code.
  *
  * @param predecessor - The dead coordinator that this one replaces, or null for a new run.
  * @param caller - The program that runs the job through the library, and can stop it.

@@ -12,7 +12,10 @@ import {
   type Outcome,
 } from '../membership/state.ts';
 
-/** Passes a run's events to the ledger, the append-only record of which samples were trained in which step. */
+/**
+ * Passes a run's events to the ledger, the append-only record of which samples were trained in which step. A generation
+ * is one process group, and a position is an index into the sampler's stream of samples.
+ */
 export interface LedgerEvents {
   message(message: ControlMessage): void;
   changed(before: MembershipState, after: MembershipState): void;

@@ -7,7 +7,10 @@ import { PortInUseError } from '@circlet/common';
 import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from './placement.ts';
 
-/** The messages between the tasks of a multi-node job. The leader is the task that runs the coordinator. */
+/**
+ * The messages between the tasks of a multi-node job, which are the processes that its launcher started. The leader is
+ * the task that runs the coordinator. A slot is a worker's index, which it keeps across restarts.
+ */
 export type TaskMessage =
   // From a follower:
   | { readonly kind: 'offer'; readonly offer: Offer }

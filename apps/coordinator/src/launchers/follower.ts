@@ -35,8 +35,8 @@ const RETRY_MS = 250;
 const SLOW_MS = 15_000;
 
 /**
- * Runs this task's workers for the leader. Nodes start in any order and their names may not resolve at first, so it keeps trying
- * to connect.
+ * Runs the workers of this task (a process that a launcher such as Slurm started) for the leader, the task that runs
+ * the coordinator. Nodes start in any order and their names may not resolve at first, so it keeps trying to connect.
  *
  * @returns The job's exit code, or another task that leads it.
  * @throws RendezvousError, UsageError

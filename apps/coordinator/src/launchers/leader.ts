@@ -9,7 +9,11 @@ import { type Offer, type Placement, placeWorkers } from './placement.ts';
 import { LOOPBACK, type Task } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
 
-/** The leader's connections to the other tasks of a job. */
+/**
+ * The leader's connections to the other tasks of a job. A task is a process that a launcher such as Slurm started, and
+ * the leader is the one that runs the coordinator. Each sends an `Offer` of its GPUs and cores, and gets a range of
+ * slots: indices of workers that stay the same across restarts.
+ */
 export interface Followers {
   /**
    * Waits for all tasks, and returns their offers with the leader's first. Returns null when the job is stopped before that.

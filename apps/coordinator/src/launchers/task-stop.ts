@@ -3,7 +3,7 @@ import { EXIT } from '@circlet/common';
 import type { Caller } from '../caller.ts';
 import { onStopRequests, type StopHandlers } from '../processes/stop-requests.ts';
 
-/** The requests to stop a job, from signals to this task and from the other tasks. */
+/** The requests to stop a job, from signals to this task (a process that a launcher started) and from the others. */
 export interface TaskStop extends Disposable {
   /** Aborted, with the reason, by the first request. */
   readonly signal: AbortSignal;

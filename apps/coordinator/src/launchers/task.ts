@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
-import { MOST_WORKERS, wholeNumber } from '../settings/parse-values.ts';
+import { MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { launcherHints } from './launchers.ts';
 
 /** The flags that set or override this process's rank in a multi-node job. */
@@ -61,7 +61,7 @@ export function resolveTask(
   if (sizeText === undefined) {
     throw new UsageError(`${launcher} does not say how many tasks the job has. Pass --nodes=N, ${OR_ALONE}.`);
   }
-  const size = wholeNumber('--nodes', sizeText, 1, MOST_WORKERS);
+  const size = wholeNumber('--nodes', sizeText, 1, MAX_WORKERS);
   const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(launcherHint?.rank), 0, size - 1);
   // MASTER_PORT is left alone, because torchrun's own store listens on it.
   const jobId =

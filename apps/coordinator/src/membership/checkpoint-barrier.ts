@@ -2,9 +2,9 @@ import type { ControlBodies } from '@circlet/protocol';
 import { type Decision, isInGeneration, type MembershipState, type MemberState, send, withMember } from './state.ts';
 
 /**
- * Acts as the barrier before a checkpoint. Each rank sends `settled` after its reports of all batches so far. When the
- * last has, the ledger is flushed and all ranks may save. Connections keep their order, so no report is still in
- * flight.
+ * Acts as the barrier before a checkpoint. Each rank of the generation (the current process group) sends `settled`
+ * after it has reported all batches so far. When the last has, the ledger (the log of trained samples) is flushed and
+ * all ranks may save. Connections keep their order, so no report is still in flight.
  */
 export function onSettled(
   state: MembershipState,

@@ -12,9 +12,9 @@ export function deviceMismatch({ settings: { device } }: MembershipState, { hard
 }
 
 /**
- * Settles `precision: auto` for workers that join on their own: bf16 if all of them compute in it, and fp32 otherwise. The order
- * of arrival does not matter. When a newcomer changes the answer, the earlier workers are sent away, join again and get the new
- * recipe. From the first generation on, the precision is fixed.
+ * Resolves `precision: auto` for workers that join on their own: bf16 if all of them support it, and fp32 otherwise.
+ * When a newcomer changes the answer, the earlier workers are told to join again (`leftBehind`) and get the new recipe.
+ * Once the first process group (generation) has formed, the precision is fixed.
  */
 export function settlePrecision(state: MembershipState, newcomer: Join): Decision {
   const { settings, members, generation } = state;

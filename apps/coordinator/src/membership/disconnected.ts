@@ -10,9 +10,9 @@ export const CUT_OFF: Loss = {
 };
 
 /**
- * Decides whether a disconnected worker is lost. If a worker that can continue without it has stayed connected, the
- * fault is this worker's. Otherwise the coordinator itself was cut off, stopped or replaced, and all workers get time
- * to reconnect.
+ * Decides whether to give up on a disconnected (`isAway`) worker, and returns the reason as a `Loss`. If a worker that
+ * can continue without it has stayed connected, the fault is this worker's. Otherwise the coordinator itself was cut
+ * off, stopped or replaced, and all workers get time to reconnect.
  */
 export function lossOfDisconnected(
   { members, settings }: MembershipState,

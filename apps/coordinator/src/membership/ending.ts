@@ -51,7 +51,7 @@ export function stopMessages({ members, cause }: MembershipState): Effect[] {
   return members.filter(isInGeneration).map(({ id }) => send(id, 'stop', { reason: cause }));
 }
 
-/** Ends the run once every remaining member of the generation has reported that it has finished. */
+/** Ends the run once every member of the generation (the current process group) has reported that it has finished. */
 export function concludeIfFinished(state: MembershipState): Decision {
   const ends = state.members.flatMap(({ finished }) => (finished === null ? [] : [finished]));
   const isTraining = state.members.some(isInGeneration);

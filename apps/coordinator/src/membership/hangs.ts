@@ -9,8 +9,8 @@ const MAX_ATTEMPTS = 3;
 type Standstill = Extract<MembershipEvent, { kind: 'standstill' }>;
 
 /**
- * Handles a hang that will not resolve itself. If one rank is late, it is dropped. Otherwise a message was lost, and
- * the step is discarded and repeated.
+ * Handles a permanent hang (standstill) of the generation, the current process group. If one rank is `late` and blocks
+ * the others, it is dropped. Otherwise a message was lost, so the group is formed again and repeats the step.
  */
 export function onStandstill(state: MembershipState, event: Standstill): Decision {
   const { generation, late, reason, nowMs } = event;

@@ -117,7 +117,10 @@ export function refuse(
   return { state, effects };
 }
 
-/** Handles a worker that is available for the next generation, because it is new or has left its last one. */
+/**
+ * Handles a worker that can join the next generation (process group, like a torchelastic rendezvous round), because it
+ * is new or has left its last one. Its report is kept as its `standing`: its step, and whether it has weights.
+ */
 export function onAvailable(
   state: MembershipState,
   member: MemberState,

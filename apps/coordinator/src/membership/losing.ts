@@ -30,7 +30,10 @@ const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
 
 type Place = Parameters<typeof placeOf>[0];
 
-/** Abandons the generation: all members discard the current step, leave the process group and report their state. */
+/**
+ * Abandons the generation, which is the current process group (like a torchelastic rendezvous round). All members
+ * discard the current step, leave the group and report their state, so that a new group can form.
+ */
 export function abandon(state: MembershipState, nowMs: number, reason: string): Decision {
   const { phase, generation } = state;
   if (phase === 'forming' || phase === 'ended') return formIfPossible(state, nowMs);
@@ -62,7 +65,10 @@ export function onDisconnected(state: MembershipState, id: string, nowMs: number
     : lose(state, member, nowMs, CUT_OFF);
 }
 
-/** Removes a lost worker, schedules its restart, and continues without it if possible. */
+/**
+ * Removes a worker that has died or stopped answering, schedules its restart, and continues without it if possible. A
+ * worker that the coordinator started has a slot, an index that it keeps across restarts.
+ */
 export function lose(state: MembershipState, member: MemberState, nowMs: number, loss: Loss): Decision {
   const { code, how, isGone } = loss;
   const { hasTrained } = state;

@@ -14,7 +14,10 @@ import {
   withoutMember,
 } from './state.ts';
 
-/** Commits the generation once all members are ready and agree on the data, the step and the compiled graphs. */
+/**
+ * Starts training (commits) a generation, a newly formed process group like a torchelastic rendezvous round, once all
+ * members are ready and agree on the data, the step and the compiled graphs.
+ */
 export function onReady(
   state: MembershipState,
   member: MemberState,

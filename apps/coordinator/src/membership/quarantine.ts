@@ -1,4 +1,7 @@
-/** The recent failures of one place where workers run: a slot of the coordinator's host, or another host. */
+/**
+ * The recent failures of one place where workers run: another host, or a slot (a local worker's index, which it keeps
+ * across restarts). Too many quarantine the place, which keeps it out of the next process groups (generations).
+ */
 export interface FailureRecord {
   readonly place: string;
   readonly failuresMs: readonly number[];

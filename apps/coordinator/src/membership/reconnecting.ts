@@ -44,7 +44,10 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
   };
 }
 
-/** Handles a member that reconnects, to a new coordinator or to this one before it was declared lost. */
+/**
+ * Handles a member that reconnects, to a new coordinator or to this one before it was declared lost. It is told what
+ * its generation (process group) is doing now, and the ledger (the log of trained samples) catches up.
+ */
 export function onReconnected(
   state: MembershipState,
   member: MemberState,

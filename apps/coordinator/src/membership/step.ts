@@ -18,7 +18,8 @@ import {
 import { onTick } from './ticking.ts';
 
 /**
- * The state machine of elastic training: returns the next state and the effects of an event. It is pure, as the caller
+ * The state machine of elastic training (membership): returns the next state and the effects of an event. Like
+ * torchelastic's rendezvous, it decides which workers form each process group (generation). It is pure, as the caller
  * owns the clock, the network and the processes. So scenario files (test/scenarios) reach every branch, and whole runs
  * can be simulated. `Phase` has the diagram.
  */

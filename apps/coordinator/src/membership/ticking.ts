@@ -20,7 +20,11 @@ import { isEvaluating } from './timeouts.ts';
 /** The time to leave an abandoned generation. A step is discarded at once, but an evaluation or a save must finish. */
 const ABANDON_MS = 30_000;
 
-/** Handles all that depends on time: heartbeat timeouts, restarts, admitting new workers and waiting for more. */
+/**
+ * Handles all that depends on time: heartbeat timeouts, restarts, admitting new workers and waiting for more. A
+ * generation is one process group, a `Loss` says why a worker counts as dead, and a slot is a local worker's fixed
+ * index.
+ */
 export function onTick(state: MembershipState, nowMs: number): Decision {
   for (const member of state.members) {
     const loss = lossOf(state, member, nowMs);

@@ -12,7 +12,7 @@ import { autoBf16BucketMegabytes, autoPrecision, numWorkersOf, threadsOf } from 
 import {
   changesOfOrder,
   effectiveRecipe,
-  mustHaveInitialWeights,
+  assertHasInitialWeights,
   overridesOf,
   readStoredRecipe,
   type RecipeFlags,
@@ -132,7 +132,7 @@ export async function coordinate(
     scheduled?.onReport(report);
     return 0;
   }
-  if (command === 'launch' && resume === null) mustHaveInitialWeights(recipe);
+  if (command === 'launch' && resume === null) assertHasInitialWeights(recipe);
   const numShards = shardsFor(recipe, numWorkers, resume?.shards);
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
   const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;

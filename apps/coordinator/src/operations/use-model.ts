@@ -22,7 +22,10 @@ export type EvaluateOptions = TaskOptions<'evaluate'> & {
   readonly workers: number;
 };
 
-/** Runs a task such as `embed` or `search`, after downloading its model and TensorFlow if need be. @throws as `runInWorker` */
+/**
+ * Runs `embed`, `search` or another task in a worker process, after any downloads that it needs.
+ * @throws as `runInWorker`
+ */
 export async function runTask<Name extends TaskName>(
   name: Name,
   options: TaskOptions<Name>,

@@ -11,7 +11,10 @@ import { readable } from '@circlet/protocol';
 /** Each list shows at most this many lines. `--json` has all entries. */
 const MAX_LINES = 20;
 
-/** Formats an audit: the verdict first, then the details. */
+/**
+ * Formats the audit of a run's ledger (its log of trained samples): the verdict first, then the details. A position is
+ * an index into the sampler's stream of samples, and a generation is a stretch of training with the same workers.
+ */
 export function formatAudit(audit: Audit, style: Style): string {
   const { plan, generations, findings, refused, replaced, tornBytes, abandonedPositions } = audit;
   const abandoned = `${abandonedPositions} samples were trained after the checkpoint that the run resumed from`;

@@ -8,7 +8,10 @@ export const COLLAPSE_ADVICE =
 export type EventDescription = Omit<RunEvent, 'id' | 'timeMs'>;
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Describes a milestone of events.jsonl in a sentence, with its reason and advice. It returns null for one that is not shown. */
+/**
+ * Describes an event of events.jsonl in a sentence, with its reason and advice, or returns null if it is not shown. A
+ * generation is one process group, which lasts until a worker joins or leaves.
+ */
 export function describeEvent(event: string, fields: Fields): EventDescription | null {
   const describe = Object.hasOwn(DESCRIBERS, event) ? DESCRIBERS[event] : undefined;
   if (describe === undefined) return null;

@@ -13,7 +13,7 @@ import {
 } from '@circlet/worker/tasks';
 import { RunFailedError } from '../errors.ts';
 
-/** How the caller of a task follows and stops it. */
+/** How the caller follows and stops a task: a command such as `embed` or `evaluate` that runs in a worker process. */
 export interface TaskContext {
   readonly signal: AbortSignal;
   /** Receives each line that the task prints for people. */

@@ -20,8 +20,8 @@ export interface WorkerDevice {
 }
 
 /**
- * Lists the workers of the generation that has just begun. An earlier worker stays in the list when no present one is of its
- * kind, so that the list always covers every kind of device that contributed to the weights.
+ * Lists the devices of the process group (generation) that has just begun. An earlier worker stays in the list when no
+ * present one is of its kind, so that the list covers every kind of device that contributed to the weights.
  */
 export function workerDevices(state: MembershipState, earlier: readonly WorkerDevice[]): WorkerDevice[] {
   const ranks = state.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);

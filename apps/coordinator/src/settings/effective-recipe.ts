@@ -220,7 +220,7 @@ function withAbsoluteWeights(recipe: Recipe): Recipe {
 }
 
 /** Checks that the initial weights exist on this host. @throws UsageError */
-export function mustHaveInitialWeights({ model: { initialWeights } }: Recipe): void {
+export function assertHasInitialWeights({ model: { initialWeights } }: Recipe): void {
   if (initialWeights === null || isHubUrl(initialWeights) || existsSync(initialWeights)) return;
   throw new UsageError(
     `model.initialWeights: expected a weights file or a run's folder, found none at ${initialWeights}. ` +

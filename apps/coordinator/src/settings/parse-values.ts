@@ -1,8 +1,8 @@
 import { integerParser, UsageError } from '@circlet/common';
 import { type DeviceChoice, isDeviceChoice } from '@circlet/tensorflow/hardware';
 
-/** A run with more workers than this is taken for a mistake. */
-export const MOST_WORKERS = 1_024;
+/** The limit of `--workers`. A larger value is taken for a typing mistake. */
+export const MAX_WORKERS = 1_024;
 
 /** Returns a number or its text as an integer. @throws UsageError unless it lies in the range */
 export const wholeNumber: ReturnType<typeof integerParser> = integerParser(UsageError);

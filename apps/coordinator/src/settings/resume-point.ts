@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
-import { MOST_WORKERS } from './parse-values.ts';
+import { MAX_WORKERS } from './parse-values.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
 /** The checkpoint and settings that a resumed run takes from the earlier run. */
@@ -52,7 +52,7 @@ function startOf(run: string): Pick<ResumePoint, 'workers' | 'shards'> {
     const text = readTextFile("a run's run.json", join(run, 'run.json'), MAX_REPORT_BYTES);
     const start = JSON.parse(text) as Record<string, unknown>;
     const workers = count(start['workers']);
-    return { workers: (workers ?? 0) <= MOST_WORKERS ? workers : null, shards: count(start['shards']) };
+    return { workers: (workers ?? 0) <= MAX_WORKERS ? workers : null, shards: count(start['shards']) };
   } catch {
     return { workers: null, shards: null };
   }

@@ -2,7 +2,10 @@ import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import { ERROR_CODES } from '../error-codes.ts';
 import { hasCommitted, isTraining, type MemberState, type MembershipState } from '../membership/state.ts';
 
-/** The Prometheus metrics of elastic training: members, lost workers and recovery time. */
+/**
+ * The Prometheus metrics of elastic training: members, lost workers and recovery time. A generation is one process
+ * group, which lasts until a worker joins or leaves. The ledger is the log of trained samples.
+ */
 export interface ClusterMetrics {
   changed(before: MembershipState, after: MembershipState, nowMs: number): void;
   /** A step was applied. */

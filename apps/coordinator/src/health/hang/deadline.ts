@@ -1,6 +1,9 @@
 import { DEFAULT_TIMEOUTS } from '../../membership/timeouts.ts';
 
-/** Learns from recent steps how long each phase may take before it counts as hung. */
+/**
+ * Learns from recent steps how long each phase (loading data, computing gradients, …) may take before it counts as
+ * hung. A generation is one process group, which lasts until a worker joins or leaves.
+ */
 export interface PhaseDeadlines {
   /** Records the phase durations of an applied step. */
   observe(seconds: readonly { readonly phase: string; readonly seconds: number }[]): void;

@@ -4,7 +4,7 @@ import { FLOOR_SECONDS } from './deadline.ts';
 
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
 
-/** A rank's last reported status: its phase, its step and the collective ops that it waits in. */
+/** A rank's last status report (`whereabouts`): its phase, its step and the collective ops that it waits in. */
 export interface RankStatus {
   readonly rank: number;
   /** The age of the report. */

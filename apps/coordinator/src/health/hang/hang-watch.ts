@@ -3,13 +3,17 @@ import { isEvaluating } from '../../membership/timeouts.ts';
 import { FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
 import { findHang, type Hang, isMessageLost, sameCause } from './find-hang.ts';
 
-/** Checks every second whether training hangs, and reports when a hang starts and ends. */
+/**
+ * Checks every second whether training hangs, from each worker's `whereabouts`: its current phase and the collective
+ * ops that it waits in. The cause is a late rank that the others wait for, or a message lost on the network. A late
+ * rank is `busy` if it still reports but stays in one phase for too long, and `silent` if it has stopped reporting.
+ */
 export interface HangWatch {
   /** Records a worker's status. */
   receive(id: string, whereabouts: ControlBodies['whereabouts'], nowMs: number): void;
-  /** A step was applied. */
+  /** Learns how long phases take from a finished step. */
   applied(progress: ControlBodies['progress']): void;
-  /** Checks for a hang among the workers that are training. The list is empty between generations. */
+  /** Checks for a hang among the workers that are training. The list is empty while they regroup. */
   tick(training: readonly { readonly id: string; readonly rank: number }[], nowMs: number): void;
   /** Returns a worker's last status and its age. */
   latest(id: string, nowMs: number): { whereabouts: ControlBodies['whereabouts']; secondsAgo: number } | null;
@@ -25,7 +29,7 @@ export interface HangListeners {
   readonly ended: (hang: Hang) => void;
 }
 
-/** A hang without a late rank is permanent after this multiple of the time that it took to detect. */
+/** A hang from a lost message is permanent after this multiple of the time that it took to detect. */
 const LOST_MESSAGE_FACTOR = 2;
 /** A late rank gets much longer, because a disk or network may stall for minutes and dropping it costs a restart. */
 const LATE_RANK_FACTOR = 10;
@@ -65,7 +69,7 @@ export function hangWatch(
         giveUpSeconds = secondsUntilGivingUp(hang);
         began(hang);
       }
-      // If no rank waits for the late one, all are late, for example because of a shared disk.
+      // If no rank waits, all are slow, perhaps on a shared disk. Dropping one would not help, so the run waits.
       const isWaitedFor = hang !== null && (isMessageLost(hang) || hang.chain.length > 0);
       if (isWaitedFor && hang.seconds >= giveUpSeconds) {
         giveUpSeconds = Infinity;
@@ -85,7 +89,7 @@ export function hangWatch(
 function secondsUntilGivingUp(hang: Hang): number {
   const { cause, seconds } = hang;
   if (isMessageLost(hang)) return LOST_MESSAGE_FACTOR * seconds;
-  // The heartbeat timeout handles a silent rank. Evaluations vary in length, and the final one has no precedent.
+  // The heartbeat timeout drops a silent rank. An evaluation gets no limit, because its length cannot be predicted.
   if (cause.kind !== 'busy' || isEvaluating(cause.phase)) return Infinity;
   return Math.max(LATE_RANK_MIN_SECONDS, LATE_RANK_FACTOR * seconds);
 }

@@ -5,7 +5,7 @@ import type { CoordinatorMetrics } from '../../telemetry/metrics.ts';
 import type { TimingReport } from './rank-timings.ts';
 import { addTimings, type Member, NO_STRAGGLER, type AnnouncedStraggler } from './watch.ts';
 
-/** Reports stragglers to the user, the metrics, events.jsonl and the final report. */
+/** Reports stragglers (slow ranks that all others wait for) to the user, the metrics, events.jsonl and the report. */
 export interface StragglerObserver {
   /** Adds a rank's step timings. */
   pace(members: readonly Member[], from: string, pace: TimingReport): void;

@@ -49,8 +49,9 @@ const LEAVE_ROUNDS = 4;
 export const NO_STRAGGLER: DetectorState = { sums: new Map(), announced: null, suspect: null, missed: 0 };
 
 /**
- * Adds one rank's timings, and decides whether a straggler has appeared or recovered. The decision has hysteresis, in
- * both rounds and slowdown, so that a rank near the threshold is not announced repeatedly.
+ * Adds one rank's timing report (`pace`), and decides whether a straggler has appeared or recovered. Ranks are compared
+ * once per round of a few steps. The decision has hysteresis, in both rounds and slowdown, so that a rank near the
+ * threshold is not announced repeatedly.
  */
 export function addTimings(
   state: DetectorState,
