@@ -80,7 +80,8 @@ export function crossProblems(recipe: Recipe): string[] {
   }
   const lossProblems = losses.flatMap((loss, index) => {
     const dimension = model.embeddingDimension / (loss.parts?.of ?? 1);
-    return builtInLoss(loss.kind)?.check?.(loss, { recipe, path: `losses[${index}]`, dimension }) ?? [];
+    const context = { sampler: recipe.data.sampler, path: `losses[${index}]`, dimension };
+    return builtInLoss(loss.kind)?.check?.(loss, context) ?? [];
   });
   problems.push(...new Set(lossProblems));
   if (typeof data.sampler === 'object') {

@@ -12,11 +12,11 @@ export const nPair: BuiltInLoss<'n-pair', { normWeight: number }> = registerLoss
       .default(0.002)
       .describe('Weight of the penalty on the squared L2 norm of the embeddings.'),
   },
-  check(_options, { recipe: { data } }) {
-    const sampler = typeof data.sampler === 'object' ? `K ${data.sampler.K}` : data.sampler;
-    if (sampler === 'K 2') return [];
+  check(_options, { sampler }) {
+    const given = typeof sampler === 'object' ? `K ${sampler.K}` : sampler;
+    if (given === 'K 2') return [];
     return [
-      `data.sampler: n-pair takes one anchor and one positive of each class, so use a P×K sampler with K 2 instead of ${sampler}`,
+      `data.sampler: n-pair takes one anchor and one positive of each class, so use a P×K sampler with K 2 instead of ${given}`,
     ];
   },
   build: ({ options, library }) => library.nPairLoss(options),

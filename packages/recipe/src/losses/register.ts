@@ -2,7 +2,6 @@ import type * as Library from '@circlet/loss';
 import type { Definition } from '@circlet/plugins';
 import type * as Tf from '@tensorflow/tfjs-core';
 import type * as z from 'zod';
-import type { Recipe } from '../recipe.ts';
 
 /** The inputs of a pair-level loss. They cover the global batch of B samples, whatever the number of workers. */
 export interface PairLossInputs {
@@ -27,7 +26,7 @@ interface BuildContext<Options> {
 
 /** The surroundings of one entry of a recipe's `losses`. */
 export interface CheckContext {
-  readonly recipe: Recipe;
+  readonly sampler: string | { readonly K: number };
   /** The entry's path for messages, such as `losses[0]`. */
   readonly path: string;
   /** The embedding dimension that the loss sees, which is that of one part if the entry has `parts`. */

@@ -1,9 +1,10 @@
-import type { Pointer } from '../c-api/declarations.ts';
+import type { GraphOutput, Pointer } from '../c-api/declarations.ts';
 import { bytesPerElement, numElements } from '../dtypes.ts';
-import type { GraphNode } from './graph.ts';
 
 /** The output of these ops shares the memory of their first input. */
 const VIEW_OPS: ReadonlySet<string> = new Set(['Bitcast', 'ExpandDims', 'Identity', 'Reshape', 'Squeeze']);
+
+type SymbolicTensor = Readonly<{ output: GraphOutput; dtype: number; shape: readonly number[]; isStatic: boolean }>;
 
 /** The memory of one tensor, with the positions of the op that creates it and of the last op that reads it. */
 interface Allocation {
@@ -21,11 +22,11 @@ export class PeakMemory {
   readonly #allocations: Allocation[] = [];
   #numOps = 0;
 
-  record(type: string, inputs: readonly GraphNode[], outputs: readonly GraphNode[]): void {
+  record(type: string, inputs: readonly SymbolicTensor[], outputs: readonly SymbolicTensor[]): void {
     const position = this.#numOps++;
     const read = inputs.map(({ output }) => this.#outputsOf.get(output.oper)?.[output.index]);
     for (const allocation of read) if (allocation !== undefined) allocation.lastOp = position;
-    const allocate = ({ isStatic, shape, dtype }: GraphNode): Allocation | undefined => {
+    const allocate = ({ isStatic, shape, dtype }: SymbolicTensor): Allocation | undefined => {
       if (VIEW_OPS.has(type)) return read[0];
       if (!isStatic || shape.length === 0) return undefined;
       const allocation = { bytes: numElements(shape) * bytesPerElement(dtype), firstOp: position, lastOp: position };
