@@ -5,7 +5,7 @@ export class RunFailedError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_RUN_FAILED';
 }
 
-/** The tasks of a multi-node job have not found each other in time. */
+/** The processes that a launcher such as Slurm started for a multi-node job have not found each other in time. */
 export class RendezvousError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_RENDEZVOUS';
 

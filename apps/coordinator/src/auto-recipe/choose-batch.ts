@@ -19,7 +19,7 @@ export function chooseBatch(
   const minK = mode === 'quick' ? 2 : 4;
   const sizes = trainSizes.filter((size) => size >= 2).sort();
   const median = sizes[sizes.length >> 1] as number;
-  // Every worker of a probe would compute all features for itself.
+  // A linear probe gets one worker, because each worker would run the frozen backbone over all images for itself.
   const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numGpus, sizes.length)));
   // On a CPU, the activations of 32 images take about 3 GB.
   const targetSize = isProbe ? PROBE_BATCH : numGpus === 0 ? 32 : 64 * numWorkers;

@@ -3,7 +3,7 @@ import type { Mode, Situation } from './situation.ts';
 
 /** A run validates this many times, unless it is a quick one. */
 const NUM_VALIDATIONS = 10;
-/** A linear probe trains for this many steps, whatever the data's size. That also bounds how many images need features. */
+/** A linear probe trains for this many steps on any data. That also bounds the images that the backbone embeds. */
 const PROBE_STEPS = 400;
 const FINE_TUNING_EPOCHS = 10;
 const MIN_FINE_TUNING_STEPS = 200;
@@ -32,7 +32,10 @@ export interface Length {
   readonly minutes: number;
 }
 
-/** Chooses the steps and the resolution together, because on a CPU they share one time budget. */
+/**
+ * Chooses the number of training steps and the input resolution together, because on a CPU they share one time budget.
+ * `situation.fixed` holds the user's flags, and the mode `quick` fine-tunes only for as long as that budget allows.
+ */
 export function chooseLength(situation: Situation, workload: Workload): Length {
   const { split, pretrained, imageSize, numGpus, fixed } = situation;
   const { mode, numImages, batchSize, numSpared } = workload;

@@ -19,7 +19,9 @@ const MIN_CLASSES_FOR_VALIDATION = 100;
 const MAX_VALIDATION_IMAGES = 1500;
 
 export interface SplitChoice {
-  /** The rule that holds images out. It is empty if the dataset brings its own train and test splits. */
+  /**
+   * Holds out every `unseenEvery`-th class, folder or image (`unseenBy`). It is empty if the data has its own splits.
+   */
   readonly rule: Partial<HoldOutRule>;
   /** The number of images in each class that is not held out. */
   readonly trainSizes: Int32Array;
@@ -28,7 +30,7 @@ export interface SplitChoice {
 }
 
 export interface ValidationChoice {
-  /** The recipe's `validation.classEvery`. */
+  /** Every n-th training class is set aside for validation. If this is undefined, the held-out images validate. */
   readonly classEvery: number | undefined;
   /** The number of images in each class that is left to train. */
   readonly trainSizes: Int32Array;
@@ -55,7 +57,7 @@ export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> =
   }
   const numPaired = countPaired(classSizes(dataset));
   const sparse = Math.max(4, Math.ceil(dataset.items.length / MAX_HELD_OUT_IMAGES));
-  // On a long tail a sparse split may hit only classes of one image, so denser ones follow.
+  // With many small classes, holding out few may pick only classes of one image, so larger fractions are tried next.
   const rules = (unseenBy: HoldOutRule['unseenBy'], sparsest: number): HoldOutRule[] =>
     halvings(sparsest).map((unseenEvery) => ({ unseenBy, unseenEvery }));
   const byClass = rules('class', Math.max(4, Math.min(sparse, Math.floor(numPaired / 10))));

@@ -17,7 +17,8 @@ export function preprocessingMetadata({ normalization, resize }: Recipe['data'])
 }
 
 /**
- * Returns the threshold that an imported file passes on to its model, and a line that says what became of it.
+ * Decides whether imported weights keep the threshold in their metadata, which is the cosine from which two images
+ * count as the same class. Returns it, or null, with a line that tells the user.
  *
  * @param hasNewTensors - Whether the network has tensors that the file did not have.
  */

@@ -25,7 +25,11 @@ export const command: Command<AuditFlags> = {
 
 const DEFAULT_RUN = 'runs/latest';
 
-/** Prints the audit of a run's ledger, and exits with 0 if it is proven. @throws UsageError, LedgerVersionError */
+/**
+ * Checks a run's ledger, its log of the samples trained in each step, and prints the result. It returns 0 if every
+ * planned sample was trained exactly once.
+ * @throws UsageError, LedgerVersionError
+ */
 function audit(flags: AuditFlags, run: string): number {
   const folder = resolve(run);
   const recipe = join(folder, 'recipe.yaml');

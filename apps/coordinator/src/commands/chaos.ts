@@ -89,6 +89,7 @@ const PROGRESS_MS = 10_000;
 /** Trains under a schedule's faults. Returns the exit code, which is 1 if a guarantee is broken. @throws UsageError */
 export async function chaos(flags: ChaosFlags): Promise<number> {
   const asked = parseSettings(flags);
+  // To simulate a full disk, the command starts itself again with a private tmpfs, which this variable then names.
   const ownDisk = process.env[OWN_DISK] ?? null;
   if (ownDisk !== null) return await tryOut(flags, asked, dirname(ownDisk), ownDisk);
   const folder = newFolder(flags.keep);
@@ -184,7 +185,7 @@ function launchArguments(
     `--device=${deviceChoice(device)}`,
     ...(data === undefined ? [] : [`--data=${data}`]),
     ...set.map((pair) => `--set=${pair}`),
-    // Authenticated frames reveal a bit flipped in transit. Workers fail often by design, so none is quarantined.
+    // Authentication reveals a bit flipped in transit. Workers fail often by design, so none is barred for failing.
     ...['--threads=1', '--min-dwell=0', '--max-failures=0', '--worker-wait=300', '--security=authenticated'],
   ];
 }

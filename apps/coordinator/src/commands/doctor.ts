@@ -152,7 +152,10 @@ function networkOf({ bind, hosts, peer, host, patience }: DoctorFlags): Network 
   );
 }
 
-/** Returns this machine's passed checks, and the failed checks of all machines. */
+/**
+ * Runs the network checks with the other hosts, as their leader (`--bind`) or as a guest (`--peer`). A `card` lists a
+ * host's versions and devices. Returns this machine's passed checks, and the failed checks of all machines.
+ */
 async function withOthers(
   { findings, card }: Examination,
   network: Network,

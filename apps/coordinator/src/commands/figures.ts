@@ -77,7 +77,7 @@ interface Settings {
   readonly numWorkers: number;
   readonly device: DeviceChoice;
   readonly plan: FigurePlan;
-  /** The status of each planned run. */
+  /** The status of each planned run, by name. A finished run is `kept`, and is not trained again. */
   readonly standings: ReadonlyMap<string, Standing>;
 }
 

@@ -134,7 +134,7 @@ function describeChoices(model: ModelRecipe): string {
 
 /** Warns if the embedding layer is new, as with ImageNet weights. `initial` lists the tensors that the file lacked. */
 function warnOfNewLayer({ backbone, width, embeddingDimension }: ModelRecipe, initial: readonly string[]): string {
-  // A new neck changes no cosine: it multiplies by 1.
+  // A new BatchNorm after the backbone needs no warning, because it starts as the identity and changes no cosine.
   if (!initial.some((name) => /^(fc|b\d+_head)\b.*\.weight$/.test(name))) return '';
   const own = resnetFeatures({ backbone, width });
   const other =

@@ -85,7 +85,10 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   return EXIT.OK;
 }
 
-/** Splits the data as training would, and counts the evaluated classes that are also trained. */
+/**
+ * Splits the data as training would: by each image's predefined split (`part`), or else by holding out every n-th
+ * class. It also counts the evaluated classes that are trained too.
+ */
 function splitsOf(dataset: ImageDataset, every: number): { splitOf: SplitOf; trainedClasses: number } {
   const parts = new Set(dataset.items.map(({ part }) => part));
   if (!parts.has(undefined)) {

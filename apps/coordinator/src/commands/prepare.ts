@@ -61,6 +61,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   const options = optionsOf(flags, await usePlugins(flags.plugin));
   // The image decoders are imported here, so that other commands start without them.
   const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared } = await import('@circlet/data');
+  // An interrupted run is resumed with the version of the dataset readers that it began with.
   const readerVersion = readerVersionOfPrepared(flags.out);
   await using dataset = await openDataset(flags.data, {
     ...labelOptionsOf(flags),

@@ -11,6 +11,7 @@ import {
 
 export interface ActionDependencies {
   readonly token: string;
+  /** Returns which workers are in the run. The generation is the process group that trains now. */
   readonly state: () => MembershipState;
   readonly dispatch: (event: MembershipEvent) => void;
   readonly send: <K extends keyof ControlBodies>(to: string, kind: K, body: ControlBodies[K]) => void;

@@ -41,8 +41,8 @@ function earlierEvents(folder: string, warn: (text: string) => void): readonly L
 }
 
 /**
- * Adds the training step to each event. One without a step gets that of the next event that has one, as a lost worker
- * gets that of the following generation.
+ * Adds the training step to each event. An event without a step gets that of the next event that has one. For example,
+ * a worker's loss gets the step at which the remaining workers continue.
  *
  * @param step - The current step.
  */

@@ -5,11 +5,11 @@ import { addTimings, type Member, NO_STRAGGLER } from '../health/stragglers/watc
 
 /** Tracks the throughput and waits of each link (edge) of the all-reduce ring, and whether it is slow. */
 export interface RingWatch {
-  /** Adds a rank's step timings. `ring` lists the generation's members. */
+  /** Adds a rank's step timings (`pace`). `ring` lists the workers of the current process group. */
   pace(ring: readonly Member[], rank: number, pace: ControlBodies['pace']): void;
   /** Adds a rank's status, which lists the peers that it is waiting for. */
   whereabouts(numRanks: number, rank: number, whereabouts: ControlBodies['whereabouts']): void;
-  /** Forgets everything, because a new generation has other ranks. */
+  /** Forgets everything, because a new process group numbers its ranks differently. */
   reset(): void;
   edges(numRanks: number): readonly EdgeFacts[];
 }

@@ -51,7 +51,9 @@ export interface LiveRun extends Disposable {
 export interface LiveRunOptions {
   readonly recipe: Recipe;
   readonly folder: string;
+  /** The URL of the Prometheus metrics. */
   readonly metrics: string;
+  /** The file with the token that unlocks the dashboard's buttons. */
   readonly tokenFile: string;
   readonly state: () => MembershipState;
   readonly nowMs: () => number;
@@ -86,6 +88,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   let imagesPerSecond = NaN;
   let remainingSeconds = 0;
   let epoch = 0;
+  /** The Recall@1 of a baseline that uses each image's pixels as its embedding. */
   let rawPixels: number | null = null;
   let { retrievals } = earlier?.pictures ?? NO_PLOTS;
   let ending: Pick<RunStatus, 'phase' | 'text'> | null = null;

@@ -25,6 +25,7 @@ export function readPlots(path: string): DashboardPlots {
 
 const count = z.int().nonnegative();
 
+/** A histogram has `bins` × `bins` one-byte `cells` over the cosines from `least` to 1, and counts `pairs` pairs. */
 const density = z
   .object({
     step: count,
@@ -42,5 +43,6 @@ const query = z.object({ name: z.string(), neighbours: z.array(neighbour) });
 const schema = z.object({
   format: z.literal(1),
   densities: z.array(density),
+  // `sheet` is one JPEG of all queries and their neighbours, each a square of `tile` pixels.
   retrievals: z.object({ step: count, sheet: z.base64(), tile: count, queries: z.array(query) }).nullable(),
 });

@@ -7,7 +7,7 @@ type Trace = ControlBodies['trace'];
 
 /** Collects one step's trace from all workers, on a common clock, every few seconds while the dashboard is open. */
 export interface StepTimelines {
-  /** A step was applied. */
+  /** Records that the optimizer has applied this step. */
   applied(step: number): void;
   receive(rank: number, trace: Trace): void;
   tick(): void;
@@ -17,16 +17,19 @@ export interface StepTimelines {
 export interface StepTimelinesDependencies {
   readonly state: () => MembershipState;
   readonly nowMs: () => number;
+  /** Asks a worker for the trace of one step. */
   readonly wantTimeline: (id: string, step: number) => void;
+  /** Whether workers already send the trace of every step, because of `--trace`. */
   readonly isTraced: boolean;
   readonly isWatched: () => boolean;
+  /** Is called when all ranks' traces of the requested step have arrived. */
   readonly onStep: () => void;
 }
 
 const INTERVAL_MS = 3_000;
-/** A requested step may never come, because its generation may be abandoned. */
+/** A requested step may never come, because its process group (generation) ends when a worker is lost. */
 const MAX_WAIT_MS = 60_000;
-/** This many readings of a worker's clock cover two minutes. */
+/** Readings compare a worker's clock with the coordinator's. This many of them cover two minutes. */
 const MAX_CLOCK_READINGS = 64;
 
 /** Traces are requested for the step after the next, so that the request reaches all ranks in time. */
@@ -102,7 +105,10 @@ function buildTimeline(
   return { step: step + 1, lengthMs, rows: shifted };
 }
 
-/** Classifies a span, or returns null if it is not drawn, like the whole step or a wait inside a collective op. */
+/**
+ * Classifies a span, or returns null if it is not drawn, like the whole step or a wait inside a collective op. The
+ * track `ports` holds collective ops, and `sums not hidden` is all-reduce time that the backward pass did not overlap.
+ */
 function kindOf(track: string, name: string): TimelineSpan['kind'] | null {
   if (track === 'ports') return name.startsWith('bucket') ? 'bucket' : 'other';
   return track === 'step' ? (KINDS[name] ?? null) : null;

@@ -35,8 +35,11 @@ export interface DurableJob {
 
 /** The progress, evaluations and checkpoints that the coordinator has recorded so far, as plain data. */
 export interface ObservedRun {
+  /** The run's number of steps, its world size and its start time. */
   readonly shape: RunShape | null;
+  /** The training plan that the first workers agreed on. */
   readonly first: ControlBodies['ready'] | null;
+  /** The last applied step, which was reported at `lastMs`. */
   readonly last: Progress | null;
   readonly lastMs: number;
   readonly evaluations: Readonly<Record<string, ControlBodies['evaluation']>>;

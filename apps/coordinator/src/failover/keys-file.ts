@@ -7,9 +7,10 @@ import { StateDamagedError } from '../errors.ts';
 import { KEYS_FILE } from '../run-folder/file-names.ts';
 import { tryParseJson } from '../run-folder/json-file.ts';
 
+/** The keys that secure a run's connections. A coordinator that replaces a killed one needs the same keys. */
 export interface KeptKeys {
   readonly keys: JobKeys;
-  /** The issued tokens, without their secrets. Workers that hold them may not have joined yet. */
+  /** The issued join tokens, without their secrets. Workers that hold them may not have joined yet. */
   readonly minted: readonly MintedToken[];
 }
 

@@ -7,11 +7,11 @@ export interface Predecessor {
   /** The coordinator's number, which starts at 1 and rises with each failover. */
   readonly incarnation: number;
   readonly state: DurableState;
-  /** The run's keys, or null in plain mode. */
+  /** The keys that secure the run's connections, or null with `--security=plain`. */
   readonly kept: KeptKeys | null;
 }
 
-/** @throws UsageError, StateVersionError, StateDamagedError */
+/** Reads them from a run folder. `circlet` is this release. @throws UsageError, StateVersionError, StateDamagedError */
 export function readPredecessor(folder: string, circlet: string): Predecessor {
   const { incarnation, state } = readState(folder, circlet);
   const isPlain = state.job.access.mode === 'plain';

@@ -4,7 +4,11 @@ import type { FigurePlan, PlannedRun, PlannedSweep } from './plan.ts';
 /** These settings differ between the runs, so the figures' common summary omits them. */
 const PER_RUN_SETTINGS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Corrupt images']);
 
-/** Collects the data that the paper's figures are drawn from. `runs` holds the finished runs by their planned names. */
+/**
+ * Collects the data that the Circle loss paper's figures are drawn from. `robustness` is Recall@1 over γ and the
+ * margin, with raw pixels as a baseline, and `balance` is the mean positive and negative similarity during training.
+ * `runs` holds the finished runs by their planned names.
+ */
 export function figureFacts(
   plan: FigurePlan,
   gradients: GradientFacts,

@@ -12,6 +12,8 @@ export function readGradients(path: string): GradientFacts {
   return readJsonFile(path, { what: "the losses' gradients", maxBytes: MAX_GRADIENTS_BYTES, schema, remedy });
 }
 
+// A loss's gradients by the positive and the negative similarity are given on a grid (`map`) and at a few marked
+// points (`states`).
 const number = z.number();
 const values = z.object({ positive: z.array(number), negative: z.array(number) });
 

@@ -11,9 +11,11 @@ export interface PlannedRun {
 
 /** The runs to train, and the names of those that each figure uses. */
 export interface FigurePlan {
-  /** Every run once. Those of Fig. 4 come first, because few runs complete that figure. */
+  /** Every run once. Those of `panels` come first, because few runs complete that figure. */
   readonly runs: readonly PlannedRun[];
+  /** Each sweep plots Recall@1 over one hyperparameter, with a line for each loss. */
   readonly sweeps: readonly PlannedSweep[];
+  /** Each panel of the paper's Fig. 4 plots the positive and negative similarities, s_p and s_n, during training. */
   readonly panels: readonly { readonly level: Level; readonly runs: readonly string[] }[];
 }
 

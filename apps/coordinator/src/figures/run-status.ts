@@ -8,7 +8,10 @@ import { hostProcessTree } from '../processes/process-tree.ts';
 import { readStoredReport } from '../report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 
-/** A `kept` run is finished and a `begun` one is not. A `training` one has workers, perhaps of a killed command. */
+/**
+ * The status of a run that `circlet figures` trains. A `kept` run is finished. An unfinished one is `training` while
+ * its workers are alive, even if the command that started them was killed, and `begun` otherwise.
+ */
 export type Standing = 'absent' | 'begun' | 'training' | 'kept';
 
 /**

@@ -67,7 +67,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
     workers: () => context.job?.workers ?? { started: predecessor?.state.processes ?? [] },
   });
   const membership = driveMembership(initialMembership(context, folder), {
-    // The member token is a secret, so it is added here and appears in no state and no log.
+    // The token with which an admitted worker reconnects is secret, so it is added here and is in no state or log.
     send: (to, kind, body) =>
       control.send(to, kind, kind === 'welcome' ? { ...body, memberToken: security.memberToken() } : body),
     log(event, fields) {

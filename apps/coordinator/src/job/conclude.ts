@@ -50,8 +50,9 @@ export async function conclude(
         devices: observer.observed.devices ?? [],
         numWorkers,
         threads: local?.threads ?? null,
-        // A worker's time covers only the generations that it took part in.
+        // A worker times only the process groups (generations) that it was in, so with several the observer's is used.
         finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
+        // `first` is the training plan that the first workers agreed on.
         agreed: first,
         lastLoss: observer.last?.loss ?? null,
         unseen: observer.heldOut,
@@ -79,7 +80,7 @@ export async function conclude(
   }
 }
 
-/** Saves what helps to explain a failure: the history, the flight records and the timeline. */
+/** Saves what helps to explain a failure: the curves, each worker's last operations (flight record) and the trace. */
 export async function recordFailure(job: Job, error: Error): Promise<void> {
   job.observer.failed(error);
   await Promise.all([job.history.save(), job.pictures.save()]);
@@ -93,7 +94,10 @@ export async function recordFailure(job: Job, error: Error): Promise<void> {
   if (!(error instanceof StorageError)) await uploadRecords(job);
 }
 
-/** Checkpoints and the model were uploaded when they were written, so a failure here costs only records and is a warning. */
+/**
+ * Uploads the run folder to its S3 bucket, if it has one. Checkpoints and the model were uploaded when they were
+ * written, so a failure here loses only logs and reports, and is a warning.
+ */
 async function uploadRecords({ mirror, directory, reporter }: Job): Promise<void> {
   await mirror?.saveAll().catch((error: Error) => {
     reporter.warn(`${error.message}. The bucket lacks the newest files of ${directory.path}`);
@@ -111,8 +115,8 @@ function writeTimeline({ timeline, directory, membership, reporter }: Job): void
 }
 
 /**
- * Adds the threshold of the final evaluation to the run's model, and returns it. Rank 0 saves the model before it evaluates, so the
- * weights are safe already and a failure here is only a warning.
+ * Stores in the run's model the cosine from which two images count as the same class, as the final evaluation
+ * calibrated it. Rank 0 saves the model before it evaluates, so the weights are safe and a failure only warns.
  */
 async function storeThreshold({ observer, directory, mirror, reporter }: Job): Promise<Threshold | null> {
   const json = observer.heldOut?.threshold?.json;

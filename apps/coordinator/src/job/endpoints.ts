@@ -10,7 +10,7 @@ import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-target
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
 import type { Job, JobContext } from './job.ts';
 
-/** Creates the job's keys, or inherits them, and saves them in the run folder whenever a token is minted. */
+/** Creates or inherits the keys that secure the job's connections, and saves them whenever a join token is issued. */
 export function openSecurity(context: JobContext): Promise<JobSecurity> {
   const { options, predecessor, onStranger, warn } = context;
   const { mode, tokenMs } = options.access;
@@ -27,7 +27,7 @@ export function openSecurity(context: JobContext): Promise<JobSecurity> {
   });
 }
 
-/** Serves the dashboard, `/metrics` and `/sd`. @throws PortInUseError */
+/** Serves the dashboard, and Prometheus's `/metrics` and service discovery (`/sd`). @throws PortInUseError */
 export function openDashboard(context: JobContext, { token }: PageToken): ReturnType<typeof serveRun> {
   const { options, reporter, predecessor, metrics, targets, onStranger, timeMs } = context;
   const actions = actionRoutes({
@@ -53,7 +53,11 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
   return serveRun(routes, options.metrics, () => onStranger('http'), former);
 }
 
-/** Listens for workers. This fails while another coordinator holds the address. @throws PortInUseError */
+/**
+ * Opens the socket for the workers' messages. `membership` is the state machine that decides which workers train, and
+ * `onStranger` counts unauthorized peers.
+ * @throws PortInUseError while another coordinator holds the address
+ */
 export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
   const { options, incarnation, onStranger, timeMs } = context;
   const handlers: ControlHandlers = {
@@ -63,6 +67,7 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
     unreachable(id) {
       const { membership } = jobOf(context);
       membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
+      // Connections that one network failure cuts all close within this time, so the loss is judged again after it.
       setTimeout(() => membership.dispatch({ kind: 'tick', nowMs: timeMs() }), ALL_CUT_MS).unref();
     },
     disconnected: () => sendHeartbeats(jobOf(context)),

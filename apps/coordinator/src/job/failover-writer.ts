@@ -51,6 +51,7 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       return !isSuperseded;
     },
     acknowledge(state) {
+      // `heard` is the sequence number of a worker's last received message, and `isAway` means disconnected.
       const due = state.members.filter(({ id, heard, isAway }) => !isAway && heard > (acknowledged.get(id) ?? 0));
       if (isSuperseded || due.length === 0 || !write(state)) return;
       for (const { id, heard } of due) {

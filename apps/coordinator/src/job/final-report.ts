@@ -48,12 +48,13 @@ export async function writeFinalReport(
   }
 }
 
+/** Embeds the held-out images in a worker process, and saves the summary from which the report draws its plots. */
 async function summarise(
   { trainSeconds }: Report,
   { numWorkers, local, plugins }: Pick<JobOptions, 'numWorkers' | 'local' | 'plugins'>,
   { folder, reporter, waitForWorkers, stop }: FinalReportOptions,
 ): Promise<void> {
-  // Under `serve`, this host may have neither the data nor TensorFlow.
+  // `local` is null under `circlet serve`, where this host runs no workers and may lack the data and TensorFlow.
   if (local === null) return;
   await waitForWorkers();
   reporter.note("Embedding the held-out images for the report's plots. Press Ctrl-C to skip this.");

@@ -17,21 +17,22 @@ export interface JobOptions {
   readonly recipe: Recipe;
   /** Whether the hardware of the workers that join decides the precision. `recipe` says fp32 until then. */
   readonly isPrecisionOpen?: boolean;
-  /** If this is set, a recipe in bf16 that leaves `collective.bf16Buckets` open gets buckets of this size. */
+  /** If this is set, a bf16 recipe without `collective.bf16Buckets` all-reduces in bf16 buckets of this size. */
   readonly bf16BucketMegabytes?: number | undefined;
   /** The value of `--device`. Default: auto. */
   readonly device?: DeviceChoice;
-  /** Whether the workers shard the head if they find many classes. `recipe` then says that it is replicated. */
+  /** Whether the workers shard the class weights (head) if there are many. Until then `recipe` says replicated. */
   readonly isHeadOpen?: boolean;
   /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
   readonly plugins?: readonly string[] | undefined;
   readonly numWorkers: number;
   /** The number of micro-batches in a global batch. */
   readonly numShards: number;
-  /** The plans that the run tries until one fits into its GPUs. Default: only the recipe as it is. */
+  /** Micro-batch and activation checkpointing settings, tried until one fits the GPUs. Default: the recipe's own. */
   readonly memoryPlans?: readonly MemoryPlan[];
   readonly membership: MembershipOptions;
   readonly timeouts: Timeouts;
+  /** The folder in which runs are created (`--runs`), and this run's own if `--run-dir` names it. */
   readonly runs: { readonly root: string; readonly path: string | undefined };
   /** The `s3://` URL that the run folder is mirrored to. Absent: the run is local. */
   readonly runUrl?: string | undefined;
@@ -42,16 +43,18 @@ export interface JobOptions {
   /** The `--resume` that the run began with, as it was typed. */
   readonly resumeFlag?: string | null;
   readonly bind: string;
-  /** Null under `serve`, whose workers are started with `circlet join`. */
+  /** The workers that this process starts. It is null under `serve`, whose workers are started with `circlet join`. */
   readonly local: LocalWorkers | null;
+  /** How workers authenticate. */
   readonly access: AccessOptions;
+  /** The address and access rules of the dashboard and /metrics. */
   readonly metrics: PageAccess;
   /** Null when no trace is recorded. */
   readonly trace: TraceOptions | null;
   /** Whether the report omits its plots of held-out embeddings. */
   readonly skipEmbeddings: boolean;
   readonly circletVersion: string;
-  /** Set when a launcher has started this process. */
+  /** This is set when a launcher, such as Slurm or torchrun, has started this process. */
   readonly scheduled?: ScheduledJob | undefined;
   /** Whether the run folder may hold an earlier attempt at this run, which is continued in place. */
   readonly reopens?: boolean;
@@ -92,11 +95,13 @@ export interface GroupRun {
 export interface MembershipOptions {
   readonly minWorkers: number;
   readonly maxWorkers: number;
+  /** The shortest time that workers train before the run resizes to admit new ones. */
   readonly dwellMs: number;
+  /** How long the run waits with fewer than `minWorkers` before it ends. */
   readonly waitMs: number;
   /** How long a worker tries to reconnect to a lost coordinator. */
   readonly coordinatorWaitMs: number;
-  /** A host or slot is quarantined after this many failures. 0 turns quarantine off. */
+  /** A host or local worker is barred for a while (quarantined) after this many failures. 0 turns that off. */
   readonly mostFailures: number;
   /** Whether the head is sharded. The run then does not grow, and all workers go back to a checkpoint when one is lost. */
   readonly isFixed: boolean;

@@ -25,7 +25,7 @@ import type { RunDirectory } from '../run-folder/run-directory.ts';
 import type { RunLedger, RunLedgerOptions } from './run-ledger.ts';
 import type { WorkerProcesses } from '../processes/worker-processes.ts';
 
-/** The parts of a job that exist before it opens a port or writes a file. */
+/** A job is the coordinator's side of one training run. These parts exist before it opens a port or writes a file. */
 export interface JobContext {
   readonly options: JobOptions;
   readonly reporter: Reporter;
@@ -33,14 +33,18 @@ export interface JobContext {
   readonly predecessor: Predecessor | null;
   /** Counts the coordinators of this run, from 1. */
   readonly incarnation: number;
+  /** The folder and ledger (the log of trained samples) of the run that is resumed, or null. */
   readonly resumed: RunLedgerOptions['resumed'];
+  /** Looks up this host's processes. */
   readonly tree: ProcessTree;
   readonly metrics: CoordinatorMetrics;
+  /** The workers' metrics addresses, for Prometheus. */
   readonly targets: ScrapeTargets;
   readonly timeline: RunTimeline | null;
+  /** Counts and reports an unauthorized peer. */
   readonly onStranger: OnStranger;
   readonly warn: (text: string) => void;
-  /** The clock of membership decisions, in ms. */
+  /** The clock by which workers time out, in ms. */
   readonly timeMs: () => number;
   /** Reports that another coordinator has taken over. */
   readonly superseded: (error: Error) => void;
@@ -73,6 +77,7 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly stragglers: StragglerObserver;
   readonly history: HistoryKeeper;
   readonly tensorboard: TensorboardLog;
+  /** The dashboard's view of the run, whose plots `pictures` saves. */
   readonly live: LiveRun;
   readonly pictures: PlotSaver;
   readonly health: HealthMonitor;

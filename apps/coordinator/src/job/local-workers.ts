@@ -13,7 +13,8 @@ import {
 
 /**
  * A worker's last message, its disconnection and its exit arrive in any order. The exit is reported after this delay,
- * so that its error message can come first. After a failed collective op, the others wait longer than this for news.
+ * so that its error message can come first. Workers whose collective op has failed wait longer than this for the
+ * coordinator to tell them why.
  */
 const EXIT_REPORT_DELAY_MS = 1_500;
 /** Workers that were asked to exit are killed after this time. */

@@ -38,9 +38,11 @@ export interface RunObserver {
   readonly trainSeconds: number;
   /** The last applied step. */
   readonly last: Progress | null;
+  /** The evaluations of the trained model, the pretrained model, and a baseline that compares raw pixels. */
   readonly heldOut: ControlBodies['evaluation'] | null;
   readonly pretrained: ControlBodies['evaluation'] | null;
   readonly rawPixels: ControlBodies['evaluation'] | null;
+  /** The checks that found different weights on different ranks. */
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
   readonly checkpoints: Report['checkpoints'];
   /** The number of non-finite batches that were skipped. */

@@ -18,7 +18,9 @@ import type { RunLedger } from './run-ledger.ts';
 /** The parts of a job that consume the workers' messages. */
 export interface MessageReceivers {
   readonly incarnation: number;
+  /** Reports that another coordinator has taken over. */
   readonly superseded: (error: Error) => void;
+  /** Counts a message from an unauthorized peer. */
   readonly onStranger: OnStranger;
   readonly membership: MembershipDriver;
   readonly ledger: RunLedger;
@@ -33,7 +35,7 @@ export interface MessageReceivers {
   readonly health: HealthMonitor;
   readonly files: RunFolderServer;
   readonly send: ControlServer['send'];
-  /** The clock of membership decisions, in ms. */
+  /** The clock by which workers time out, in ms. */
   readonly timeMs: () => number;
 }
 
@@ -52,12 +54,13 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const { sequence } = head;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
     if (!isHeard(membership.state, from, message.kind)) {
-      // A sender that knows a coordinator's number was a member until it was declared lost. Membership now informs it.
+      // The sender is not in the run. If it knows a coordinator's number, it is no intruder but a worker that was
+      // declared lost, and `membership` tells it so.
       if (head.incarnation === 0) onStranger('not-a-member');
       membership.dispatch(event);
       return;
     }
-    // The worker has resent this message because its acknowledgement was lost.
+    // `heard` is the last sequence number received. The worker resent this message, as its acknowledgement was lost.
     if (sequence > 0 && sequence <= (member?.heard ?? 0)) return;
     if (message.kind === 'fileRequest') {
       const { id } = message.body;
@@ -75,6 +78,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
         return;
       case 'metricsText':
         return targets.receivedMetrics(from, message.body.text);
+      // Only the dashboard (`live`) needs these plots.
       case 'density':
       case 'retrievals':
         return;

@@ -12,7 +12,11 @@ import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-fo
 
 // These functions open a job's run folder, write its settings there and remove its failover files.
 
-/** Returns a new folder, or that of an earlier attempt or of the dead coordinator, which is this one's from now on. @throws UsageError */
+/**
+ * Returns the run folder: a new one, that of an earlier attempt that is continued in place (`reopens`), or that of a
+ * killed coordinator (`predecessor`), which this one claims as its successor.
+ * @throws UsageError
+ */
 export function openRunDirectory(
   { runs, recipe, circletVersion, reopens }: JobOptions,
   predecessor: Predecessor | null,
@@ -26,14 +30,15 @@ export function openRunDirectory(
   return runDirectoryAt(runDirectory, runs.path === undefined ? { root: runs.root, isMade: false } : null, now);
 }
 
-/** Clears what an earlier attempt has left of its processes, and of a model that will be replaced. */
+/** Removes an earlier attempt's failover state and keys, and the summary of its model's embeddings, now outdated. */
 function reopen(directory: RunDirectory): RunDirectory {
   const { path } = directory;
   const stale = readdirSync(path).filter(
     (name) => STATE_FILE_NAME.test(name) || name === KEYS_FILE || name === SUMMARY_FILE,
   );
   stale.forEach((name) => rmSync(join(path, name)));
-  // A finished run that is lengthened is unfinished again. The report is rewritten, because a bucket would keep a deleted one.
+  // A finished run that gets more steps is unfinished again. Its report is rewritten instead of deleted, because the
+  // copy in an S3 bucket would outlive a deletion.
   if (existsSync(join(path, 'report.json'))) {
     const report = readTextFile('the report of a run', join(path, 'report.json'), MAX_REPORT_BYTES);
     directory.write('report.json', report.replace(/^ {2}"complete": true/m, '  "complete": false'));

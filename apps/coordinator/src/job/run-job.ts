@@ -20,7 +20,8 @@ const TICK_MS = 500;
 const TICKS_PER_SECOND = 2;
 
 /**
- * Coordinates one training job from the workers' start to the final report, and returns the exit code.
+ * Coordinates one training job from the workers' start to the final report, and returns the exit code. The job's
+ * `membership` decides which workers train, its `ledger` logs the trained samples, and `live` feeds the dashboard.
  *
  * @param predecessor - The dead coordinator that this one replaces, or null for a new run.
  * @param caller - The program that runs the job through the library, and can stop it.
@@ -49,7 +50,7 @@ export async function runJob(
   try {
     if (predecessor === null) writeRunSettings(options, job.directory);
     job.failover.save(job.membership.state);
-    // A bucket that cannot be written to is reported now, not at the first checkpoint.
+    // An S3 bucket (`mirror`) that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;

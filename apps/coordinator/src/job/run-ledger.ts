@@ -28,7 +28,7 @@ export interface LedgerEvents {
 }
 
 export interface RunLedger extends LedgerEvents, Disposable {
-  /** Syncs the written records. Unlike `record`, it omits the open range of steps, which workers can report again. */
+  /** Syncs the written records. Unlike `record`, it leaves out the newest, buffered steps, which workers can resend. */
   flush(): void;
 }
 
@@ -75,7 +75,7 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
   }
   const history = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
   const isSameRun = inherited !== null;
-  // Such a ledger is appended to. Writing it anew would lose all of it in a crash.
+  // A ledger that is already in this folder is appended to, because rewriting it could lose all of it in a crash.
   const isContinuedInPlace = resumed !== null && before !== null && realpathSync(resumed.run) === realpathSync(folder);
   const store = ledgerFile(folder, history, warn, isSameRun || isContinuedInPlace);
   const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told: onPosition });

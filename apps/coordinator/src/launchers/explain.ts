@@ -38,7 +38,10 @@ const USED: Readonly<Record<string, string>> = {
   NVIDIA_TF32_OVERRIDE: 'it sets whether GPUs round products to TF32',
 };
 
-/** Explains where rank, world size, addresses and devices come from. Pure: the environment is an argument. */
+/**
+ * Explains for `circlet explain-env` where rank, world size, addresses and devices come from. A task is one of the
+ * processes that a launcher such as Slurm or torchrun started, and runs one or more workers.
+ */
 export function explainEnvironment(
   environment: NodeJS.ProcessEnv,
   defaults: LaunchFacts,

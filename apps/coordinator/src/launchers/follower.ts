@@ -10,16 +10,17 @@ import { type Channel, connectToTask, type TaskMessage } from './channel.ts';
 import type { Offer } from './placement.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 
-/** The task that a follower connects to. */
+/** The process of a multi-node job that runs the coordinator. The other processes (followers) connect to it. */
 export interface Leader {
   readonly rank: number;
   readonly host: string;
-  /** Only the task that elected the leader knows this. */
+  /** Whether the leader is on another node than the process that elected it. Only that process knows this. */
   readonly isOnOtherNode?: boolean;
 }
 
 export interface FollowOptions {
   readonly port: number;
+  /** This process's rank, GPUs and cores, which it sends to the leader. */
   readonly offer: Offer;
   readonly secret: JobSecret;
   /** The plugin files that were named on this node. Those of the leader's message are never loaded. */

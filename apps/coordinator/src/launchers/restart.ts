@@ -12,7 +12,8 @@ import { readState } from '../failover/state-file.ts';
 import { type ResumePoint, resumePoint } from '../settings/resume-point.ts';
 import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 
-// Under a launcher, the same command with the same --run-dir resumes the run in that folder.
+// A launcher such as Slurm restarts a job with the same command. These functions let that command resume the run in its
+// --run-dir, and check that it still asks for the same run.
 
 const LENGTH_KEYS = ['epochs', 'maxSteps'];
 /** These settings follow the hardware, which may differ after a restart. */
@@ -122,6 +123,7 @@ export function isAlreadyDone(
   written: WrittenRecipe,
 ): boolean {
   if (resume === null && finished === null) return false;
+  // The keys that the recipe leaves to be chosen automatically may differ between the attempts.
   const open = [
     written.head.sharded === 'auto' && 'head.sharded',
     written.precision === 'auto' && 'precision',

@@ -24,7 +24,7 @@ const STALE_HEARTBEATS = 10;
  */
 export async function lockRun({ runDir, runs }: RunFlags, beatMs: number = HEARTBEAT_MS): Promise<Disposable | null> {
   if (runDir === undefined || isS3Url(runs)) return null;
-  // A download replaces the working folder of a bucket, so its lock lies beside it.
+  // For an s3:// run, a download replaces the local working folder, so the lock file lies beside that folder.
   const file = isS3Url(runDir) ? `${workingFolder(runs, runDir)}${LOCK_FILE}` : join(resolve(runDir), LOCK_FILE);
   const isNewFolder = !existsSync(dirname(file));
   const lockText = `process ${process.pid} on ${hostname()}\n${randomUUID()}\n`;

@@ -9,15 +9,15 @@ import { newSecret, SECRET_VARIABLE } from './secret.ts';
 import { parseRendezvous, type TaskFlags } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
 
-// `--hosts` starts one task on each host and controls it through its standard input. The first line holds the
-// variables, with the secret, and the end of the input stops the job. The kernel closes the input even when this
-// process is killed.
+// `--hosts` starts one `circlet launch` process (a task) on each host over ssh, and controls it through its standard
+// input. The first line holds environment variables, including the secret by which the tasks recognize each other. The
+// end of the input stops the job, and the kernel closes the input even when this process is killed.
 
 const OVER_SSH = 'CIRCLET_OVER_SSH';
 const FORCE = 'force';
 /** The tasks have no terminal for a password prompt, and ssh exits when a host stops answering. */
 const SSH_OPTIONS = ['-T', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=30', '-o', 'ServerAliveInterval=15'];
-/** This range lies between the ports of scheduled jobs and Linux's ephemeral ports. */
+/** The rendezvous port is drawn from this range, above those used under Slurm and below Linux's ephemeral ports. */
 const PORTS = [30_000, 32_000] as const;
 
 const run = promisify(execFile);
@@ -60,7 +60,7 @@ export async function launchOverSsh(options: TaskFlags & { readonly hosts: strin
   return codes.includes(EXIT.USAGE) ? EXIT.USAGE : EXIT.FAILURE;
 }
 
-/** The hub's variables that hold on every host. Those that name a folder do not. */
+/** These Hugging Face Hub variables are valid on every host, unlike those that name a local folder. */
 const HUB_VARIABLE = /^HF_(TOKEN|ENDPOINT|HUB_(OFFLINE|ETAG_TIMEOUT|DOWNLOAD_TIMEOUT))$/;
 
 /** Selects the variables that the hosts get. Those of AWS and the hub hold credentials, so they go along only when a flag needs them. */

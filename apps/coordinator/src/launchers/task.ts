@@ -12,7 +12,7 @@ export interface TaskFlags {
   readonly rendezvous?: string;
 }
 
-/** One of the processes that a launcher started with the same command. A task runs one or more workers. */
+/** One of the processes that a launcher, such as Slurm or torchrun, started. A task runs one or more workers. */
 export interface Task {
   readonly launcher: string;
   readonly rank: number;

@@ -21,7 +21,7 @@ const UNKNOWN_SECONDS = 120;
 const FACTOR = 3;
 const WINDOW = 64;
 
-/** A phase's duration on a worker that had `shards` micro-batches. */
+/** A phase's duration on a worker that had `shards` micro-batches in a step. */
 interface Duration {
   readonly seconds: number;
   readonly shards: number;

@@ -32,7 +32,7 @@ function missingAction(wait: WaitEdge['wait']): string {
   return `${name.startsWith('bucket') ? 'produced' : 'reached'} ${opName(wait)}`;
 }
 
-/** A gradient bucket's op is named like `bucket2#5`, where the last number is its index among all collective ops. */
+/** Names a collective op. That of a gradient bucket is like `bucket2#5`, where 5 is its index among all such ops. */
 function opName({ name }: WaitEdge['wait']): string {
   const [, bucket] = /^bucket(\d+)#\d+$/.exec(name) ?? [];
   return bucket === undefined ? `'${name}'` : `bucket ${bucket}`;

@@ -3,7 +3,7 @@ import type { ControlBodies } from '@circlet/protocol';
 /** The step timings and host load that a rank reports about once a second. */
 export type TimingReport = ControlBodies['pace'];
 
-/** One rank's timings, summed over a round of steps. */
+/** One rank's timings, summed over a few steps. They are compared between ranks to find one that slows the others. */
 export interface RankTimings {
   readonly rank: number;
   readonly host: string;
@@ -20,9 +20,10 @@ export interface RankTimings {
 }
 
 export interface HostLoad {
+  /** The load average of the last minute. */
   readonly load: number;
   readonly cores: number;
-  /** These are fractions of the time, and negative if unknown. */
+  /** The fractions of time that processes waited for a CPU, and that other VMs took it. Negative means unknown. */
   readonly cpuPressure: number;
   readonly cpuSteal: number;
 }

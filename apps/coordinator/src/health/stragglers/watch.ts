@@ -1,7 +1,7 @@
 import { ENTER_RATIO, findStraggler, STAY_RATIO, type Straggler } from './find-straggler.ts';
 import { accumulateTimings, emptyTimings, type TimingReport, type RankTimings } from './rank-timings.ts';
 
-/** A straggler that has been announced. */
+/** A straggler (a slow rank, host or link that all ranks wait for) that has been reported to the user. */
 export interface AnnouncedStraggler {
   readonly straggler: Straggler;
   /** The first step of the round in which it was first seen. */
@@ -61,7 +61,7 @@ export function addTimings(
 ): DetectorUpdate {
   const member = members.find(({ id }) => id === from);
   if (member === undefined) return { state, change: null };
-  // Sums from a generation with other ranks are discarded.
+  // The sums are discarded when the workers' ranks have changed, as after one has joined or left.
   const ranks = new Map(members.map(({ id, rank }) => [id, rank]));
   const isSame = [...state.sums].every(([id, { rank }]) => ranks.get(id) === rank);
   const sums = new Map(isSame ? state.sums : []);
