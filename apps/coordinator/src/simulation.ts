@@ -1,4 +1,5 @@
-// Exports the membership and the ledger without processes, sockets or files, for the simulator in tools/campaign.
+// Exports the state machine of elastic training (membership) and the log of trained samples (ledger) for the simulator
+// in tools/campaign, which runs them without processes, sockets or files.
 export { driveMembership, type MembershipDriver } from './job/membership-driver.ts';
 export { tellLedger } from './job/run-ledger.ts';
 export { auditLedger, keepLedger, readLedger, replay } from '@circlet/ledger';

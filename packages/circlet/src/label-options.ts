@@ -1,4 +1,4 @@
-/** These options say how images are labeled where that is not recognized. docs/data.md explains them. */
+/** These options say where the images' labels come from, if Circlet does not detect it. See docs/data.md. */
 export interface LabelOptions {
   /** Takes the labels from class folders, from class folders within splits, or from file names. */
   readonly layout?: 'auto' | 'classes' | 'splits' | 'names';
@@ -6,7 +6,7 @@ export interface LabelOptions {
   readonly namePattern?: string;
   /** A regular expression whose first group finds the camera in file names. */
   readonly cameraPattern?: string;
-  /** The columns of a table, as in `path=file,label=sku`. */
+  /** Names the columns of a table that lists the images, such as a CSV file, as in `path=file,label=sku`. */
   readonly columns?: string;
   /** The folder that holds the images of a table. The default is the table's folder. */
   readonly imageRoot?: string;

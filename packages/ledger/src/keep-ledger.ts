@@ -119,6 +119,7 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
     trained({ step, batch }) {
       if (current === null) return;
       const begin = batch * current.globalBatch;
+      // Every rank reports each step, so this one may be recorded already.
       if (begin < current.position) return;
       const steps: Range = [step, step + 1];
       const positions: Range = [begin, begin + current.globalBatch];

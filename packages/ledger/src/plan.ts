@@ -4,7 +4,11 @@ import type { PositionPlan } from './record.ts';
 /** The part of a plan that comes from the data set. The rest comes from the recipe. */
 type DatasetInfo = Pick<PositionPlan, 'dataFingerprint' | 'numImages' | 'stepsPerEpoch'>;
 
-/** Returns the settings that fix a run's order of samples and its length, against which its log is audited. */
+/**
+ * Returns the settings that fix a run's order of samples and its length. `circlet audit` compares them with the log of
+ * trained samples, to prove that each was trained exactly once. Every `unseenEvery`-th class, folder or image
+ * (`unseenBy`) is held out for evaluation. A position is an index in the order of samples.
+ */
 export function planOf(recipe: Recipe, { dataFingerprint, numImages, stepsPerEpoch }: DatasetInfo): PositionPlan {
   return {
     seed: recipe.seed,

@@ -1,7 +1,7 @@
 import { readable } from '@circlet/protocol';
 import * as z from 'zod';
 
-/** Increment this when a reader of the old format would misread the new one. */
+/** The format version of the ledger, a run's log of trained samples. Increment it if old readers would misread it. */
 export const LEDGER_FORMAT = 1;
 
 /** A range that includes `begin` and excludes `end`. */
@@ -10,6 +10,7 @@ export type Range = [begin: number, end: number];
 /** Determines the global order of the training samples, and how much of it is trained. A position is an index in it. */
 export interface PositionPlan {
   readonly seed: number;
+  /** P classes with K images each can come from different `cameras`, and visit `everyImage` once an epoch. */
   readonly sampler:
     | 'shuffled'
     | 'class-balanced'
@@ -21,6 +22,7 @@ export interface PositionPlan {
       };
   /** The number of positions in one step. */
   readonly globalBatch: number;
+  /** Every `unseenEvery`-th class, folder or image (`unseenBy`) is held out for evaluation. With 0, none is. */
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'folder' | 'image';
   readonly dataFingerprint: string;

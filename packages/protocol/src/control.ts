@@ -88,7 +88,10 @@ export type ControlKind = keyof ControlBodies;
 /** A decoded message: `kind` says which body it has. */
 export type ControlMessage = { [K in ControlKind]: { readonly kind: K; readonly body: ControlBodies[K] } }[ControlKind];
 
-/** An envelope's header: the coordinator's term, which increases with each failover, and the number that acknowledges the message. */
+/**
+ * A message's header. `incarnation` numbers the coordinator, and increases with each failover. `sequence` numbers a
+ * worker's messages, so that they can be acknowledged and resent.
+ */
 export interface ControlHead {
   readonly incarnation: number;
   readonly sequence: number;

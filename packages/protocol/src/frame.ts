@@ -1,7 +1,10 @@
 import { ProtocolMessageError, ProtocolVersionError } from './errors.ts';
 import { MAX_FRAME_NAME_BYTES } from './limits.ts';
 
-/** The kinds of frame between two ranks. */
+/**
+ * A frame is one message between two ranks. HELLO opens a connection, DATA carries a chunk of a collective op's buffer,
+ * and ABORT says that the process group has failed.
+ */
 export const FRAME: { readonly HELLO: 1; readonly DATA: 2; readonly ABORT: 3 } = { HELLO: 1, DATA: 2, ABORT: 3 };
 
 /** Increment this when the header's layout or the schedule of the collective ops changes. */
@@ -14,7 +17,7 @@ export interface FrameHeader {
   readonly generation: number;
   /** The sender's rank. */
   readonly rank: number;
-  /** The collective op's number on its lane (ordered stream). */
+  /** The collective op's number on its lane, one of the independent ordered streams between the ranks. */
   readonly sequence: number;
   /** The kind of collective op. A difference between sender and receiver means that they called different ops. */
   readonly operation: number;

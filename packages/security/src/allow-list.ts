@@ -3,7 +3,7 @@ import { commonSecret, isPublicKey, type KeyPair } from './keys.ts';
 import { encodeZ85 } from './z85.ts';
 import { zapDomain, type ZapDomain } from './zap.ts';
 
-/** A user name is a public key of this length, which a connection's number may follow. */
+/** A client's user name is its public key, which has this length, optionally followed by a connection number. */
 const KEY_CHARACTERS = 40;
 
 /** Decides, by the public key that a client has proven to own, whether its connection is accepted. */
@@ -40,7 +40,7 @@ export async function passwordList({ keys, admit, onUnproven, isSingleUse }: Pas
   const used = new Set<string>();
   const domain = await zapDomain('PLAIN', async ([user, password]) => {
     const name = String(user);
-    // Wrong passwords are rejected at once, so that unauthorized clients do not wait until the members are known.
+    // Wrong passwords are rejected before `admit`, which may wait until the members of the process group are known.
     if (isValidPassword(name, String(password), keys)) {
       if (!(await admit(name.slice(0, KEY_CHARACTERS)))) return false;
       const isReused = used.has(name);

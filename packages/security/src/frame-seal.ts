@@ -3,7 +3,10 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 const COUNTER_BYTES = 8;
 const TAG_BYTES = 16;
 
-/** A seal follows a header and authenticates the frame. It is the frame's number on its connection and a GMAC tag. */
+/**
+ * A frame is one message between two ranks: a header and a payload of tensor data. A seal follows the header and
+ * authenticates both. It consists of the frame's number on its connection and a GMAC tag.
+ */
 export const SEAL_BYTES: number = COUNTER_BYTES + TAG_BYTES;
 
 /** Authenticates the outgoing frames of one connection, in order. */

@@ -25,10 +25,12 @@ export function lossOfDisconnected(
     (other) => !other.isAway && (hasCurrentWeights(other) || !hasCurrentWeights(member)),
   );
   const firstMs = Math.min(...connected.map((other) => other.connectionMs));
+  // Another worker stayed connected. `connectionMs` is when a worker connected or, if it is away, disconnected.
   if (firstMs < connectionMs) return nowMs - connectionMs >= ALL_CUT_MS ? CUT_OFF : null;
   const isAlone = connected.length === 0;
   const awayMs = nowMs - (isAlone ? connectionMs : firstMs);
-  // A lone worker gets as long as it keeps retrying. One that is compiling cannot reconnect, so it gets longer.
+  // A lone worker gets as long as it keeps retrying. One that is still compiling its graphs (no rank, and no
+  // `standing`, its report that it can train) cannot reconnect, so it gets longer.
   const patienceMs = isAlone ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
   if (awayMs <= (rank < 0 && standing === null ? buildingSilenceMs : patienceMs)) return null;
   const how = `has not come back within ${(awayMs / 1000).toFixed(0)} s`;

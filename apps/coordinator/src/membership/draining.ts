@@ -15,7 +15,7 @@ export function drain(state: MembershipState, nowMs: number, reason: string): De
   };
 }
 
-/** Drains the generation to admit waiting workers, once it has trained for the minimum dwell time. */
+/** Drains the generation to admit waiting workers, once it has trained for at least `dwellMs`. */
 export function drainForNewcomers(state: MembershipState, nowMs: number): Decision {
   const { settings, stopping, phase, sinceMs } = state;
   const unchanged = { state, effects: [] };
@@ -32,6 +32,7 @@ export function keepSpares(state: MembershipState): Decision {
   const { settings, phase, members } = state;
   const isFull = members.filter(isInGeneration).length >= settings.maxWorkers;
   if (phase !== 'running' || !isFull) return { state, effects: [] };
+  // A worker has a `standing`, its report of its step and weights, only while it waits for the next generation.
   const waiting = members.filter(({ standing, isLeaving }) => standing !== null && !isLeaving);
   const reason = `the run already has its maximum of ${workers(settings.maxWorkers)}`;
   return {

@@ -35,14 +35,14 @@ export function failureWith({ lastFailure }: MembershipState, more: string): Fai
   return { code, message: `${message}; ${more}` };
 }
 
-/** Handles a stop request. Training workers agree on it through their commit flags, and stop after the same step. */
+/** Handles a stop request. The workers vote on it at the end of each step, so all stop after the same one. */
 export function onStop(state: MembershipState, reason: string): Decision {
   if (!state.hasTrained) return end(state, { kind: 'cancelled', reason }, reason);
   if (state.stopping) return { state, effects: [] };
   const stopping = { ...state, stopping: true, cause: reason };
   return {
     state: stopping,
-    // The members of a generation that is still forming get the request when it starts.
+    // The members of a process group (generation) that is still forming get the request when it starts.
     effects: [...(isTraining(state) ? stopMessages(stopping) : []), log('stopping after this step', { reason })],
   };
 }

@@ -5,7 +5,10 @@ import { asideUntilMs, placeOf } from './quarantine.ts';
 import { assignRanks } from './sharded-head.ts';
 import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
 
-/** A worker that can join the next generation. Its `standing` holds its step and whether it has weights. */
+/**
+ * A worker that can join the next generation (process group). Its `standing` holds its step and whether it has weights.
+ * Its `join.slot` is its fixed index among the workers that the coordinator started, or −1.
+ */
 type Candidate = MemberState & { readonly standing: NonNullable<MemberState['standing']> };
 
 /** Lists the workers that can join the next generation: those with weights first, then by rank, slot and arrival. */
@@ -87,7 +90,7 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
   const { isFixed, numWorkers } = state.settings;
   const generation = state.generation + 1;
-  // After re-sharding, the ranks of the last generation no longer fit.
+  // With a sharded head (`isFixed`), workers keep their ranks, unless re-sharding has changed the world size.
   const keepsRanks = isFixed && (state.prepared?.members.length ?? numWorkers) === numWorkers;
   const chosen = keepsRanks ? assignRanks(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
   const receivers = laggingRanks(chosen);
@@ -114,7 +117,8 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   return {
     state: { ...state, phase: 'preparing', generation, prepared: record, members, sinceMs: nowMs },
     effects: [
-      // The ledger is written before this state, because the next coordinator will not ask for these steps again.
+      // The ledger (the log of trained samples) catches up (`account`) and is flushed (`record`) before this state is
+      // saved, because a coordinator that takes over will not ask for these steps again.
       ...(standing === undefined ? [] : [{ kind: 'account', standing } as const, { kind: 'record' } as const]),
       ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...record, rank })),
       log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, record) }),

@@ -84,7 +84,7 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
   });
 }
 
-/** Predicts the rank and world size that the worker will get in the next generation. */
+/** Predicts the worker's rank and world size in the next process group. `isFixed` means that the head is sharded. */
 function predictRank(
   { settings, members, hasTrained }: MembershipState,
   join: ControlBodies['join'],
@@ -101,7 +101,10 @@ function predictRank(
   return { rank: worldSize - 1, worldSize };
 }
 
-/** Returns whether two joins come from the same slot or process, whose old connection must then be dead. */
+/**
+ * Returns whether two joins come from the same process or slot (a local worker's index, which it keeps across
+ * restarts). The old connection must then be dead.
+ */
 function isSameWorker(a: ControlBodies['join'], b: ControlBodies['join']): boolean {
   return placeOf(a) === placeOf(b) && (a.slot >= 0 || a.instance === b.instance);
 }

@@ -18,7 +18,7 @@ export function retryWithLessMemory(
   const [plan] = memoryPlans;
   if (nextMemoryPlan === 0 || plan === undefined || stopping) return null;
   const { numShards, checkpointing } = plan;
-  // The advice after the fault is for a run that cannot retry.
+  // The message ends in advice for a run that cannot retry, which is cut off here.
   const reason = `a worker on ${host} ${message.replace(/\); [^;]*$/, ')')}`;
   return {
     // No step has been applied, so the run waits for all of its workers again.

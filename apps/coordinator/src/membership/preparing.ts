@@ -66,13 +66,13 @@ function commit(state: MembershipState, nowMs: number, ranks: readonly MemberSta
     : committed;
 }
 
-/** Marks the weights of a worker outside the generation as stale, so that a checkpoint is preferred to them. */
+/** Marks a left-out worker's weights as stale in its last report (`standing`), so that a checkpoint is preferred. */
 function markOutdated(member: MemberState): MemberState {
   if (member.standing?.hasState !== true) return member;
   return { ...member, isOutdated: true, standing: { ...member.standing, hasState: false } };
 }
 
-/** Refuses a new worker whose plan differs from the others'. Before the first step, a difference ends the run. */
+/** Refuses a new worker whose data, step or graphs differ. Before the first step, a difference ends the run. */
 function onDifference(
   state: MembershipState,
   nowMs: number,

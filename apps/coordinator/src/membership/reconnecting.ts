@@ -20,7 +20,7 @@ import { peerTimeoutMs } from './timeouts.ts';
 /**
  * Continues from the state of a dead coordinator. That state was saved before any of its messages were sent, so some
  * may be missing. All members count as away until they reconnect. They then resend their unacknowledged messages, and
- * get the current orders again.
+ * get the current orders again. `alive` lists the slots (the fixed indices of local workers) whose processes still run.
  */
 export function onTakenOver(state: MembershipState, alive: readonly number[], nowMs: number): Decision {
   const { settings, hasTrained } = state;
@@ -61,6 +61,7 @@ export function onReconnected(
   }
   const back = { ...member, isAway: false, connectionMs: nowMs };
   const updated = withMember(state, back);
+  // The `account` effect takes a worker's progress report, but reads only `batches` and `refused` (skipped batches).
   const standing = {
     generation,
     batches,

@@ -33,7 +33,7 @@ export function reshard(state: MembershipState, numHere: number): Decision {
 
 /**
  * Orders members by rank for a sharded head. A member keeps its rank, and a new one takes a free rank, preferably its
- * slot's number. A rank without a member is undefined.
+ * slot (its index among the workers that the coordinator started). A rank without a member is undefined.
  */
 export function assignRanks<M extends Pick<MemberState, 'rank' | 'join'>>(
   members: readonly M[],

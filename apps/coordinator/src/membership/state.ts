@@ -1,7 +1,11 @@
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
 import type { FailureRecord } from './quarantine.ts';
 
-/** The coordinator's record of one worker, from its join on. */
+/**
+ * The coordinator's record of one worker, from its join on. A generation is a process group with fixed members. A slot
+ * is the index of a worker that the coordinator started, which it keeps across restarts. The ledger is the log of
+ * trained samples.
+ */
 export interface MemberState {
   /** The identity of the worker's connection. */
   readonly id: string;
@@ -52,7 +56,7 @@ export interface MembershipState {
   readonly generation: number;
   /** The last `prepare` message, or null before the first. */
   readonly prepared: Omit<ControlBodies['prepare'], 'rank'> | null;
-  /** The ledger's position on disk at the last checkpoint barrier, or null before the first. */
+  /** The number of batches that the ledger had on disk at the last checkpoint barrier, or null before the first. */
   readonly recorded: ControlBodies['recorded'] | null;
   readonly members: readonly MemberState[];
   /** Whether a generation has begun to train. */
@@ -147,7 +151,7 @@ export interface MembershipSettings {
   readonly memoryPlans?: ControlBodies['welcome']['memoryPlans'];
   /** Whether workers send a trace of every step. */
   readonly trace: boolean;
-  /** See `Timeouts`. A state file without these two stands for the defaults. */
+  /** The values of --heartbeat-timeout and --hang-timeout. When they are absent, the defaults apply. */
   readonly heartbeatTimeoutMs?: number;
   readonly hangTimeoutMs?: number;
   /** A training member that sends nothing for this long is lost. */

@@ -55,6 +55,7 @@ function onMessage(
     return known === undefined ? onJoin(state, id, nowMs, message.body) : onJoinedAgain(state, known, nowMs);
   }
   if (known === undefined) return onNonMember(state, id, message);
+  // Workers resend unacknowledged messages, so a sequence number up to the last one received (`heard`) is a repeat.
   if (sequence > 0 && sequence <= known.heard) return { state, effects: [] };
   const member = { ...known, lastBeatMs: nowMs, heard: Math.max(known.heard, sequence) };
   const updated = withMember(state, member);

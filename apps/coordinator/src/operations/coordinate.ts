@@ -34,7 +34,7 @@ import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
 import { withLocalRuns } from '../storage/download-run.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 
-/** The options of `launch` and `serve`, which commands/launch.ts describes. */
+/** The options of `launch` and `serve`, which commands/launch.ts describes. Times are in seconds. */
 export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags, TaskFlags {
   readonly hosts?: string;
   readonly rendezvousTimeout: number;
@@ -45,6 +45,7 @@ export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags, Tas
   readonly device?: string;
   readonly minWorkers?: number;
   readonly maxWorkers?: number;
+  /** The minimum time that a process group trains before it is formed again to admit new workers. */
   readonly minDwell: number;
   readonly workerWait: number;
   readonly coordinatorWait: number;
@@ -79,7 +80,11 @@ const EMULATED =
   'This hardware has no native bf16, so operands are rounded to bf16 and computed in fp32. ' +
   '--precision=fp32 is faster here.';
 
-/** Turns the flags of `launch` or `serve` into a job, and runs its coordinator in this process. */
+/**
+ * Turns the flags of `launch` (which starts workers) or `serve` (which waits for them) into a job, and runs its
+ * coordinator in this process. `caller` is the program that uses the library, if any. `scheduled` is set under a
+ * launcher such as Slurm, whose processes (tasks) form its `group` and may restart an `earlier` attempt.
+ */
 export async function coordinate(
   given: LaunchFlags,
   command: 'launch' | 'serve',
@@ -121,7 +126,7 @@ export async function coordinate(
   // Every worker of a linear probe would compute all features for itself.
   const isLoneProbe = written.model.linearProbe === true && flags.workers === undefined && (group ?? resume) === null;
   const numWorkers = isLoneProbe ? 1 : usualWorkers;
-  // A new run on several hosts learns what `auto` means from the workers that join.
+  // A value is "open" while it is still `auto`. A new run on several hosts takes it from the workers that join.
   const isPrecisionOpen = (command === 'serve' || group !== null) && resume === null && written.precision === 'auto';
   // The other flags are in `written` already, and applying them again would undo what the plugins have resolved.
   const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, isPrecisionOpen ? 'fp32' : auto);
@@ -227,7 +232,7 @@ function suitsShardedHead(
   return numWorkers > 1 && !isElastic && (numShards === numWorkers || hasOneInput);
 }
 
-/** @throws UsageError when the limits leave no room for the workers of the start */
+/** Returns the limits of elastic training. @throws UsageError when they exclude the initial number of workers */
 function membershipOptions(
   recipe: Recipe,
   flags: LaunchFlags,

@@ -9,7 +9,10 @@ import type { Reporter } from '../output/reporter.ts';
 import { textReporter } from '../output/text-reporter.ts';
 import { coordinate, type LaunchFlags } from './coordinate.ts';
 
-/** Trains on this host, or as one task of a multi-node job. With `serve` it waits for workers instead. Returns the exit code. */
+/**
+ * Trains on this host, or as one of the processes (tasks) that a launcher such as Slurm started on several nodes. With
+ * `serve` it waits for workers instead. `caller` is the program that uses the library. Returns the exit code.
+ */
 export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
   using reporter = reporterOf(flags, caller);
   const run = (scheduled?: ScheduledJob): Promise<number> => coordinate(flags, command, reporter, caller, scheduled);

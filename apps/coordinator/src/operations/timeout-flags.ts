@@ -12,9 +12,9 @@ const MIN_SECONDS = 1;
 const MAX_SECONDS = 86_400;
 
 /**
- * Each timeout comes from its flag, else from the run that is taken over, else from the environment, else from the defaults.
+ * Each timeout comes from its flag, else from `stored`, else from the environment, else from the defaults.
  *
- * @param stored - The settings of the run that is taken over.
+ * @param stored - The settings of a run whose dead coordinator this one replaces.
  * @throws UsageError
  */
 export function parseTimeouts(

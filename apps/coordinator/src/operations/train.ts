@@ -22,7 +22,9 @@ export type { LaunchFlags };
 export { launch } from './launch.ts';
 
 export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFAULTS> {
+  /** `probe` trains a linear layer, `fine-tune` the whole network, and `quick` fine-tunes within a time budget. */
   readonly mode?: string;
+  /** Whether symbolic links may point outside the data's folder. */
   readonly outsideLinks?: boolean;
 }
 
@@ -134,6 +136,7 @@ function modeOf({ mode }: TrainOptions, overrides: Overrides): Mode | undefined 
   return isProbe === 'true' ? 'probe' : isProbe === 'false' && named !== 'quick' ? 'fine-tune' : named;
 }
 
+/** Returns the overrides of the validation split: every `unseenEvery`-th class, folder or image is held out. */
 function holdOutRuleOf(overrides: Overrides): Partial<HoldOutRule> {
   const unseenEvery = Number(overrides['data.unseenEvery']);
   const unseenBy = (['class', 'folder', 'image'] as const).find((name) => name === overrides['data.unseenBy']);

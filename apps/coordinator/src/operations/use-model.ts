@@ -18,7 +18,7 @@ import { localModel } from '../storage/download-run.ts';
 export type CompareOptions = Omit<TaskOptions<'compare'>, 'first' | 'second'> & { readonly images: readonly string[] };
 
 export type EvaluateOptions = TaskOptions<'evaluate'> & {
-  /** The number of processes that share MegaFace's distractors. */
+  /** The number of processes among which MegaFace's distractors (gallery images of other people) are divided. */
   readonly workers: number;
 };
 
@@ -48,7 +48,10 @@ export async function compare(
   return runTask('compare', { ...options, first, second }, context);
 }
 
-/** Evaluates a model on images. @throws UsageError, and as {@link runTask} */
+/**
+ * Evaluates a model on images. With several `workers`, each counts how many of its distractors outrank the true
+ * matches, and a last process merges these counts. @throws UsageError, and as {@link runTask}
+ */
 export async function evaluate(
   { workers, ...options }: EvaluateOptions,
   context: TaskContext,

@@ -4,7 +4,7 @@ import type { ContactSheet, DuplicateImage, SkippedFiles, SplitSummary } from '@
 /** What `circlet inspect` found out, which is also what `--json` prints. */
 export interface Inspection {
   readonly name: string;
-  /** This is null for a format that fixes its layout. */
+  /** How the labels were found, such as from class folders. It is null for a format that has only one way. */
   readonly layout: string | null;
   readonly images: number;
   readonly classes: number;
@@ -13,9 +13,11 @@ export interface Inspection {
   /** The number of classes that a run would both train and evaluate. */
   readonly trainedClasses: number;
   readonly skipped: readonly SkippedFiles[];
+  /** Warnings that qualify any metric on the data, for example that images were skipped. */
   readonly caveats: readonly string[];
   /** Groups of identical images in several splits, or null if they were not looked for. */
   readonly duplicates: readonly (readonly DuplicateImage[])[] | null;
+  /** The contact sheet: an image file with a row of sample images for each of some classes. */
   readonly sheet: Omit<ContactSheet, 'jpeg'> & { readonly path: string };
 }
 

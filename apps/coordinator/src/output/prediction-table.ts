@@ -4,7 +4,10 @@ import type { Help, Prediction, Scenario } from '@circlet/prediction';
 /** How many changes are shown for each number of workers. */
 const MAX_SUGGESTIONS = 3;
 
-/** Formats the predicted step times, with a row for each number of workers, followed by suggested changes. */
+/**
+ * Formats the predicted step times, with a row for each number of workers, followed by the changes that would speed
+ * them up (`helps`). A lane is a parallel all-reduce stream, and `wire` is the dtype in which gradients are sent.
+ */
 export function formatPredictions(
   scenarios: readonly Scenario[],
   predictions: readonly Prediction[],

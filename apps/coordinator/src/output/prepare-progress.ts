@@ -6,7 +6,10 @@ const BAR_CELLS = [20, 6];
 /** The time between two updates in a terminal, and between two lines elsewhere. */
 const INTERVAL_MS = { terminal: 200, plain: 10_000 } as const;
 
-/** Shows how many images of a dataset are prepared. Disposing of it erases the progress line in a terminal. */
+/**
+ * Shows the progress of a pass over a dataset's images, such as packing them. `numBefore` counts those that an
+ * interrupted earlier pass had done. Disposing of it erases the progress line in a terminal.
+ */
 export function prepareReporter(
   stream: ProgressStream,
   nowMs: () => number,

@@ -1,6 +1,9 @@
 import type { ControlBodies } from '@circlet/protocol';
 
-/** Describes a divergence between the workers' weights, and how it was handled. */
+/**
+ * Describes a divergence between the workers' weights, and how it was handled. The workers compare hashes of their
+ * weights in `numSlices` pieces. `slices` lists those that differed, and `evidence` is the file with the hashes.
+ */
 export function replicaText(difference: ControlBodies['replicasDiffered']): string {
   const { step, outcome, ranks, slices, numSlices, tensors, evidence } = difference;
   const rankList = `rank${ranks.length === 1 ? '' : 's'} ${ranks.join(', ')}`;

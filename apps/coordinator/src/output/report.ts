@@ -30,6 +30,7 @@ export interface Report {
   readonly rawPixels: Readonly<Record<string, number>> | null;
   /** The similarity from which two images count as the same, with its error rates. Null without held-out pairs. */
   readonly threshold: Threshold | null;
+  /** Notes of the form `name: value` on how the scores were computed. */
   readonly conventions: readonly string[];
   /** Each divergence between the workers' weights, and how it was handled. */
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
@@ -46,6 +47,7 @@ export interface Report {
   /** The number of this run's batches that were skipped because the loss or gradient was not finite. */
   readonly refusedBatches: number;
   readonly parameters: number;
+  /** A description of the backend that ran the model. */
   readonly engine: string;
   /** The ranks that the others had to wait for in this run, with the cause. */
   readonly stragglers: readonly ReportedStraggler[];
@@ -71,8 +73,10 @@ export interface ReportInputs {
   readonly threads: number | null;
   readonly devices?: Report['devices'];
   readonly finished: ControlBodies['finished'];
+  /** The plan that all ranks agreed on before training, such as the data's size and the first step. */
   readonly agreed: ControlBodies['ready'];
   readonly lastLoss: number | null;
+  /** The final evaluation on the held-out images. */
   readonly unseen: ControlBodies['evaluation'] | null;
   readonly pretrained?: ControlBodies['evaluation'] | null;
   readonly rawPixels: ControlBodies['evaluation'] | null;

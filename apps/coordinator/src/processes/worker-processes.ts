@@ -20,7 +20,7 @@ export interface LocalWorkers {
   readonly gpus: readonly string[];
   /** Whether TensorFlow's log is shown. */
   readonly verbose: boolean;
-  /** How many of the workers run in this task, if the job has other tasks too. */
+  /** How many of the workers this process starts, if a launcher such as Slurm has started others that do the rest. */
   readonly numOwn?: number;
 }
 
@@ -55,7 +55,7 @@ export interface WorkerProcessesOptions {
   readonly joinToken: () => string | null;
   /** How long a worker tries to reconnect to its coordinator. */
   readonly patienceMs: number;
-  /** The run's peer timeout. A worker that is started without it has to connect a second time once it has learnt it. */
+  /** How long a worker waits for a silent peer. Without it, a worker must reconnect once it has learnt the value. */
   readonly peerTimeoutMs?: number;
   readonly tree: ProcessTree;
   /** After a failover, the previous coordinator's workers. They are monitored, and no new ones are started. */
@@ -129,6 +129,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     const oomKillsBefore = tree.numOomKills();
     const output = watchLines(child, (text) => handlers.line(slot, text));
     const exited = (how: string, bySignal: boolean, lines: readonly string[]): void => {
+      // The exit of a worker that a restart has already replaced is not reported.
       if (workers.get(slot) === worker) handlers.exited(slot, how, bySignal, lines);
     };
     // A worker that exited or aborted has printed why, so 'close' reports it. Other signals are reported at once.

@@ -6,7 +6,7 @@ import type { Report } from '../output/report.ts';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
-/** The fields of report.json that the HTML report uses. Some are absent in files of earlier releases. */
+/** The fields of report.json, a run's results, that the HTML report uses. Files of earlier releases lack some. */
 export type StoredReport = Pick<
   Report,
   | 'complete'
@@ -28,7 +28,7 @@ export type StoredReport = Pick<
   | 'data'
 > & { readonly modelStep: number | null };
 
-/** The fields of run.json that the HTML report uses. */
+/** The fields of run.json, which records how a run was started, that the HTML report uses. */
 export interface StoredStart {
   readonly circlet: string;
   readonly node: string;

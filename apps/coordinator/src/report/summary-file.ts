@@ -27,6 +27,7 @@ export function readSummary(folder: string): ModelSummary | null {
 const number = z.number();
 const numbers = z.array(number);
 const count = z.int().nonnegative();
+// A sheet is one JPEG with a grid of thumbnails, each `tile` pixels wide.
 const sheet = z.object({ jpeg: z.string(), tile: z.int().positive(), columns: z.int().positive() });
 const coordinates = { x: numbers, y: numbers };
 
@@ -42,6 +43,7 @@ const scores: z.ZodType<PairScores> = z.object({
 const rows: z.ZodType<GalleryRow[]> = z.array(
   z.object({
     name: z.string(),
+    // The cosine of the query's nearest match minus that of its nearest non-match.
     margin: number,
     neighbours: z.array(z.object({ name: z.string(), isRight: z.boolean(), cosine: number })),
   }),

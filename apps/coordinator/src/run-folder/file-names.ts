@@ -1,10 +1,10 @@
 /** Each coordinator has its own state file in the run folder, so one that was presumed dead overwrites no other's. */
 export const STATE_FILE_NAME: RegExp = /^coordinator-(\d+)\.state$/;
 
-/** Under a launcher, the coordinator holds this file while it runs. */
+/** Under a launcher such as Slurm or torchrun, the coordinator holds this file while it runs. */
 export const LOCK_FILE = '.coordinator-lock';
 
-/** The tasks of a job that share the run folder read their secret from this file. */
+/** The processes that a launcher started read the job's shared secret from this file, if they share the folder. */
 export const SECRET_FILE = '.job-secret';
 
 /** Holds the coordinator's keys while the run lasts. Any process that can read it can take over the run. */

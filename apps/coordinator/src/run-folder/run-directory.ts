@@ -35,7 +35,7 @@ export interface RunDirectory {
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
   /** Atomically points the `latest` link beside the folder to this run. */
   publish(): void;
-  /** Removes the folder if it holds no results. After a forced stop (`stopped`), flight records are no results. */
+  /** Removes the folder if it holds no results. Hang dumps (flight records) count unless the run was `stopped`. */
   discardIfEmpty(ending?: 'ended' | 'stopped'): void;
 }
 

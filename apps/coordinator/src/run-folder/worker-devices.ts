@@ -12,6 +12,7 @@ export interface WorkerDevice {
   /** Whether bf16 operands were rounded and then computed in fp32, for want of bf16 hardware. */
   readonly emulatedBf16: boolean;
   readonly tf32: boolean;
+  /** The number of image-decoding processes, like a DataLoader's `num_workers`. */
   readonly decoders: number;
   /** The NUMA node that the worker bound itself to, or null. */
   readonly numaNode: number | null;

@@ -33,6 +33,7 @@ export interface JobSecurityOptions {
   /** How long a join token is valid. */
   readonly tokenMs: number;
   readonly nowMs: () => number;
+  /** Is called with the reason whenever an unauthorized peer is rejected. */
   readonly onStranger: OnStranger;
   /** The previous coordinator's keys after a failover. By default new ones are generated. */
   readonly keys?: JobKeys;

@@ -3,6 +3,7 @@ import { type CgroupLimits, cgroupLimits, type Gpu, hasNativeBf16, usableCores }
 import type { ResumePoint } from './resume-point.ts';
 import { readRecipe } from './effective-recipe.ts';
 
+/** The value chosen for a setting of `launch`, with the reason that the user is shown. */
 export interface Reasoned<T> {
   readonly value: T;
   readonly because: string;
@@ -65,7 +66,10 @@ export function autoPrecision(resume: ResumePoint | null, gpus: readonly Gpu[]):
     : { value: 'fp32', because: `${where} has no bf16` };
 }
 
-/** Returns the size of the bfloat16 buckets that a run in bf16 uses by default, or undefined for none. A resumed run keeps its own. */
+/**
+ * Returns the default size of the gradient buckets that a bf16 run all-reduces in bfloat16, like PyTorch's
+ * `bf16_compress_hook`, or undefined for no compression. A resumed run keeps its own.
+ */
 export function autoBf16BucketMegabytes(resume: ResumePoint | null, usesGpus: boolean): number | undefined {
   if (resume !== null) return readRecipe(resume.recipe).collective.bf16Buckets?.megabytes;
   return usesGpus ? BF16_BUCKET_MEGABYTES : undefined;

@@ -19,7 +19,7 @@ import {
 import { recipeDifference } from '@circlet/report';
 import { hubUrlOf, isHubUrl, isS3Url } from '@circlet/storage';
 
-/** The options that change a recipe. Its schema parses and checks their values. */
+/** The flags that change a recipe, a run's YAML configuration. Its schema parses and checks their values. */
 export interface RecipeFlags extends LabelFlags {
   readonly data?: string | undefined;
   readonly pretrained?: string;
@@ -42,7 +42,7 @@ export interface RecipeFlags extends LabelFlags {
   readonly check?: boolean | undefined;
 }
 
-/** Reads a preset or a file, with `precision: auto` set to `auto`. @throws RecipeInvalidError, RecipeNotFoundError */
+/** Reads a preset or a file. `auto` replaces `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
 export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
   return parseRecipe(recipeText(name), auto);
 }
@@ -53,9 +53,10 @@ export function readStoredRecipe(path: string): Recipe {
 }
 
 /**
- * Reads a preset or a recipe file and applies the flags, leaving every `auto` open.
+ * Reads a preset or a recipe file and applies the flags. The result is "written": its `auto` values are unresolved.
  *
- * @param resumed - The recipe file of the run that is resumed. Its `data.readerVersion` holds unless `--set` changes it.
+ * @param resumed - The recipe file of the run that is resumed. Its `data.readerVersion`, the version of the rules that
+ * turn files into classes and splits, holds unless `--set` changes it.
  * @throws UsageError, RecipeInvalidError, RecipeNotFoundError
  */
 export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {

@@ -17,6 +17,7 @@ export function storedModel(path: string, flag = '--model'): StoredModel {
       `${flag}: expected a model file, found nothing at ${file}; a finished run has one, for example runs/latest/model.safetensors`,
     );
   }
+  // A checkpoint's model lies two folders below the run's recipe, in checkpoints/step-N/.
   const recipe = [dirname(file), join(dirname(file), '../..')]
     .map((folder) => join(folder, 'recipe.yaml'))
     .find((candidate) => existsSync(candidate));

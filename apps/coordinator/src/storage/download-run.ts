@@ -88,7 +88,7 @@ function localFolder(root: string, url: string): string {
   return join(root, bucket, key);
 }
 
-/** The small files that describe a run: its recipe, ledger, events and history. */
+/** Tells whether a file is one of the small ones that describe a run, such as its recipe, events and curves. */
 function isRecord(name: string): boolean {
   return isMirrored(name) && name !== MODEL && !name.startsWith('report/');
 }
@@ -163,7 +163,7 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
   });
 }
 
-/** Reads what identifies a run, and its ledger, which only grows. */
+/** Reads a run's start time, which identifies it, and its ledger, the append-only log of trained samples. */
 async function historyOf(
   read: (name: string) => Promise<Buffer | null>,
 ): Promise<{ startedAt: string | null; ledger: Buffer }> {
@@ -175,7 +175,7 @@ function beginsWith(bytes: Buffer, start: Buffer): boolean {
   return bytes.subarray(0, start.length).equals(start);
 }
 
-/** An interrupted download never looks like a run. */
+/** Fills a temporary folder and then renames it, so that an interrupted download never looks like a run. */
 async function replaceFolder(folder: string, fill: (draft: string) => Promise<void>): Promise<void> {
   const draft = join(dirname(folder), `.${basename(folder)}.download`);
   try {

@@ -31,7 +31,7 @@ export function runMirror(runDirectory: string, url: string): RunMirror {
   const localCheckpoints = (): Promise<CheckpointReference[]> => listCheckpoints(checkpointFolder(runDirectory));
   const bucketCheckpoints = async (): Promise<BucketCheckpoint[]> => checkpointsIn(await bucket.list('checkpoints/'));
 
-  /** The model is left out: `saveFile` uploads it when a worker has written it. */
+  /** Uploads the changed records, such as the recipe, logs and report. `saveFile` uploads the model instead. */
   async function saveRecords(): Promise<void> {
     const found = await readdir(runDirectory);
     for (const folder of MIRRORED_FOLDERS) {
@@ -61,7 +61,10 @@ export function runMirror(runDirectory: string, url: string): RunMirror {
     await bucket.upload(join(path, MANIFEST), manifest);
   }
 
-  /** The ledger goes first, so that the bucket never has weights that its ledger does not cover. The pointer goes last. */
+  /**
+   * Uploads the records, then the wanted checkpoints, then the `latest` pointer. The records include the log of trained
+   * samples, so the bucket never has weights that this log does not cover.
+   */
   async function save(isWanted: (step: number, isUploaded: boolean) => boolean): Promise<void> {
     await saveRecords();
     const inBucket = await bucketCheckpoints();

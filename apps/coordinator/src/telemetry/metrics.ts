@@ -14,7 +14,9 @@ export interface CoordinatorMetrics {
   setRunLabel(run: string): void;
   progress(progress: ControlBodies['progress']): void;
   failure(code: string): void;
+  /** Counts a rejected unauthorized peer. */
   stranger(reason: StrangerReason): void;
+  /** Counts a batch that was skipped because its loss or gradient was not finite. */
   refused(): void;
   collapsed(isCollapsed: boolean): void;
   checkpoint(outcome: 'saved' | 'failed' | 'left out'): void;

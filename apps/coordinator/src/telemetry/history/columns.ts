@@ -2,10 +2,13 @@ import type { Row } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { stepRate } from '../../output/step-rate.ts';
 
-/** The columns of the training curves, and how each is merged when rows are thinned. `step` counts from 1. */
+/**
+ * The columns of the training curves, and how each is merged when neighboring rows are combined to bound their number.
+ * `step` counts from 1. `positive5` is the 5th percentile of the cosine similarity of same-class pairs, and so on.
+ */
 export const HISTORY_COLUMNS = {
   step: 'last',
-  /** The time since the first generation started. */
+  /** The time since training started. */
   seconds: 'last',
   workers: 'last',
   loss: 'mean',
@@ -30,7 +33,7 @@ export const HISTORY_COLUMNS = {
 
 export type HistoryRow = Row<typeof HISTORY_COLUMNS>;
 
-/** Converts a step's report to a row. The quantiles are SIMILARITY_QUANTILES, and NaN on steps without them. */
+/** Converts a step's report to a row. The percentiles are NaN on steps that did not measure them. */
 export function historyRow(progress: ControlBodies['progress'], seconds: number, workers: number): HistoryRow {
   const { step, loss, learningRate, gradientNorm, meanPositive, meanNegative } = progress;
   const positive = (index: number): number => progress.positiveQuantiles[index] ?? NaN;

@@ -5,7 +5,10 @@ import { parseJson } from '../../run-folder/json-file.ts';
 import { HISTORY_COLUMNS } from './columns.ts';
 import { MAX_HISTORY_ROWS } from './limits.ts';
 
-/** The content of history.json: a run's thinned training curves, and the work that it took. */
+/**
+ * The content of history.json: a run's training curves, and the work that it took. Each row of a series merges `stride`
+ * original rows, and the last one `lastCount`.
+ */
 export interface RunHistory {
   readonly steps: SeriesData<typeof HISTORY_COLUMNS>;
   readonly validations: SeriesData<typeof SCORE_COLUMNS>;
@@ -19,6 +22,7 @@ export interface HistoryWork {
   /** The CPU time and the next two fields are the workers' last reports, or null without any. */
   readonly processorSeconds: number | null;
   readonly flops: number | null;
+  /** The measured peak FLOP/s of a worker's hardware, averaged over the workers. */
   readonly limitPerWorker: number | null;
   /** Rank 0's time in each phase. */
   readonly phaseSeconds: Readonly<Record<string, number>>;

@@ -13,6 +13,7 @@ import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from './limits.ts';
 /** Records a run's training curves in history.json for its report. They are thinned to a bounded size. */
 export interface HistoryKeeper {
   message(message: ControlMessage): void;
+  /** Takes a change of the set of workers. A newly started process group sets the clock and the world size. */
   changed(before: MembershipState, after: MembershipState): void;
   /** A copy of the current curves. */
   readonly curves: Pick<RunHistory, 'steps' | 'validations'>;
@@ -64,7 +65,7 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   let hasValidationClasses = false;
   const onEvaluation = ({ what, step, scores }: ControlBodies['evaluation']): void => {
     hasValidationClasses ||= what === 'validation';
-    // One curve shows one set of images.
+    // The curve shows one set of images: the validation classes if there are any, else the held-out (`unseen`) ones.
     if (what !== (hasValidationClasses ? 'validation' : 'unseen')) return;
     const metric = (name: string): number => scores.find((score) => score.name === name)?.value ?? NaN;
     validations.push({

@@ -93,7 +93,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
           negative_similarity: body.meanNegative,
         });
       } else if (kind === 'evaluation' && (body.what === 'validation' || body.what === 'unseen')) {
-        // The final evaluation may be of other images or earlier weights than the validations, so `finish` writes it under its own tags.
+        // Only the final evaluation has a threshold. It may be of other images or earlier weights than the validations,
+        // so `finish` writes it under its own tags.
         if (body.threshold !== undefined) return;
         write('validation', body.step, Object.fromEntries(body.scores.map(({ name, value }) => [name, value])));
       }
