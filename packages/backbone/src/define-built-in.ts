@@ -13,7 +13,7 @@ interface PretrainedWeights {
   readonly newLayers?: RegExp;
 }
 
-/** The keys of a recipe's `model`, which the recipe's schema has validated. */
+/** The `model` section of a recipe (the training config). `recompute` lists stages for activation checkpointing. */
 type ModelKeys = { readonly width: number; readonly recompute: readonly number[] };
 
 export interface BuiltInBackbone extends BackboneDefinition<ModelKeys> {

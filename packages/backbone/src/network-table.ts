@@ -2,7 +2,10 @@ import { numElements } from '@circlet/common/values';
 import { assertInputShape } from './input-size.ts';
 import type { BufferSpec, FoldedSpec, Initializer, Network, ParameterRole, ParameterSpec } from './network.ts';
 
-/** Registers a network's parameters and buffers in the order of declaration, like the state of an `nn.Module`. */
+/**
+ * Registers a network's parameters and buffers in order, like `register_parameter` and `register_buffer`. It holds only
+ * their descriptions. Each method that registers one returns its name, by which a forward pass finds the tensor.
+ */
 export interface NetworkTable {
   readonly parameters: readonly ParameterSpec[];
   readonly buffers: readonly BufferSpec[];

@@ -51,7 +51,7 @@ export interface Network {
   readonly buffers: readonly BufferSpec[];
   /** Evaluation reads these precomputed tensors, with batch norms folded into convolutions and linear layers. */
   readonly folded: readonly FoldedSpec[];
-  /** A frozen backbone with a linear probe has its two halves here, so that the backbone's features can be cached. */
+  /** This is set if the network is a frozen backbone plus one trained linear layer, so that each can run alone. */
   readonly probe?: LinearProbe;
   /** Runs one forward pass on normalized float32 images. */
   forward(images_BHWC: Tensor4D, context: ForwardContext): ForwardResult;
@@ -86,7 +86,7 @@ export interface ForwardContext {
 export interface ForwardResult {
   /** The embeddings, which are compared by cosine. They are not normalized. */
   readonly embeddings_BD: Tensor2D;
-  /** The features before the neck, which re-ID gives to pair-level losses. Without a neck they equal the embeddings. */
+  /** The features before the BNNeck (a final batch norm), for losses on pairs. Without one they are the embeddings. */
   readonly features_BD: Tensor2D;
   /** A regularization term that training adds to the loss, as a mean over the batch. Most networks have none. */
   readonly penalty?: Scalar;

@@ -12,10 +12,12 @@ export const dropoutOption: z.ZodType<number> = z
 /** The options that all convolutional backbones share. */
 interface SharedOptions {
   readonly inputShape: ImageShape;
+  /** The product of the network's strides, which is the smallest height and width that an image may have. */
   readonly reduction: number;
   readonly embeddingDimension: number;
   readonly widthMultiplier: number;
   readonly dropout: number;
+  /** The stages that use activation checkpointing. */
   readonly recompute: readonly number[];
 }
 

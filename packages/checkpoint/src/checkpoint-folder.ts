@@ -106,9 +106,9 @@ export async function pruneCheckpoints(directory: string, options: RetentionOpti
 }
 
 /**
- * Removes the temporary files of other writers, and restores checkpoints whose replacement never arrived. Only the
- * folder's current writer may call this. A worker that was dropped from the run but is still writing can then no
- * longer publish its checkpoint.
+ * Removes the temporary files of other processes, and restores a checkpoint that was moved aside for a replacement that
+ * never came. Only the one process that now writes checkpoints here may call this. A worker that was dropped from the
+ * run but is still writing then loses its temporary folder, and cannot finish its checkpoint.
  */
 export async function removeLeftovers(directory: string): Promise<void> {
   for (const { name, path } of await listCheckpoints(directory)) {

@@ -11,9 +11,9 @@ export interface CheckpointState {
   /** This counts the optimizer steps since the start of training. */
   readonly step: number;
   readonly epoch: number;
-  /** This is the effective recipe, as text. */
+  /** This is the training configuration as YAML, with all defaults and overrides applied. */
   readonly recipe: string;
-  /** This is the sampler's position. */
+  /** This says how far the data sampler has come, so that a resumed run continues with the next batch. */
   readonly sampler: JsonValue;
   /** This is the state of the random number generators. */
   readonly random: JsonValue;

@@ -1,4 +1,4 @@
-/** The Nx projects of the commands that are not the coordinator's. */
+/** In a clone, commands are targets of the Nx build tool. Those not listed here belong to the project `coordinator`. */
 const NX_PROJECTS: Readonly<Record<string, string>> = { join: 'worker', install: 'tensorflow' };
 
 /**

@@ -24,7 +24,7 @@ export interface Threshold extends OperatingPoint {
   readonly warnings: readonly string[];
 }
 
-/** A target is offered only if it allows at least this many false accepts among the pairs. With fewer, its threshold is mostly noise. */
+/** A `stricter` threshold needs a target rate that allows this many false accepts. With fewer, it is mostly noise. */
 export const MIN_FALSE_ACCEPTS = 10;
 
 const CALIBRATION_KEY = 'circlet.calibration';

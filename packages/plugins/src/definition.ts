@@ -3,7 +3,7 @@ import { describeValue, isPluginError, PluginDefinitionError, PluginFailedError 
 
 export type DefinitionType = 'backbone' | 'loss' | 'dataset' | 'transform';
 
-/** What backbones, losses, data sets and transforms have in common. */
+/** A named backbone, loss, data set or transform. It is built in, or exported by a plugin, which is a user's file. */
 export interface Definition {
   readonly defines: DefinitionType;
   /** Recipes select the definition by this name. */
@@ -78,7 +78,7 @@ export function callPlugin<T>(definition: Definition, call: () => T): T {
   const rethrow = (error: unknown): never => {
     throw isPluginError(error) ? error : pluginFailure(definition, `failed: ${messageOf(error)}`, error);
   };
-  // The user's frame lies below those of tfjs, which fill the default of ten.
+  // The plugin's stack frame lies below those of tfjs, which alone would fill the default limit of ten frames.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = Math.max(stackTraceLimit, 40);
   try {

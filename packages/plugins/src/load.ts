@@ -20,7 +20,7 @@ export interface Plugins {
 
 export const NO_PLUGINS: Plugins = { files: [], hash: '', definitions: [] };
 
-/** Imports take turns, because each replaces `Math.random` while it runs. */
+/** Imports run one at a time, because each seeds the global `Math.random` so that all workers get equal weights. */
 let lastImport: Promise<unknown> = Promise.resolve();
 
 /**

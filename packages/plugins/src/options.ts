@@ -15,7 +15,7 @@ interface Validation {
   readonly issues?: readonly { readonly message: string }[];
 }
 
-/** For each option, either a schema such as `z.int().min(1).default(4)`, or a plain default whose type a recipe has to keep. */
+/** A plugin declares each option by a schema such as `z.int().default(4)`, or by a default that also fixes its type. */
 export type OptionsSchema<Options> = { readonly [Key in keyof Options]: StandardSchema<Options[Key]> | Options[Key] };
 
 export type OptionValues = Readonly<Record<string, unknown>>;
@@ -37,7 +37,7 @@ export function checkOptions(
     const got = written === undefined ? 'it is missing' : `got ${describeValue(written)}`;
     problems.push(...issues.map(({ message }) => `${key}: ${message} (${got})`));
     if (issues.length > 0 || value === undefined) continue;
-    // Options travel to the workers in the recipe.
+    // Options must be JSON, because they reach the worker processes inside the recipe (the training config).
     if (isPlainData(value)) values[key] = value;
     else problems.push(`${key}: expected a value that JSON can hold, got ${describeValue(value)}`);
   }

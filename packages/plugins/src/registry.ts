@@ -3,6 +3,7 @@ import type { Definition, DefinitionType } from './definition.ts';
 import { PluginDefinitionError, PluginDiffersError, PluginMissingError } from './errors.ts';
 import { loadPlugins, NO_PLUGINS, type Plugins } from './load.ts';
 
+/** The plugins of this process: the user's files that define backbones, losses, data sets or transforms by name. */
 let active = NO_PLUGINS;
 
 /** Loads plugin files and makes them those that {@link findDefinition} searches in this process. @throws PluginError */

@@ -15,7 +15,8 @@ let isHookRegistered = false;
 export function shareModulesWith(file: string): void {
   const tf = ours(CORE) as { version_core: string; findBackend(name: string): { firstUse: boolean } };
   const theirs = createRequire(file);
-  // A user's own tfjs-layers requires these two. A copy of the same version is then not loaded a second time.
+  // The plugin's own tfjs-layers would load second copies of these two. If the versions are equal, both paths get the
+  // same entry in the `require` cache. `ours` resolves from Circlet, and `theirs` from the plugin.
   for (const name of [CORE, CPU_BACKEND]) {
     try {
       if ((theirs(`${name}/package.json`) as { version: string }).version !== tf.version_core) continue;
@@ -38,7 +39,11 @@ export function shareModulesWith(file: string): void {
   register(`data:text/javascript,${encodeURIComponent(hook)}`);
 }
 
-/** Creates the import hook. It is sent to another thread as text, so it must not refer to anything outside itself. */
+/**
+ * Creates the import hook. It is sent to another thread as text, so it must not refer to anything outside itself.
+ * @param mark The URL query parameter that marks a plugin's modules. Their relative imports inherit it.
+ * @param home The URL from which Circlet's own packages are resolved.
+ */
 function resolveHook(mark: string, home: string, version: string): ResolveHook {
   return async (specifier, context, next) => {
     const { parentURL = home } = context;

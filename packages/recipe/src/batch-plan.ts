@@ -5,7 +5,7 @@ import type { Recipe } from './recipe.ts';
 /**
  * Returns the number of micro-batches (shards) in a global batch: `batch.global / batch.shardSize`, or else the fewest
  * equal micro-batches that give each initial worker one. For example, 128 samples on 3 workers make 4 micro-batches of
- * 32. A later resize only reassigns the micro-batches, and never changes their size.
+ * 32. When workers later join or leave, the micro-batches are reassigned and keep their size.
  *
  * @throws RecipeBatchError (`CIRCLET_RECIPE_BATCH`) if the micro-batches would be unequal, or workers outnumber samples
  */
@@ -60,6 +60,7 @@ export function memoryPlans(recipe: Recipe, numShards: number, isRecomputeSet: b
   for (let count = 2 * numShards; count * minSize <= batch.global; count += 1) {
     if (batch.global % count !== 0) continue;
     plans.push({ numShards: count, checkpointing });
+    // Each plan has at least twice as many micro-batches as the one before.
     count = 2 * count - 1;
   }
   return plans;

@@ -3,7 +3,10 @@ import type { Recipe } from './recipe.ts';
 /** This is DistributedDataParallel's bucket size. A bucket then has enough tensors for a GPU to pack them in one launch. */
 export const BF16_BUCKET_MEGABYTES = 25;
 
-/** Turns `collective.bf16Buckets` on if a recipe trains in bf16 and omits the key, unless a setting rules it out. */
+/**
+ * Makes a bf16 run all-reduce its gradient buckets in bfloat16, like DDP's `bf16_compress_hook`. The recipe (the
+ * training config) is unchanged if it sets `collective.bf16Buckets` itself, uses PowerSGD or is deterministic.
+ */
 export function withBf16Buckets(recipe: Recipe, megabytes: number = BF16_BUCKET_MEGABYTES): Recipe {
   const { precision, deterministic, collective } = recipe;
   const isOpen = collective.bf16Buckets === undefined && (collective.powerSGD ?? null) === null;

@@ -3,8 +3,9 @@ import { builtInLoss, isPairLevel } from './loss-schema.ts';
 import type { Recipe, WrittenRecipe } from './recipe.ts';
 
 /**
- * `head.sharded: auto` shards a head with at least this many weights: 32,768 classes of 512 dimensions, or 67 MB of gradient in
- * every step. A smaller head stays replicated, because a sharded one costs the run its elasticity.
+ * The head is the classifier's weight matrix. Workers either replicate it, or shard it by class (model parallelism).
+ * `head.sharded: auto` shards it from this many weights: 32,768 classes of 512 dimensions, or 67 MB of gradient in
+ * every step. A smaller head stays replicated, because a run with a sharded one is not elastic.
  */
 const LARGE_HEAD_WEIGHTS = 2 ** 24;
 
@@ -14,7 +15,7 @@ export function needsShardedHead({ head, losses }: WrittenRecipe): boolean {
   return isSampled || losses.some(({ kind }) => builtInLoss(kind)?.needsShardedHead !== undefined);
 }
 
-/** Tells whether `head.sharded` is `auto` and both layouts can train the recipe, so that the head's size decides. */
+/** Tells whether `head.sharded` is `auto` and the head could be sharded or replicated, so that its size decides. */
 export function isHeadLayoutOpen(written: WrittenRecipe): boolean {
   const { head, losses, deterministic } = written;
   const canShard = !losses.every(isPairLevel) && !deterministic && !needsWholeHead(written);

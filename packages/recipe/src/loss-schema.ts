@@ -7,8 +7,9 @@ import { type BuiltInLoss, registeredLosses } from './losses/register.ts';
 /** The keys that every entry of a recipe's `losses` has. */
 interface CommonLossKeys {
   readonly weight: number;
+  /** `features` is the backbone's output before its final batch norm (BNNeck), and `embeddings` the one after it. */
   readonly input: 'embeddings' | 'features';
-  /** Applies the loss separately to the `first` of `of` equal parts of the embedding. A null `first` means all of them. */
+  /** Cuts the embedding into `of` equal parts, and applies the loss to each of the leading `first` (null: to all). */
   readonly parts: { readonly of: number; readonly first: number | null } | null;
 }
 
@@ -19,9 +20,9 @@ export type BuiltInLossRecipe = CommonLossKeys & EntryOf<(typeof lossFiles)[keyo
 
 /** The loss of a plugin. `isPluginLoss` tells it from the others. */
 export interface PluginLossRecipe extends CommonLossKeys {
-  /** This is any name but the built-in ones. The type stands for them all, so that `kind` still narrows a LossRecipe. */
+  /** The name that the plugin gave it. The type `<…>` is a placeholder that lets TypeScript narrow on `kind`. */
   readonly kind: `<${string}>`;
-  /** This is copied from the definition, so that a stored recipe can be read without its plugins. */
+  /** Whether it compares samples with each other or with class weights. A stored recipe needs no plugin to tell. */
   readonly level?: 'pair' | 'class' | undefined;
   readonly options: OptionValues;
 }
@@ -71,7 +72,7 @@ const common = {
     ),
 };
 
-// Losses that share one `options` object share a branch of the union, and so a section of the reference.
+// Losses that share one `options` object share a branch of the union, and so a section of the generated docs.
 const branches = [...new Set(BUILT_IN_LOSSES.map(({ options }) => options))].map((options) => {
   const sharing = BUILT_IN_LOSSES.filter((loss) => loss.options === options);
   const first = sharing[0] as BuiltInLoss;

@@ -58,6 +58,7 @@ export function overrideWritten(
     const earlier = applied.get(path.join('.'));
     if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, container[last]]);
     applied.set(path.join('.'), [spelling, container[last]]);
+    // A new `kind`, as from sgd to adam, drops the keys that only other kinds have, unless an override sets them.
     if (last !== 'kind' || typeof container[last] !== 'string') continue;
     const [keysOfAnyKind, keysOfNewKind] = [keysAt(parent), keysAt(parent, container[last])];
     for (const name of keysOfAnyKind.keys()) {

@@ -24,8 +24,8 @@ export function parseRecipe(text: string, auto: Recipe['precision'] = 'fp32'): R
 /**
  * Reads a recipe and fills in the defaults, but leaves every `auto` as it is.
  *
- * @param plugins Plugin files that were named beside the recipe. They stand in for its own list where it has none, so that it may use
- *   their names. Nothing is imported here.
+ * @param plugins The plugin files that the user passed separately. A recipe that lists none gets these, so that it may
+ * name their backbones and losses. Nothing is imported here.
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) with all problems of single keys
  */
 export function parseWrittenRecipe(text: string, plugins: readonly string[] = []): WrittenRecipe {
@@ -35,8 +35,9 @@ export function parseWrittenRecipe(text: string, plugins: readonly string[] = []
 }
 
 /**
- * Reads a recipe that a run stored: in its folder, a checkpoint or the coordinator's state. Such a recipe spells out every key, so
- * one without `data.readerVersion` was trained with version 1. A user's own file gets the newest version from {@link parseRecipe}.
+ * Reads a recipe that a run saved, as in a checkpoint. `data.readerVersion` selects the rules by which a dataset's
+ * files become classes and splits. A saved recipe spells out every key, so one without that key was trained with
+ * version 1. A user's own file gets the newest version from {@link parseRecipe}.
  *
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) with all problems
  */

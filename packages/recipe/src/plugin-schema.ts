@@ -2,6 +2,7 @@ import type { OptionValues } from '@circlet/plugins';
 import * as z from 'zod';
 import { builtInLoss, commonLossSchema, type LossRecipe, lossSchema } from './loss-schema.ts';
 
+/** A plugin is a user's file that defines a loss, say. Its options pass here, and are checked once it is loaded. */
 export const optionsSchema: z.ZodType<OptionValues> = z.record(z.string(), z.unknown());
 
 const entry = z.looseObject({

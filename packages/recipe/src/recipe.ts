@@ -9,22 +9,26 @@ import type { LossRecipe } from './loss-schema.ts';
 export interface Recipe {
   readonly name: string;
   readonly description: string;
-  /** The plugin files. This key and the other optional ones are absent from a recipe without plugins. */
+  /** The user's files that define backbones, losses, data sets or transforms. `pluginsHash` covers their source. */
   readonly plugins?: readonly string[] | undefined;
   readonly pluginsHash?: string | undefined;
   readonly model: ModelRecipe;
   readonly losses: readonly LossRecipe[];
+  /** The classifier's weights. `sharded` splits them over the workers, and each step uses `sampleRate` of them. */
   readonly head: {
     readonly sharded: boolean;
     readonly sampleRate: number;
     readonly init?: 'random' | 'mean-embeddings' | undefined;
+    /** `mean-embeddings` starts each class's weights from the mean embedding of at most this many images. */
     readonly initImages?: number | undefined;
   };
   readonly data: DataRecipe;
   readonly batch: {
     readonly global: number;
+    /** The micro-batch size. `keepActivations` runs all of a worker's micro-batches at once. */
     readonly shardSize: number | null;
     readonly keepActivations: boolean;
+    /** Whether each worker computes a loss on pairs only for its own samples as anchors. */
     readonly shardAnchors: boolean | null;
   };
   readonly optimizer: OptimizerRecipe;
@@ -45,7 +49,7 @@ export interface Recipe {
   readonly deterministic: boolean;
 }
 
-/** A recipe that may still have `auto` values, which the training host resolves. */
+/** A recipe as the user wrote it, whose `auto` values are not yet resolved. */
 export type WrittenRecipe = Omit<Recipe, 'precision' | 'head'> & {
   readonly precision: Recipe['precision'] | 'auto';
   readonly head: Omit<Recipe['head'], 'sharded'> & { readonly sharded: boolean | 'auto' };
@@ -57,6 +61,7 @@ export interface ModelRecipe {
   readonly options?: OptionValues | undefined;
   readonly linearProbe?: boolean | undefined;
   readonly vit?: VitRecipe | undefined;
+  /** The weight of the adversarial loss of the `bier` backbone. */
   readonly diversityWeight: number;
   readonly depth: 10 | 18 | 34 | 50 | 100 | 200;
   readonly width: number;
@@ -64,12 +69,15 @@ export interface ModelRecipe {
   readonly embeddingDimension: number;
   readonly dropout: number;
   readonly firstStageStride: 1 | 2;
+  /** Statistics come from each micro-batch, from the global batch (SyncBatchNorm), or from the buffers. */
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
   readonly lastStride: 1 | 2;
   readonly stemPool: 'padded' | 'ceil';
   readonly pooling: 'average' | 'maximum' | 'gem' | 'gem-learned' | null;
+  /** The stages that use activation checkpointing. */
   readonly recompute: readonly number[];
   readonly initialWeights: string | null;
+  /** The dataset that `initialWeights` should be pretrained on. A run without them then prints a warning. */
   readonly pretrainedOn: string | null;
 }
 
@@ -115,22 +123,30 @@ export type SamplerRecipe =
     };
 
 export interface DataRecipe {
+  /** The dataset's path, or `emoji` for the built-in one. */
   readonly source: string | null;
   /** A DataKind, or the name of a plugin's data set. */
   readonly kind: string;
   readonly options?: OptionValues | undefined;
   readonly transforms?: readonly { readonly kind: string; readonly options: OptionValues }[] | undefined;
+  /** The version of the rules by which files become images, classes and splits. */
   readonly readerVersion: 1 | 2;
+  /** Labels come from class folders, from split folders such as train and val, or from file names. */
   readonly layout: 'auto' | 'classes' | 'splits' | 'names';
   readonly namePattern: string | null;
   readonly cameraPattern: string | null;
   readonly columns: Readonly<Record<string, string | number>> | string;
   readonly imageRoot: string | null;
+  /** Whether symbolic links may point outside the dataset's folder. */
   readonly outsideLinks: boolean;
+  /** Every n-th class, folder or image (see `unseenBy`) is held out for validation. 0 holds out none. */
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'folder' | 'image';
+  /** Whether each class's rotations by 90°, 180° and 270° become new classes. */
   readonly quarterTurns: boolean;
+  /** Each worker may skip this many corrupt images. */
   readonly maxBroken: number;
+  /** The image-decoding processes of each worker, like a DataLoader's `num_workers`. */
   readonly decoders: number | null;
   readonly resize: {
     readonly kernel: ResizeKernel;
@@ -158,10 +174,13 @@ export type ParameterGroup = 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 
 
 interface CommonOptimizerKeys {
   readonly learningRate: number;
+  /** Learning rate multipliers for the parameters whose names begin with `layer`. */
   readonly rateFactors: readonly { readonly layer: string; readonly factor: number }[];
   readonly weightDecay: number;
+  /** The kinds of parameters that take weight decay. */
   readonly decayed: readonly ParameterGroup[];
   readonly clipNorm: number | null;
+  /** The run stops after this many consecutive steps with a non-finite loss or gradient. */
   readonly maxRefused: number;
 }
 
@@ -174,6 +193,7 @@ export type OptimizerRecipe = CommonOptimizerKeys &
 interface Warmup {
   readonly warmupEpochs: number;
   readonly warmupSteps: number;
+  /** The first learning rate, as a fraction of the peak. So is `final` below, for the last one. */
   readonly warmupFrom: number;
 }
 
@@ -190,7 +210,9 @@ export interface ValidationRecipe {
   readonly everyEpochs: number;
   readonly bestCheckpoint: boolean;
   readonly metric?: 'recallAt1' | 'map' | 'mapAtR' | undefined;
+  /** Validation takes every n-th training class, so that the held-out classes do not pick the best checkpoint. */
   readonly classEvery?: number | undefined;
+  /** Whether the pretrained weights are evaluated too, and kept if they beat the trained ones. */
   readonly keepPretrained?: boolean | undefined;
   readonly earlyStop: { readonly patience: number } | null;
 }
@@ -202,6 +224,7 @@ export interface CheckpointsRecipe {
   readonly keepEveryEpochs: number;
 }
 
+/** The settings of the gradient all-reduce. `wire` is the dtype sent, and `streams` the connections per peer. */
 export interface CollectiveRecipe {
   readonly bucketMegabytes: number;
   readonly firstBucketMegabytes: number;
@@ -209,8 +232,8 @@ export interface CollectiveRecipe {
   readonly algorithm: 'auto' | 'ring' | 'halving-doubling' | 'two-level';
   readonly chunkKilobytes: number | null;
   readonly streams: number | null;
-  /** Absent, like null, means float32 buckets here. The coordinator sets it for a new run in bf16 on GPUs. */
+  /** Packs gradients as bfloat16. Absent or null means float32. A new bf16 run on GPUs gets it by default. */
   readonly bf16Buckets?: { readonly megabytes: number } | null | undefined;
-  /** Gradient compression. The key is absent unless a recipe sets it, so other recipes keep their plan hash. */
+  /** Low-rank gradient compression. The key has no default, which would change the hash of every other recipe. */
   readonly powerSGD?: { readonly rank: number; readonly startStep: number | null } | null | undefined;
 }

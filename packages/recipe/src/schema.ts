@@ -16,7 +16,7 @@ export const backboneKeys = Object.fromEntries(
   BUILT_IN_BACKBONES.flatMap(({ options }) => Object.entries(options)),
 ) as { readonly [Key in BackboneKey]: z.ZodType<ModelRecipe[Key]> };
 
-// The order of the keys is part of a stored recipe and of its hash.
+// `vit` and `depth` are taken out to keep their place in `model`: key order is part of a saved recipe and its hash.
 const { vit, depth, ...otherBackboneKeys } = backboneKeys;
 
 const model = z.strictObject({
@@ -272,7 +272,7 @@ const recipe = z.strictObject({
     ),
 });
 
-/** Validates a recipe file and fills in its defaults. */
+/** Validates a recipe, which is a training configuration in YAML, and fills in its defaults. */
 export const recipeSchema: z.ZodType<WrittenRecipe> = recipe;
 
 /** Returns the schema of a recipe that has plugins. It takes any names; `resolvePlugins` checks them and their options. */

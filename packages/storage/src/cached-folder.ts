@@ -21,6 +21,7 @@ export interface CachedFolder {
 }
 
 export interface CachedFolderOptions {
+  /** These select, by name, the objects to download whole and those to read by byte ranges. Others are ignored. */
   readonly isCopied: (name: string) => boolean;
   readonly isRanged: (name: string) => boolean;
 }

@@ -3,12 +3,12 @@ import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { S3Folder, S3Object } from './s3-folder.ts';
 
-/** This says which objects are read by ranges, and where their blocks are cached. It is plain data, so it can be sent to a thread. */
+/** The S3 objects to read by byte ranges, and their cache on disk. It is plain data, so a thread can receive it. */
 export interface RangePlan {
   readonly url: string;
   readonly objects: readonly S3Object[];
   readonly blockFolder: string;
-  /** This many bytes are cached, counted from the start of the first object. */
+  /** Only this many leading bytes are cached, with the objects counted as if they were concatenated. */
   readonly cachedBytes: number;
 }
 

@@ -19,7 +19,7 @@ export interface MatchedWeights {
   readonly leftOut: readonly string[];
   /** The network's tensors that the file lacks. They have their initial values. */
   readonly initial: readonly string[];
-  /** The number of batch norms that an exporter folded away. They load as a mere shift, which training would undo. */
+  /** The number of batch norms that an ONNX exporter folded away. Each loads as a bias, unfit for fine-tuning. */
   readonly numMerged: number;
 }
 
@@ -98,7 +98,7 @@ function matchNames(
   /** The shape mismatches, by the network's names. */
   const shapes = new Map<string, string>();
   const used = new Map(inside);
-  // A neck or a linear layer may stand beside the backbone.
+  // Tensors outside the prefix are used too if the network needs them, as for a BNNeck stored beside the backbone.
   for (const [name, fileName] of outside) {
     const networkName = map.toCirclet(name);
     if (networkName !== null && needed.has(networkName) && !given.has(networkName) && !used.has(name))
@@ -143,7 +143,7 @@ function matchNames(
   };
 }
 
-/** These branches start as copies of pretrained layers: of ResNet50's end in MGN, of BN-Inception's middle in ABE. */
+/** The MGN and ABE backbones have these parallel branches, which all start as copies of the same pretrained layers. */
 const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 
 /** Returns the tensors that a file's tensor fills: that of its name, and its copies in branches that the file lacks. */

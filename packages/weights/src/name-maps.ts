@@ -103,7 +103,7 @@ const transformers: NameMap = {
   toLibrary: (name) => renamed(name, toTransformers),
 };
 
-/** In fast-reid the neck's batch norm comes first in `heads.bottleneck`, unless a projection precedes it. */
+/** The prefix of fast-reid's BNNeck, the batch norm after the pooling. Index 0 assumes no projection before it. */
 const FAST_REID_NECK = 'heads.bottleneck.0.';
 
 /** A fast-reid model has `backbone`, `heads`, and the constants of its image normalization. */

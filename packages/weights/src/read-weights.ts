@@ -24,7 +24,7 @@ export interface WeightsFile {
   readonly metadata: Readonly<Record<string, string>>;
   /** The graph of an ONNX file. It is null for other formats, and for graphs above `MAX_ONNX_GRAPH_BYTES`. */
   readonly graph: OnnxGraph | null;
-  /** For a PyTorch file: which of its entries the tensors are. */
+  /** For a PyTorch checkpoint, this names the entry that held the tensors, such as `state_dict`, and the others. */
   readonly entry?: CheckpointEntry;
 }
 
@@ -48,7 +48,7 @@ export async function readWeights(source: string): Promise<WeightsFile> {
   return { path, format, ...(await readSafetensors(path)), graph: null };
 }
 
-/** The files that stand for a folder, in order. A run that has not ended has only its checkpoints. */
+/** A folder is searched for these files, in order. An unfinished training run has only its checkpoints. */
 const FILES_IN_FOLDER = ['model.safetensors', 'checkpoints/latest/model.safetensors', 'pytorch_model.bin'];
 
 async function weightsFileAt(source: string): Promise<string> {

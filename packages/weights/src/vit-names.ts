@@ -1,7 +1,8 @@
 import type { Network } from '@circlet/backbone';
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 
-// A ViT's parameters have the names of timm and of the DINOv2 repository, except that these two fuse q, k and v into one layer.
+// Translates the parameter names of a Vision Transformer (ViT) between Circlet ("ours") and other libraries ("theirs").
+// Circlet uses the names of timm and of the DINOv2 repository, except that these two fuse q, k and v into one layer.
 
 type Renames = readonly (readonly [ours: string, theirs: string])[];
 

@@ -25,7 +25,7 @@ const WEIGHTS: Readonly<Record<string, readonly [name: string, role: ParameterRo
 
 const STATISTICS: Readonly<Record<string, string>> = { moving_mean: 'running_mean', moving_variance: 'running_var' };
 
-/** These draw random numbers in JavaScript, so a compiled step would repeat one draw for ever. */
+/** These layers draw random numbers in JavaScript. A training step is traced once, so it would reuse one draw. */
 const RANDOM_LAYERS = /^(?:Gaussian(?:Noise|Dropout)|AlphaDropout|SpatialDropout\dD|Random\w+)$/;
 
 /** Returns a weight of the layer by its tfjs name, or undefined if the layer has none of that name. */
@@ -34,8 +34,9 @@ type WeightOf = (key: string, context: ForwardContext) => tf.Tensor | undefined;
 type Forward = (x: tf.Tensor, context: ForwardContext) => tf.Tensor;
 
 /**
- * Declares a layer's weights with their current values, and returns how to run it on the weights of a forward pass. Most layers run
- * their own `call`. Batch norm and dropout cannot, because they change state, and Circlet's kernels are faster for a few others.
+ * Converts one tfjs (Keras-style) layer to a function of the weights that each forward pass supplies, like
+ * `torch.func.functional_call`, and registers its current weights in `scope`. Most layers run their own `call`. Batch
+ * norm and dropout cannot, because they change state, and Circlet's kernels are faster for a few others.
  *
  * @throws BackboneOptionsError for a layer that cannot be trained this way
  */
@@ -62,7 +63,7 @@ export function convertLayer(
     const values = Float32Array.from(weight.read().dataSync());
     byKey.set(key, weight);
     if (isBatchNorm && key in STATISTICS) {
-      // tfjs calls the weight of the past `momentum`, and PyTorch that of the batch.
+      // In tfjs, `momentum` weights the old running statistic. In PyTorch it weights the new batch's.
       const momentum = 1 - Number(config['momentum']);
       const name = scope.table.buffer(`${path}.${STATISTICS[key]}`, weight.shape, values, momentum);
       readers.set(weight, (context) => bufferOf(context, name));

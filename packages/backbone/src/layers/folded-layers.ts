@@ -21,9 +21,9 @@ import {
 // first batch norm of an IResNet block therefore stays, and all others are folded.
 
 export interface ConvBatchNormOptions extends ConvolutionOptions {
-  /** The name of the slopes of a mirrored PReLU before the convolution. */
+  /** The parameter name of the slopes of a PReLU before the convolution, to mirror it (see `convBatchNorm`). */
   readonly precedingPRelu?: string;
-  /** The name of the slopes of a mirrored PReLU after the batch norm. */
+  /** The same for a PReLU after the batch norm. */
   readonly followingPRelu?: string;
 }
 

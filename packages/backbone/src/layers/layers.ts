@@ -6,7 +6,8 @@ import type { ForwardContext, Initializer } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, I, O = input and output channels, D = features.
-// Each factory here declares its parameters in the table, like `__init__`, and returns its forward function.
+// Each factory here registers its parameters in `table` under the name prefix `path`, like a module's `__init__`, and
+// returns its forward function. That function reads the parameters' tensors from its `context`.
 
 /** Every batch norm adds this to the variance. It is PyTorch's default. */
 export const EPSILON = 1e-5;
@@ -111,7 +112,8 @@ export function batchNorm<X extends Tensor2D | Tensor4D = Tensor4D>(
 /**
  * Builds a PReLU with one slope for each channel, initialized to 0.25 as in PyTorch.
  *
- * @param mirrored Whether the convolutions around it mirror its channels when they are folded; see folded-layers.ts.
+ * @param mirrored Whether the convolutions around it, once their batch norms are folded in for evaluation, negate the
+ * channels whose slope is above 1. The PReLU is then the faster max(x, slope · x).
  */
 export function prelu(table: NetworkTable, path: string, channels: number, mirrored: boolean = false): Layer {
   const slope = table.parameter(`${path}.weight`, [channels], 'prelu', constant(0.25));
@@ -141,7 +143,7 @@ export function dropout<X extends Tensor>(rate: number, index: number = 0): Laye
   return (x, context) => {
     if (!context.training) return x;
     if (context.dropoutSeed === undefined) throw new BackboneTensorMissingError('dropout seed', 'dropoutSeed');
-    // The first half of the key is the recipe's seed. The stride keeps the layers of nearby seeds apart.
+    // The RNG key starts with the run's seed. Layers offset it by a large stride, so nearby seeds share no masks.
     const seed =
       index === 0 ? context.dropoutSeed : tf.sub(context.dropoutSeed, tf.tensor1d([index * 65_537, 0], 'int32'));
     return ops.dropout(x, { rate, seed });

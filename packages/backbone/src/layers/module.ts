@@ -4,7 +4,7 @@ import { BackboneOptionsError } from '../errors.ts';
 import type { NetworkTable } from '../network-table.ts';
 import type { Layer } from './layers.ts';
 
-/** A layer that is not yet part of a network, like an `nn.Module` of PyTorch. It holds no tensors. */
+/** Describes a layer, like an `nn.Module` of PyTorch, but holds no tensors: each forward pass supplies them. */
 export interface Module {
   /** Declares the parameters under `path`, and returns the function that runs the layer. */
   declare(scope: ModuleScope, path: string): Layer<Tensor>;
@@ -15,6 +15,7 @@ export type ModuleLike = Module | { forward(this: void, x: Tensor): Tensor }['fo
 
 /** The state that the modules of one network share while they are declared. */
 export interface ModuleScope {
+  /** The registry of the network's parameters and buffers. */
   readonly table: NetworkTable;
   /** Declares a module. One that is used in several places is declared once, so these places share its weights. */
   add(module: ModuleLike, path: string): Layer<Tensor>;

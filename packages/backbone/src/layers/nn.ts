@@ -230,7 +230,7 @@ function isParameter(child: ModuleLike | Parameter): child is Parameter {
   return (child as Partial<Parameter> | undefined)?.initializer !== undefined;
 }
 
-/** A layer that is the whole network has no path, and its parameters need one. */
+/** Wraps a layer without children. If it is the whole network, its path is empty and becomes `0`, as in `0.weight`. */
 function leaf(declare: Module['declare']): Module {
   return { declare: (scope, path) => declare(scope, path === '' ? '0' : path) };
 }

@@ -12,7 +12,7 @@ import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionSt
 
 const NUM_LEARNERS = 8;
 
-/** The options of `bnInception`. `embeddingDimension` covers all eight learners. The attention counts as stage 2. */
+/** `embeddingDimension` covers all eight learners. In `recompute`, the attention branch belongs to stage 2. */
 export type AbeOptions = Partial<InceptionOptions>;
 
 /**
@@ -51,7 +51,8 @@ export function abe(options: AbeOptions = {}): Network {
     const views = masks.map((mask) => tf.mul<Tensor4D>(map_BHWC, mask(attention_BHWC, context)));
     const embed = (view_BHWC: Tensor4D): Tensor2D =>
       l2Normalize(project(tf.mean(tail.layer(view_BHWC, context), [1, 2]), context));
-    // A batch norm has one set of statistics, so training runs all views as one batch. An export keeps its batch size.
+    // Training runs the eight masked maps as one batch, so that each batch norm updates its statistics once. Evaluation
+    // runs them one by one, because an exported graph cannot change its batch size.
     const learners = context.training ? tf.split(embed(tf.concat(views)), NUM_LEARNERS) : views.map(embed);
     const embeddings_BD = tf.concat(learners as Tensor2D[], 1);
     return { embeddings_BD, features_BD: embeddings_BD };

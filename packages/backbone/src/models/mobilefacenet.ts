@@ -79,6 +79,7 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
     channels = outChannels;
   });
   const globalKernel = [stridedSize(inputShape[0], TOTAL_STRIDE), stridedSize(inputShape[1], TOTAL_STRIDE)] as const;
+  // The kernel covers the whole map. The square root of its area only sets the scale of the initial weights.
   const depthwise = kaimingConv(HEAD_CHANNELS, HEAD_CHANNELS, Math.sqrt(globalKernel[0] * globalKernel[1]));
   const convolutions = sequence(
     ...body,

@@ -1,6 +1,7 @@
 /**
- * A worker can request these operations on the run folder on the coordinator's host. A request never carries a path: it names a step and one of a few
- * file names, and the coordinator builds the path. Every request may be repeated, as it is after a lost connection.
+ * Workers reach a run's output folder through the coordinator, the process that leads the run and has that folder on
+ * its disk. These are the operations that they can request. A request never carries a path: it names a step and one of
+ * a few file names, and the coordinator builds the path. Every request may be repeated after a lost connection.
  */
 export type FileOperation =
   /** Tests whether the coordinator sees the folder `probeName(upload)`, which the worker has just created. */
@@ -47,6 +48,7 @@ export interface FileAnswer {
   /** This says why the request failed. It is absent or empty on success. */
   readonly error?: string;
   readonly errorCode?: string;
+  /** The answer to `probe`: whether the worker and the coordinator see the same disk. */
   readonly isShared?: boolean;
   /** The checkpoint's folder on the coordinator's host, or for `probe` the run's URL in object storage, if any. */
   readonly path?: string;
@@ -64,8 +66,8 @@ export interface FileAnswer {
 export const CHECKPOINT_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors', 'state.json'];
 
 /**
- * This is the maximum file content in one message. It stays under 128 KiB, because the control protocol limits a
- * message to 65,536 fields and arbitrary bytes can look like one field for every two bytes.
+ * This is the maximum file content in one message. It stays under 128 KiB, because the receiver refuses a protobuf
+ * message of more than 65,536 fields, and its count can mistake every two bytes of content for a field.
  */
 export const CHUNK_BYTES: number = 120 * 1024;
 

@@ -21,8 +21,9 @@ import {
 } from './messages.ts';
 
 /**
- * A worker's access to the run folder, which is on the coordinator's host. On a shared disk the worker reads and writes in place.
- * Otherwise it writes into a temporary folder and uploads from there, and it downloads the checkpoints that it reads.
+ * A worker's access to the run's output folder, which is on the host of the coordinator (the process that leads the
+ * run). On a shared disk the worker reads and writes in place. Otherwise it writes into a temporary folder and uploads
+ * from there, and it downloads the checkpoints that it reads.
  */
 export interface RunFolder {
   /** The folder's path on the coordinator's host. */
@@ -81,7 +82,7 @@ export interface DownloadOptions {
 type RequestFields = Omit<FileRequest, 'operation'>;
 type RequestFunction = (operation: FileOperation, fields?: RequestFields) => Promise<FileAnswer>;
 
-/** The chunks in flight. They bound the memory of a transfer, and the data that a heartbeat can queue behind, to about 1 MB. */
+/** This limits a transfer to about 1 MB in memory, and on the connection that the worker's heartbeats also use. */
 const MAX_CHUNKS_IN_FLIGHT = 8;
 
 /**

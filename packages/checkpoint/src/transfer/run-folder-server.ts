@@ -28,7 +28,10 @@ import {
   probeName,
 } from './messages.ts';
 
-/** The coordinator's side of the run folder: it stores what workers upload, and serves checkpoints to them. */
+/**
+ * Stores what workers upload in a run's output folder, and serves checkpoints to them, so that they need no shared
+ * disk. It runs in the coordinator, the process that leads the run.
+ */
 export interface RunFolderServer {
   /** Handles requests for the disk one at a time, in order of arrival. A failure is part of the answer, so this never rejects. */
   readonly answer: (request: FileRequest) => Promise<FileAnswer>;
@@ -95,6 +98,7 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
   }
 
   const operations: Readonly<Record<FileOperation, (request: FileRequest) => Promise<FileAnswer | void>>> = {
+    // The worker has just created this folder. If it can be removed here, both see the same disk.
     async probe({ upload = 0 }) {
       const isShared = await rmdir(join(runDirectory, probeName(upload))).then(
         () => true,
@@ -107,7 +111,7 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       const notes = unfinished.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` }));
       const source = (await listCheckpoints(checkpoints)).length > 0 ? checkpoints : resumePath;
       if (source === '') return { notes };
-      // The user has named one checkpoint, so no other may replace it.
+      // `source` holds no checkpoints, so it is itself the one that the user named, and there is no fallback.
       if ((await listCheckpoints(source)).length === 0) {
         return { ...(await offer(source, (await readCheckpointState(source)).step)), notes };
       }
@@ -149,7 +153,7 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       const { isCheckpoint = false, step = 0, name = '', sha256 = '' } = request;
       const draft = draftOf(request);
       const path = isCheckpoint ? join(checkpoints, checkpointName(step)) : join(runDirectory, name);
-      // Without a draft this is a repeated request, if the right content already has the final name.
+      // A missing draft means that this request is a retry. It succeeds if the final path has the right checksum.
       const isRepeated = !existsSync(draft);
       const source = isRepeated ? path : draft;
       await assertDigest(isCheckpoint ? join(source, 'state.json') : source, sha256);

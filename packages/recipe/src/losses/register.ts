@@ -24,12 +24,13 @@ interface BuildContext<Options> {
   readonly tf: typeof Tf;
 }
 
-/** The surroundings of one entry of a recipe's `losses`. */
+/** A loss's `check` gets these facts about the recipe (the training config) that lists the loss. */
 export interface CheckContext {
+  /** The batch sampler: its name, or for a P×K sampler the number K of images per class. */
   readonly sampler: string | { readonly K: number };
   /** The entry's path for messages, such as `losses[0]`. */
   readonly path: string;
-  /** The embedding dimension that the loss sees, which is that of one part if the entry has `parts`. */
+  /** The embedding dimension that the loss sees. It is that of one part if the recipe splits the embedding. */
   readonly dimension: number;
 }
 
@@ -41,7 +42,7 @@ export interface BuiltInLoss<Name extends string = string, Options = object> ext
   readonly level: 'pair' | 'class';
   /** The schema of each key that a recipe may set beside `kind`. */
   readonly options: { readonly [Key in keyof Options]: z.ZodType<Options[Key]> };
-  /** Gives the reason if the loss can train only a sharded head. It continues a sentence that begins with the loss's name. */
+  /** Says why the loss needs the class weights sharded over the workers, if it does. The text follows its name. */
   readonly needsShardedHead?: string;
   /** Returns a message for each conflict with the rest of the recipe. */
   check?(options: Options, context: CheckContext): string[];

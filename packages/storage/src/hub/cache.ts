@@ -83,7 +83,7 @@ export class ModelCache {
     return link;
   }
 
-  /** A hint only saves a request, so a read-only cache works without it. */
+  /** Records a ref or a missing file. That only saves a later request, so a failure to write is ignored. */
   async #writeHint(name: string, text: string): Promise<void> {
     const path = join(this.folder, name);
     await mkdir(dirname(path), { recursive: true })

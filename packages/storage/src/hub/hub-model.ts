@@ -84,6 +84,7 @@ export class HubModel {
     try {
       const request = () => requestMetadata(this.#settings, this.#urlOf(file));
       const metadata = await (fallback === undefined ? withRetries(request) : request());
+      // A response without a commit is a plain 404, which says too little to be cached.
       if (metadata.commit === null) return null;
       this.#commit ??= metadata.commit;
       let path: string | null = null;

@@ -34,7 +34,7 @@ export type GraphOp =
       readonly size: Sides;
       readonly stride: Sides;
       readonly padding: number;
-      /** This replaces `padding` where the sides differ. */
+      /** The padding of each edge, if the four differ. It then replaces `padding`. */
       readonly sides?: Padding;
     }
   | { readonly kind: 'averagePool'; readonly x: GraphValue; readonly size: Sides; readonly stride: Sides }
@@ -52,7 +52,9 @@ export type GraphOp =
   /** [B, C] → [B, 1, 1, C]. */
   | { readonly kind: 'unflatten'; readonly x: GraphValue }
   | { readonly kind: 'linear'; readonly x: GraphValue; readonly weight: Constant; readonly bias: Constant | null }
-  /** The next ops are for tokens, which have the same layout in every format. A reshape gives all `sides` but the first, which follows from the batch. */
+  /**
+   * The next ops serve transformers, in one layout for all formats. `sides` is the new shape without its first axis.
+   */
   | { readonly kind: 'reshape'; readonly x: GraphValue; readonly sides: readonly number[] }
   | { readonly kind: 'transpose'; readonly x: GraphValue; readonly order: readonly number[] }
   /** The softmax is over the last axis. The mean keeps axis 1, with size 1. */

@@ -4,7 +4,7 @@ import type { Constant, GraphOp, GraphValue, Padding } from './graph.ts';
 
 /** Maps tfjs tensors to the graph values that they stand for while a forward pass is traced. */
 export interface Recorder {
-  /** A tensor that stands for a value; its shape may differ from the value's by sides of 1. */
+  /** Returns a placeholder tensor for a graph value. Their shapes may differ by axes of size 1. */
   tensorOf(value: GraphValue, shape: readonly number[]): tf.TensorInfo;
   valueFor(tensor: tf.TensorInfo): GraphValue;
 }
@@ -17,9 +17,9 @@ interface Call {
 
 /** A traced kernel call, with helpers that read and check its arguments. */
 export interface Recording extends Call {
-  /** Returns what an input stands for. Its shape may differ from the tensor's by sides of 1. */
+  /** Returns the graph value of an input. Its shape may differ from the tensor's by axes of size 1. */
   value(input: string): GraphValue;
-  /** Returns an input that must be a map [B, H, W, C]. */
+  /** Returns an input that must be a feature map [B, H, W, C]. */
   map(input: string): GraphValue;
   /** Returns an input that must not depend on the images. */
   constant(input: string): Constant;
@@ -30,7 +30,7 @@ export interface Recording extends Call {
 /** The kernels of one recording, with the helpers that define them. */
 export interface KernelTable {
   readonly kernels: ReadonlyMap<string, tf.KernelFunc>;
-  /** The padding that no op has taken yet, by the data id of the padded tensor. */
+  /** A pad op waits here, by the `dataId` of its result, so that a following convolution can absorb it. */
   readonly pads: Map<object, Padding>;
   /** Defines how calls of the tfjs kernel `name` are recorded. */
   readonly kernel: (name: string, record: (call: Recording) => tf.TensorInfo) => void;

@@ -28,7 +28,7 @@ export async function recordNetwork(network: Network, tensors: TensorMap): Promi
   });
 }
 
-/** Lends tensors methods such as `x.relu()`. A worker has them from the union package of tfjs, which an export does not load. */
+/** Adds methods such as `x.relu()` to tensors until disposal. Backbones may call them, but tfjs-core has none. */
 function chainedOps(): Disposable {
   const prototype = tf.Tensor.prototype as unknown as Record<string, unknown>;
   const concat = (x: tf.Tensor, others: tf.Tensor | tf.Tensor[], axis?: number): tf.Tensor =>
@@ -44,7 +44,7 @@ function chainedOps(): Disposable {
   return { [Symbol.dispose]: () => ops.forEach(([name]) => delete prototype[name]) };
 }
 
-/** Finds the refusal of the recorder or of tfjs, which a plugin's error has as its cause. */
+/** Searches an error and its causes for an op that cannot be traced. A plugin's error wraps the original one. */
 function unsupportedOp(error: unknown): UnsupportedOpError | undefined {
   if (!(error instanceof Error)) return undefined;
   if (error instanceof UnsupportedOpError) return error;

@@ -66,7 +66,10 @@ export function transformerKernels({ kernel, computed, number }: KernelTable): v
   });
 }
 
-/** Computes what is added to the tokens of every image, [T, D]: the class token, the registers and the resampled position embeddings. */
+/**
+ * Computes the constant [T, D] that is added to every image's tokens: the class token, the register tokens and the
+ * position embeddings. The matrices `rows` and `columns` resample those from their stored grid to `height` × `width`.
+ */
 function tokenTable(call: Recording, height: number, width: number, dimension: number): Constant {
   const positions = call.constant('positions');
   const [rows, columns] = [call.constant('rows').values, call.constant('columns').values];

@@ -18,7 +18,7 @@ interface Pair {
 
 export interface MatchedGraph {
   readonly tensors: TensorMap;
-  /** The number of batch norms that the exporter folded. They load as a mere shift. */
+  /** The number of batch norms that the exporter folded into the layer before. Each loads as a plain bias. */
   readonly numMerged: number;
 }
 
@@ -54,6 +54,7 @@ export async function matchGraph(
     visited.set(ours, theirs);
     const { op } = ours;
     if (op.kind === 'batchNorm' && !isSameOp(op, theirs)) {
+      // The exporter folded this norm away. It becomes the identity, and later takes the folded layer's bias.
       numMerged += 1;
       tensors.set(op.scale.name, filled(op.scale, 1));
       tensors.set(op.offset.name, filled(op.offset, 0));

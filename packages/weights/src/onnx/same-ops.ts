@@ -1,6 +1,8 @@
 import type { GraphOp, GraphValue, Padding } from '../graph/graph.ts';
 import type { OnnxGraph, OnnxNode } from './onnx-graph.ts';
 
+// Compares the ops of a traced Circlet network ("ours") with the nodes of an ONNX file, to identify the file's weights.
+
 /** The ONNX op types that may stand for each op. Graphs with other ops cannot be matched. */
 const OP_TYPES: Readonly<Partial<Record<GraphOp['kind'], readonly string[]>>> = {
   convolution: ['Conv'],

@@ -57,7 +57,8 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
     return value.name;
   };
   const order = inOrder(output);
-  // Only a linear layer can take features in ONNX's order, by reordering its weights. For anything else the map is transposed first.
+  // Circlet flattens a feature map in HWC order, and ONNX in CHW order. A linear layer adapts by reordering its
+  // weights. Every other consumer needs HWC order, so the map is transposed before it is flattened.
   const needOurOrder = new Set([
     output,
     ...order.flatMap((value) => (value.kind === 'computed' && value.op.kind !== 'linear' ? operands(value.op) : [])),
@@ -99,6 +100,7 @@ function onnxGraph(output: Computed): onnx.GraphProto.$Properties {
 /** Adds an int64 initializer for an op's input, and returns its name. */
 type AddInt64Input = (what: string, values: readonly number[]) => string;
 
+/** Adds a constant as an initializer, once, and returns its name. `as` gives it another shape or layout. */
 type Named = (value: Constant, as?: Pick<Constant, 'shape' | 'values'>) => string;
 
 const ELEMENTWISE = {

@@ -58,7 +58,7 @@ export class UnreadableTensor implements PickleObject {
   }
 }
 
-/** Python's OrderedDict; a state_dict has its `_metadata` as a state. */
+/** Python's OrderedDict. `build` ignores the `_metadata` attribute that a state_dict carries. */
 class OrderedDictionary extends Map<PickleValue, PickleValue> implements PickleObject {
   readonly kind = 'object';
 
@@ -94,7 +94,7 @@ const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string | null, byte
       ['CharStorage', 'I8', 1],
       ['ByteStorage', 'U8', 1],
       ['BoolStorage', 'BOOL', 1],
-      // The layout before version 1.6 needs the sizes of these too, to find the storages behind them.
+      // These are not decoded, but files from before PyTorch 1.6 need their sizes to locate the storages after them.
       ['ComplexFloatStorage', null, 8],
       ['ComplexDoubleStorage', null, 16],
       ['QInt8Storage', null, 1],
@@ -124,7 +124,7 @@ const orderedDictionary: PickleFunction = {
   },
 };
 
-/** `_rebuild_tensor_v2(storage, offset, size, stride, requires_grad, hooks)`, of which two do not matter here. */
+/** `_rebuild_tensor_v2(storage, offset, size, stride, requires_grad, hooks)`. The last two arguments are ignored. */
 const rebuildTensor: PickleFunction = {
   kind: 'function',
   call([reference, offset, shape, strides]) {
@@ -137,7 +137,7 @@ const rebuildTensor: PickleFunction = {
     if (storage.dtype === null) return new UnreadableTensor('a tensor of complex or quantized values');
     const last = shape.reduce((sum, size, axis) => sum + (size - 1) * (strides[axis] as number), offset);
     const numValues = numElements(shape);
-    // One value may stand for many (`expand`), which takes memory that the file does not have.
+    // An expanded tensor (stride 0) is refused, because a small file could then demand any amount of memory.
     if (numValues > storage.numValues || (numValues > 0 && last >= storage.numValues)) {
       return new UnreadableTensor(
         `a tensor of shape [${shape.join(', ')}] in a storage of ${storage.numValues} values`,
