@@ -8,7 +8,7 @@ export interface Dataset extends AsyncDisposable {
   readonly notes: readonly string[];
   /** These warnings qualify any metric on the data set, for example that images were skipped or a list was truncated. */
   readonly caveats: readonly string[];
-  /** This is a hash of the names, sizes and classes. Workers compare it when they start. */
+  /** This is a hash of the names, sizes and classes. Data-parallel workers compare it when they start. */
   readonly fingerprint: string;
 }
 
@@ -71,6 +71,6 @@ export interface Loader extends AsyncDisposable {
 
 export interface LoadRequest {
   readonly items: Int32Array;
-  /** Null disables augmentation. Otherwise the seed, this position and an image's index in the batch determine it. */
+  /** Null disables augmentation. Otherwise these numbers, the seed and an image's index in the batch determine it. */
   readonly augment: null | { readonly epoch: number; readonly step: number; readonly shard: number };
 }

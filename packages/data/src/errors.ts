@@ -83,12 +83,12 @@ export class DataKindError extends DataError {
   }
 }
 
-/** The folders and file names have several readings, or lack the one that was asked for. */
+/** The folders and file names can be interpreted as labels in several ways, or not in the way that was asked for. */
 export class DataLayoutError extends DataError {
   readonly code = 'CIRCLET_DATA_LAYOUT';
   readonly path: string;
 
-  /** @param readings - One sentence for each reading, with the flag that selects it. */
+  /** @param readings - One sentence for each interpretation, with the flag that selects it. */
   constructor(path: string, found: string, readings: readonly string[]) {
     super(`data: "${path}" ${found}. ${readings.join('. ')}.`);
     this.path = path;
@@ -139,7 +139,7 @@ export class FormatUnsupportedError extends DataError {
   }
 }
 
-/** A prepared data set cannot be made in this folder, or from this source. */
+/** `circlet prepare` cannot pack this data into shard files (a prepared set), or cannot use this output folder. */
 export class PrepareError extends DataError {
   readonly code = 'CIRCLET_DATA_PREPARE';
   readonly folder: string;
@@ -261,7 +261,7 @@ export class BatchNotDivisibleError extends DataError {
   }
 }
 
-/** The sampler was asked for a step or micro-batch outside its plan, which is a bug in the caller. */
+/** The sampler was asked for an epoch, step or micro-batch that is out of range, which is a bug in the caller. */
 export class OutsidePlanError extends DataError {
   readonly code = 'CIRCLET_DATA_OUTSIDE_PLAN';
 

@@ -12,7 +12,7 @@ export interface RandomStream {
   between(low: number, high: number): number;
 }
 
-/** Every key includes its purpose, so that two uses for the same image never share numbers. Renumbering would change all results. */
+/** A key includes one of these purposes, so that two uses never share numbers. Renumbering would change all results. */
 export const randomUse = {
   epochOrder: 1,
   classOrder: 2,

@@ -55,6 +55,7 @@ interface Reduced {
 /** Returns whether libvips starts a tile at this position. Within a tile it accumulates the source coordinate, which rounds differently. */
 type IsTileStart = (position: number) => boolean;
 
+/** Shrinks one axis bit for bit as the image library libvips does: by a box filter first, and then by the kernel. */
 function reduce(
   lines: Lines,
   values: Uint8Array,
@@ -63,6 +64,7 @@ function reduce(
   isTileStart: IsTileStart,
 ): Reduced {
   const outLength = shrunkSide(lines.length, shrink);
+  // The output length is rounded, so the output covers this many more input pixels than exist. It may be negative.
   const extraPixels = outLength * shrink - lines.length;
   const boxSize = Math.max(1, Math.floor(lines.length / outLength / REDUCING_GAP));
   const boxed = boxSize === 1 ? { length: lines.length, values } : boxShrink(lines, values, boxSize);
@@ -86,6 +88,7 @@ function boxShrink({ count, stride, length, step, width }: Lines, values: Uint8A
         for (let i = 0; i < boxSize; i++) {
           sum += values[line * stride + Math.min(length - 1, position * boxSize + i) * step + offsetInPixel] as number;
         }
+        // The multiplication and shift divide by `boxSize` in fixed point.
         result[(line * outLength + position) * step + offsetInPixel] = Math.imul(sum, multiplier) >>> 24;
       }
     }
@@ -111,6 +114,7 @@ function kernelShrink(
   for (let position = 0; position < outLength; position++, exact += shrink) {
     if (position === 0 || isTileStart(position)) exact = (position + 0.5) * shrink - 0.5 - offset;
     const first = Math.trunc(exact) - margin;
+    // This picks the weights for the fractional part of the source coordinate, rounded to 1/64 pixel.
     const taps = weights[((Math.trunc(exact * SUBPIXELS * 2) & (SUBPIXELS * 2 - 1)) + 1) >> 1] as Int32Array;
     // Clamping for every value in the inner loop would take most of the time.
     for (let i = 0; i < numPoints; i++) sources[i] = Math.min(length - 1, Math.max(0, first + i)) * step;

@@ -22,6 +22,7 @@ const KERNELS: Readonly<Record<VipsKernel, Filter>> = {
 export interface VipsWeights {
   /** There is one set of weights for each of the 65 subpixel offsets from 0 to 1. */
   readonly weights: readonly Int32Array[];
+  /** Each set has this many weights, one for each input pixel. */
   readonly numPoints: number;
 }
 
@@ -29,7 +30,7 @@ export interface VipsWeights {
 const cache = new Map<string, VipsWeights>();
 const MAX_CACHED = 16;
 
-/** Returns the weights of a kernel that is widened by the shrink factor. */
+/** Returns the resampling weights that the image library libvips uses to shrink an axis by the factor `shrink`. */
 export function vipsWeights(kernel: VipsKernel, shrink: number): VipsWeights {
   const key = `${kernel} ${shrink}`;
   const weights = cache.get(key) ?? coefficients(kernel, shrink);

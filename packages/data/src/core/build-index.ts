@@ -48,6 +48,7 @@ export interface Listing<File extends FoundFile> {
   readonly systemFolders?: readonly string[];
   /** This records the files that were skipped while listing. The index adds to it. */
   readonly skipLog: SkipLog;
+  /** These are warnings for the user, which the data set passes on. */
   readonly caveats?: readonly string[];
   locate(this: void, file: File): ImageLocation;
 }
@@ -59,6 +60,7 @@ const NEEDS_NEW_READER =
   'the existing output or run keeps reader version 1, which has no layouts or name patterns. ' +
   'For embed and prepare, give a new output path. For training, start a new run with --set=data.readerVersion=2';
 
+/** This labels each image by its folder, and also accepts images at the root, whose class name is ''. */
 const anyFolder: Labeling = { ...classFolders, labelOf: (path) => ({ className: parentOf(path) }) };
 
 /**
@@ -93,6 +95,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
     hasParts ||= label.part !== undefined;
   }
   if (byClass.size === 0) throw new NoImagesError(root, skipLog.lines.join('; ') || 'it is empty');
+  // A data set with splits may have empty folders, because a class need not have images in every split.
   checkEmptyFolders(listing, images, readerVersion, options.allowEmptyClasses === true || hasParts);
 
   const classes = [...byClass.keys()].sort();

@@ -18,7 +18,7 @@ export function withoutZeroFraction(name: string): string {
   return name.replace(/^(-?(?:0|[1-9]\d*))[.,]0+$/, '$1');
 }
 
-/** Such names may be a typing error or distinct classes, as `a` and `A` are among letters. They stay apart, with a warning. */
+/** Warns of near-identical class names. They may be typos or distinct classes (`a` and `A`), so they stay separate. */
 export function similarClassWarnings(classes: readonly string[]): string[] {
   const firstOf = new Map<string, string>();
   const pairs: string[] = [];

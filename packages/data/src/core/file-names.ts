@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { decodeUtf8OrWindows } from '@circlet/common';
 import type { ReaderVersion } from './reader-version.ts';
 
-/** These extensions count as images. The decoder finds the real format from the contents. */
+/** These extensions count as images in each version of the file-reading rules. The contents decide the real format. */
 const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
   1: /\.(?:png|jpe?g|pgm|ppm|pnm)$/i,
   2: /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif)$/i,

@@ -7,8 +7,8 @@ import type { IgnoredReason, SkippedFiles } from './skipped-files.ts';
  *
  * - `viewer`: as an image viewer shows it, with the EXIF orientation applied.
  * - `reference`: as the loaders of published benchmarks read it, which ignore the EXIF orientation.
- * - `version-1`: as reader version 1 does. It ignores the orientation, takes BMP and AVIF for corrupt, and converts CMYK by a
- *   generic print profile.
+ * - `version-1`: as the first version of the file-reading rules does, which older runs keep. It ignores the
+ *   orientation, treats BMP and AVIF as corrupt, and converts CMYK by a generic print profile.
  */
 export type Decoding = 'viewer' | 'reference' | 'version-1';
 
@@ -56,7 +56,7 @@ type StoredAt =
       readonly offset: number;
     }
   | {
-      /** A record of a prepared set (docs/file-formats.md). */
+      /** This is one image's record in the shard files that `circlet prepare` writes (docs/file-formats.md). */
       readonly kind: 'prepared';
       readonly path: string;
       readonly offset: number;
@@ -70,7 +70,7 @@ type StoredAt =
   | {
       /** An image that the `read` function of a plugin's data set returns. */
       readonly kind: 'plugin';
-      /** The data set's source. */
+      /** This is the value of `--data`, which `read` receives. */
       readonly path: string;
       readonly dataset: string;
       readonly options: Readonly<Record<string, unknown>>;

@@ -22,7 +22,7 @@ export function itemTable(length: number, itemAt: (index: number) => Item): Item
   };
 }
 
-/** These are an item's class, camera and split. */
+/** These are an item's class, camera (`sourceIndex`) and split (`part`). */
 export type ItemLabels = Omit<Item, 'id'>;
 
 export function labelsOfItem({ classIndex, sourceIndex, part }: Item): ItemLabels {

@@ -36,6 +36,7 @@ export function labelledClasses(): { push(label: string): void; finish(): DenseL
   };
 }
 
+/** Maps the images' integer labels, which may have gaps, to class indices from 0. */
 export function numberClasses(labels: Int32Array): DenseLabels {
   const numbers = Int32Array.from(new Set(labels)).sort();
   const indexOf = new Map(Array.from(numbers, (number, index) => [number, index]));

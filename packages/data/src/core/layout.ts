@@ -64,7 +64,7 @@ export const classFolders: Labeling = {
 };
 
 /**
- * Decides how the images below a root are labeled.
+ * Decides how the paths below a root give each image its class, its camera and its split, which the code calls `part`.
  *
  * @param paths - The path of every image below the root, with `/` separators.
  * @throws DataLayoutError if several layouts fit the paths, or the requested one does not; DataOptionsError
@@ -119,7 +119,7 @@ function byNames(placements: Placements, readName: NameReader): Labeling {
   };
 }
 
-/** @param labeled - The placements that are classes. */
+/** Labels images by their folders. `labeled` holds those of the `placements` that are class folders. */
 function byFolders(placements: Placements, labeled: Placements, readName: NameReader | null): Labeling {
   const resolveSplit = splitResolver(labeled);
   return {
@@ -156,7 +156,7 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
   if (evalFolder !== undefined && names.some((name) => /test/i.test(name))) splits.set(evalFolder, 'validation');
 
   const others = [...trees.keys()].filter((name) => !splits.has(name) && !isExtra(name, splits));
-  // A single split counts as none, so training would divide its classes and train on half of these evaluation images.
+  // A single split counts as no split, so training would divide its classes and train on evaluation images.
   const wouldTrainOnEvaluation = new Set(splits.values()).size === 1 && ![...splits.values()].includes('train');
   const isTrainingLeftOut = wouldTrainOnEvaluation && others.some((name) => /train/i.test(name));
   if (others.length > 0 && (!isForced || isTrainingLeftOut)) {
@@ -194,7 +194,7 @@ function isExtra(name: string, splits: ReadonlyMap<string, Part>): boolean {
   return EXTRA_FOLDER.test(name) || (isTrainingCopy && [...splits.values()].includes('train'));
 }
 
-/** Places the folders of one split. It may repeat its name (`train/train/CLASS`) or hold `query` and `gallery`. */
+/** Places the folders below the split folder `top`, which may repeat its name or hold `query` and `gallery`. */
 function placeTree(
   top: string,
   part: Part,
@@ -217,6 +217,7 @@ function placeTree(
   });
 }
 
+/** Finds splits that are laid out as `CLASS/SPLIT`. Returns null unless most folders follow that layout. */
 function splitsWithinClasses(
   root: string,
   folders: readonly string[],

@@ -70,7 +70,7 @@ function compile(option: string, pattern: string | RegExp): RegExp {
 /**
  * Returns a warning if a camera pattern left some images without a camera.
  *
- * @param pattern - A flag or a recipe gives text. A program that gives a RegExp may apply it to any folder, and is only warned.
+ * @param pattern - Text comes from the user. Code may apply a RegExp to any folder, so that only gets a warning.
  * @throws DataOptionsError if a pattern given as text matches no image
  */
 export function checkCameraPattern(pattern: string | RegExp | undefined, items: Iterable<Item>): string[] {

@@ -1,6 +1,7 @@
 import { extname } from 'node:path';
 import { readable } from '@circlet/common';
 
+/** These are coarse groups of the reasons below, for a data set's summary. */
 export type IgnoredReason = 'hidden' | 'notAnImage' | 'outsideClasses' | 'duplicate';
 
 /** This says why a file is left out. `litter` means hidden and system files, such as `.DS_Store`. */

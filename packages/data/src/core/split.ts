@@ -155,7 +155,7 @@ function describe(rule: HoldOutSplitRule): string {
   return `one ${rule.by === 'class' ? 'class' : 'folder of classes'} in ${rule.every} of the sorted names is held out`;
 }
 
-/** A recipe's `data.unseenEvery` and `data.unseenBy`. */
+/** These settings hold out one in every `unseenEvery` classes, folders of classes or images, as `unseenBy` says. */
 export interface HoldOutRule {
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'folder' | 'image';

@@ -43,6 +43,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
 
   const enter = async (below: string, ancestors: readonly string[]): Promise<void> => {
     const names = (await readdir(systemPath(join(root, below)), 'latin1')).map(nameOfBytes);
+    // These two files mark a training run's output folder. Version 2 of the file-reading rules skips such folders.
     const isRunFolder = below !== '' && names.includes('run.json') && names.includes('recipe.yaml');
     if (isRunFolder && readerVersion > 1) return void systemFolders.push(printablePath(below));
     if (below !== '') folders.push(printablePath(below));
@@ -59,6 +60,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
           skipLog.add('newerReader', shown);
           continue;
         }
+        // `pathOf` throws if the link leaves the folder without `outsideLinks`.
         if (isLink && isLinkToData()) folder.pathOf(child);
         if (stats === null) {
           skipLog.add('brokenLink', shown);

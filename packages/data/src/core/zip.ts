@@ -52,7 +52,10 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
   return buildIndex({ ...listing, locate: ({ location }) => location }, options);
 }
 
-/** The format says that a name without the UTF-8 flag is code page 437, but macOS and Linux write their own bytes without it. */
+/**
+ * Decodes an entry's name. The format says that a name without the UTF-8 flag is code page 437, but macOS and Linux
+ * write their own bytes without the flag. Only `version` 1 of the file-reading rules, for older runs, ignores that.
+ */
 function nameOf(entry: Entry, version: ReaderVersion): { readonly name: string; readonly isFolder: boolean } {
   const { generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFields, versionMadeBy } = entry;
   if (version === 1) {

@@ -17,7 +17,7 @@ export interface DatasetItem {
   readonly path?: string;
   /** A unique name. Default: the path. */
   readonly id?: string | number;
-  /** Give it for all items or for none. Without it, the recipe's `data.unseenEvery` holds classes out. */
+  /** Give it for all items or for none. Without it, classes are held out as the recipe (training config) says. */
   readonly split?: 'train' | 'validation' | 'test' | 'query' | 'gallery';
   /** The camera, for re-identification. Give it for all items or for none. */
   readonly camera?: string | number;
@@ -65,7 +65,7 @@ export function defineDataset<Options = object>(spec: DatasetSpec<Options>): Dat
   return define('dataset', spec);
 }
 
-/** Random numbers that depend only on the seed and on the image's position in the training order. */
+/** These random numbers depend only on the seed, the epoch, the step and the image's index in the global batch. */
 export interface TransformRandom {
   /** Returns a uniform number in [0, 1). */
   unit(): number;

@@ -16,7 +16,10 @@ import type { DatasetDefinition, DatasetItem, RawImage } from './define.ts';
 const SPLITS: readonly unknown[] = ['train', 'validation', 'test', 'query', 'gallery'];
 const KEYS = ['label', 'path', 'id', 'split', 'camera'];
 
-/** Lists and checks the items of a plugin's data set. @throws PluginError (`CIRCLET_PLUGIN_FAILED`) */
+/**
+ * Opens a data set that a user's plugin defines, by listing and checking its items. `source` is the value of `--data`,
+ * and `recipeOptions` is `data.options` in the training config. @throws PluginError (`CIRCLET_PLUGIN_FAILED`)
+ */
 export async function openPluginDataset(
   definition: DatasetDefinition,
   source: string,

@@ -5,7 +5,7 @@ import type { PositionKey } from '../transforms/augment.ts';
 import type { RawImage, TransformDefinition } from './define.ts';
 import { isBytes } from './plugin-dataset.ts';
 
-/** An entry of a recipe's `data.transforms`. */
+/** This is an entry of `data.transforms` in the training config. `kind` names a transform that a plugin defines. */
 export interface TransformEntry {
   readonly kind: string;
   readonly options: OptionValues;
@@ -13,7 +13,7 @@ export interface TransformEntry {
 
 /**
  * Applies users' transforms to one image, in place. Each has its own random stream, which depends on the seed and on
- * the image's position: its epoch, step, micro-batch and index in that. @throws PluginError
+ * the image's position: its epoch, step, micro-batch and index within the micro-batch. @throws PluginError
  */
 export async function applyTransforms(
   data: Uint8Array,

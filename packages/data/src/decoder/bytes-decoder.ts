@@ -36,6 +36,7 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
     async decode(bytes, name, decoding = 'viewer') {
       const pixels = new Uint8Array(height * width * channels);
       const location = { kind: 'memory', path: name, contents: bytes, decoding } as const;
+      // This is a batch of one image. A null `position` disables augmentation.
       const job = { location, position: null, item: { id: name, classIndex: 0 }, slot: 0 };
       const [broken] = await pool.decode([job], pixels).catch((error: unknown) => {
         if (error instanceof DecoderCrashedError) return [{ reason: 'it crashes or stalls the decoder' }];

@@ -57,6 +57,7 @@ function main(): void {
 
 let pluginsLoaded: Promise<void> | undefined;
 
+/** Loads the user's plugin files, and throws if they differ from those that the parent process loaded. */
 async function loadPlugins({ plugins }: DecoderSettings): Promise<void> {
   mustMatchPlugins(await usePlugins(plugins?.files), { plugins: plugins?.files, pluginsHash: plugins?.hash });
 }
@@ -74,6 +75,7 @@ async function decodeAll(
   const runJobs = async (): Promise<void> => {
     while (next < jobs.length) {
       const jobIndex = next++;
+      // `position` is [epoch, step, micro-batch, index in it] and seeds the augmentation. Null disables it.
       const { location, position } = jobs[jobIndex] as DecodeJob;
       try {
         const isTransformed = position !== null && transforms.length > 0;

@@ -30,6 +30,7 @@ export interface DecoderPool extends AsyncDisposable {
 export interface PoolOptions extends DecoderSettings {
   readonly processes: number;
   readonly decodeTimeoutMs: number;
+  /** This is the program that the decoder processes run. Tests replace it. */
   readonly entry?: URL;
 }
 

@@ -89,6 +89,7 @@ export function kindOfFile(path: string): DatasetKind | null {
  * @throws DataKindError in those two cases; DataUnreadableError
  */
 export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSION): DatasetKind {
+  // CUHK03 has one image folder for hand-labeled person boxes and one for detected ones.
   const boxes = /^images_(labeled|detected)$/.exec(basename(resolve(path)))?.[1];
   if (boxes !== undefined && existsSync(join(path, `../cuhk03_new_protocol_config_${boxes}.mat`))) return 'cuhk03';
   const known = kindByMarkers((name) => existsSync(join(path, name)));
@@ -140,7 +141,7 @@ function datasetsAmong(folders: readonly string[], exists: Exists): { folder: st
 }
 
 /**
- * A published set in an archive, such as Market-1501, would lose its lists and its protocol if it were read as folders.
+ * Rejects an archive that holds a benchmark such as Market-1501. Reading it as class folders would lose its protocol.
  *
  * @param format - The archive's format with its article, for the message.
  * @throws FormatUnsupportedError

@@ -13,10 +13,13 @@ export interface ListedImage {
   /** The id is normally the path below the folder, with `/` separators. */
   readonly id: string;
   readonly className: string;
+  /** This names the camera that took the image. */
   readonly source?: string | undefined;
+  /** This is the image's predefined split, such as `train`. */
   readonly part?: Part | undefined;
   /** This is the image's path if that differs from the id. */
   readonly file?: string;
+  /** The face is aligned by these five points. Without them, the image is cropped to `box`, if there is one. */
   readonly landmarks?: readonly number[] | undefined;
   readonly box?: readonly number[] | undefined;
 }
@@ -28,11 +31,14 @@ export interface ListedImages {
   readonly name?: string;
   readonly folder: DataFolder;
   readonly images: readonly ListedImage[];
+  /** These are warnings for the user. */
   readonly caveats?: readonly string[];
+  /** The caller has left out this many images, such as junk images, besides those in `skipLog`. */
   readonly numIgnored?: number;
   readonly skipLog?: SkipLog;
   /** The caller has found every file on disk and decided whether it may lie outside the folder. */
   readonly isLocated?: boolean;
+  /** These are the metadata files that the benchmark's evaluation needs. */
   readonly lists?: readonly DatasetList[];
 }
 

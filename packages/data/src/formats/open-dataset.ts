@@ -93,13 +93,14 @@ export async function openDataset(source: string, options: OpenDatasetOptions = 
   }
   const found = kind === 'auto' ? await detectKind(source, options) : kind;
   const definition = findDefinition('dataset', found, BUILT_IN);
+  // Only a definition from a user's plugin has a `file`.
   if (definition.file !== undefined) return await openPluginDataset(definition, source, options.pluginOptions);
   const dataset = (await definition.open({ source, options })) as ImageDataset;
-  // A prepared set records its own decoding.
+  // A prepared set (the shard files that `circlet prepare` writes) records how its images are decoded.
   return found === 'prepared' ? dataset : withDecoding(dataset, decodingOf(found as DatasetKind, readerVersion));
 }
 
-/** The layouts of published benchmarks, whose scores are comparable only if the images are decoded as their references do. */
+/** These are published benchmarks, whose scores are comparable only if images are decoded as their own code does. */
 const BENCHMARK_KINDS: readonly DatasetKind[] = [
   'recordio',
   'verification-bin',
@@ -158,6 +159,7 @@ async function detectKind(source: string, options: OpenDatasetOptions): Promise<
   if (stats.isDirectory()) return hasExplicitLayout(options) ? 'folder' : kindOfFolder(source, readerVersion);
   if (!stats.isFile()) throw new DataKindError(source, 'neither a folder nor a file');
   const kind = kindOfFile(source);
+  // Version 1 of the file-reading rules, which older runs keep, takes every tar file for a WebDataset shard.
   if (kind === 'webdataset' && readerVersion > 1) return 'tar';
   if (kind !== null) return kind;
   if (/\.(?:txt|tab)$/i.test(source) && (await listsImages(source))) return 'table';

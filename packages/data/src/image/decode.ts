@@ -34,7 +34,10 @@ export interface ResizeOptions {
 }
 
 interface DecodeOptions extends ResizeOptions {
-  /** Default: `viewer`. */
+  /**
+   * `viewer`, the default, applies the EXIF orientation. `reference` ignores it, as benchmarks' own loaders do.
+   * `version-1`, which older runs keep, ignores it too, rejects BMP, AVIF and BigTIFF, and leaves CMYK to libvips.
+   */
   readonly decoding?: Decoding | undefined;
 }
 
@@ -184,11 +187,11 @@ async function withShortErrors<T>(read: () => Promise<T>): Promise<T> {
   }
 }
 
-/** These are the signatures of PNG, JPEG, GIF, WebP and classic TIFF. */
+/** Every decoding mode accepts these signatures: PNG, JPEG, GIF, WebP and classic TIFF. */
 const VERSION_1_FORMATS = /^(\x89PNG\r\n\x1a\n|\xff\xd8\xff|GIF8|RIFF[^]{4}WEBP|II\*\0|MM\0\*)/;
 /** Classic TIFF and BigTIFF. */
 const TIFF = /^(II[*+]\0|MM\0[*+])/;
-/** The brand may be the major one or a compatible one. */
+/** An AVIF file names its format in the `ftyp` box, as the major brand or as a compatible one. */
 const AVIF = /^[^]{4}ftyp([^]{4})*avi[fs]/;
 const HEIC = /^[^]{4}ftyp(hei[cxms]|hev[cx]|mif1|msf1)/;
 

@@ -27,7 +27,7 @@ export function imageCache(): ImageCache {
   };
 }
 
-/** The key ignores quarter turns. It includes the landmarks or box, because a photo may show several faces. */
+/** The key ignores rotation. It includes the landmarks or box, because a photo may show several faces. */
 function cacheKey(location: ImageLocation): string {
   if (location.kind === 'file') return `${location.path}\0${(location.landmarks ?? location.box)?.join(' ') ?? ''}`;
   if (location.kind === 'memory') return location.path;

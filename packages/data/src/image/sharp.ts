@@ -10,8 +10,8 @@ let loader: SharpLoader = (load) => load();
 let loaded: SharpModule | undefined;
 
 /**
- * Loads sharp when it is first needed. Loading it and libvips costs more than all the rest of a decoder's start-up, and prepared
- * pixels, Netpbm files and small PNG files are read without it.
+ * Loads the image library sharp when it is first needed. Loading it and libvips costs more than all the rest of a
+ * decoder process's start-up, and raw pixels, Netpbm files and small PNG files are read without it.
  */
 export function loadSharp(): SharpModule {
   loaded ??= loader(() => {

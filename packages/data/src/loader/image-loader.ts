@@ -81,6 +81,7 @@ export function imageLoader(
 
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
+  // A slot is an index in the batch. `position` is the epoch, step and micro-batch (`shard`), or null for evaluation.
   async function decodeBatch({ items: requested, augment: position }: LoadRequest): Promise<ImageBatch> {
     if (isClosed) throw new LoaderClosedError();
     const items = requested.slice();
@@ -145,7 +146,7 @@ function isRemote({ location }: PoolJob): boolean {
   return location.kind === 'prepared' && location.fetch !== undefined;
 }
 
-/** Records are downloaded here and not by the decoders, so that a failed download is an error and never counts as a corrupt image. */
+/** Downloads an image from object storage here, not in a decoder, so a failed download never counts as corruption. */
 async function withRecord(job: PoolJob): Promise<PoolJob> {
   if (job.location.kind !== 'prepared') return job;
   const { fetch, ...location } = job.location;
@@ -169,5 +170,5 @@ function validateOptions(options: LoaderOptions): void {
 
 /** The first draws come from the corrupt image's class, so that a P×K batch keeps its positives. */
 const DRAWS_FROM_SAME_CLASS = 16;
-/** Even if half the data set is corrupt, this many draws all fail for only 1 in 2^48 positions. */
+/** Even if half the data set is corrupt, this many draws all fail for only 1 in 2^48 replacements. */
 const MAX_REPLACEMENT_DRAWS = 64;

@@ -35,6 +35,7 @@ export interface PkPlan {
   readonly classesPerBatch: number;
   /** K, the number of images of each class. The global batch size is P × K. */
   readonly imagesPerClass: number;
+  /** The micro-batch size. P × K must be a multiple of it. */
   readonly shardSize: number;
   /** The default is the number of images ÷ (P × K), rounded down and at least 1, as for the shuffled sampler. */
   readonly stepsPerEpoch?: number;

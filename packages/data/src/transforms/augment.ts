@@ -9,7 +9,7 @@ import { warp } from './warp.ts';
 
 /** These augmentations apply to a training image in this order. Those that are left out are skipped. */
 export interface AugmentOptions {
-  /** Crops the image at its own resolution, and so replaces the loader's `fit` and `cropFraction`. */
+  /** Crops the image at its original resolution, like torchvision's `RandomResizedCrop`, instead of resizing it. */
   readonly resizedCrop?: RandomResizedCropOptions | undefined;
   readonly colorJitter?: ColorJitterOptions | undefined;
   /** Rotates and scales the image about its centre by uniform random amounts, like torchvision's `RandomAffine`. */

@@ -1,8 +1,9 @@
 import type { Pixels } from '@circlet/pixels';
 import { alignFace } from './align/align-face.ts';
 
-/** The part of an image that a list or a table selects, in pixels of the image as it is shown. */
+/** This is the region of an image that a data set's annotations select, in pixels of the upright image. */
 export interface Region {
+  /** These are x and y of both eyes, the nose and both mouth corners. */
   readonly landmarks?: readonly number[];
   /** Left, top, right and bottom. */
   readonly box?: readonly number[];

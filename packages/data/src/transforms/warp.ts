@@ -22,7 +22,7 @@ export function warp(
   const { channels } = image;
   const values = new Uint8Array(height * width * channels).fill(fill);
   const squaredScale = a * a + b * b;
-  // The inverse: (x, y) = (A, −B; B, A)ᵀ ∕ (a² + b²) · ((x', y') − t).
+  // Each output pixel (x', y') is sampled at the inverse transform: (x, y) = (c, s; −s, c) · (x' − tx, y' − ty).
   const [c, s] = [a / squaredScale, b / squaredScale];
   for (let row = 0; row < height; row++) {
     for (let col = 0; col < width; col++) {

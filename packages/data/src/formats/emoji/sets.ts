@@ -1,4 +1,4 @@
-/** This describes one vendor's icon set. Its index in `emojiSets` is the vendor's `sourceIndex`. */
+/** This describes one vendor's icon set. The built-in `emoji` data set has a class for each emoji that they draw. */
 export interface EmojiSet {
   /** The set's npm package is `@iconify-json/<name>`. */
   readonly name: string;
@@ -8,8 +8,8 @@ export interface EmojiSet {
 }
 
 /**
- * The versions and order of the quick start's sets are pinned. All three licences allow training and redistribution
- * with attribution, which every run prints.
+ * The versions are pinned, and so is the order, which numbers the vendors. All three licences allow training and
+ * redistribution with attribution, which every run prints.
  */
 export const emojiSets: readonly EmojiSet[] = [
   { name: 'noto', version: '1.2.9', author: 'Google', license: 'Apache-2.0' },

@@ -81,7 +81,9 @@ interface Machine {
 
 type Handler = (machine: Machine) => void;
 
+/** This maps each opcode's byte to its action on the stack. The comments use the opcode names of `pickletools`. */
 const OPCODES: Readonly<Record<number, Handler>> = {
+  // These are PROTO, FRAME, MARK, POP, POP_MARK and DUP.
   0x80: (m) => {
     const protocol = u8(m);
     if (protocol > 5) throw new Error(`protocol ${protocol}, expected 2 to 5`);
@@ -95,6 +97,7 @@ const OPCODES: Readonly<Record<number, Handler>> = {
   0x31: (m) => void popMark(m),
   0x32: (m) => push(m, top(m)),
 
+  // These push None, booleans, integers and floats.
   0x4e: (m) => push(m, null),
   0x88: (m) => push(m, true),
   0x89: (m) => push(m, false),
@@ -106,6 +109,7 @@ const OPCODES: Readonly<Record<number, Handler>> = {
   0x8b: (m) => push(m, bytes(m, signed32(m))), // LONG4: an integer of more than 255 bytes stays undecoded
   0x47: (m) => push(m, take(m, 8).readDoubleBE()),
 
+  // These push Python 2 strings, bytes and Unicode text.
   0x55: (m) => push(m, shortStr(m, u8(m))),
   0x54: (m) => push(m, bytes(m, signed32(m))),
   0x43: (m) => push(m, bytes(m, u8(m))),
@@ -116,6 +120,7 @@ const OPCODES: Readonly<Record<number, Handler>> = {
   0x58: (m) => push(m, text(m, u32(m))),
   0x8d: (m) => push(m, text(m, u64(m))),
 
+  // These build lists, tuples and dictionaries.
   0x5d: (m) => push(m, []),
   0x29: (m) => push(m, []),
   0x7d: (m) => push(m, new Map()),
@@ -140,12 +145,14 @@ const OPCODES: Readonly<Record<number, Handler>> = {
     for (let i = 0; i < values.length; i += 2) map.set(values[i] as PickleValue, values[i + 1] as PickleValue);
   },
 
+  // These write and read the memo, through which a pickle refers to earlier values.
   0x71: (m) => memoPut(m, u8(m)),
   0x72: (m) => memoPut(m, u32(m)),
   0x94: (m) => memoPut(m, m.memo.length),
   0x68: (m) => push(m, memoGet(m, u8(m))),
   0x6a: (m) => push(m, memoGet(m, u32(m))),
 
+  // These are GLOBAL, STACK_GLOBAL, REDUCE, NEWOBJ, NEWOBJ_EX, OBJ, BUILD and BINPERSID.
   0x63: (m) => push(m, findGlobal(m, line(m), line(m))),
   0x93: (m) => {
     const [module, name] = popMany(m, 2);

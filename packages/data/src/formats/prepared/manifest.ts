@@ -35,7 +35,7 @@ export interface Manifest {
   readonly name: string;
   /** This is the original data set's fingerprint, and the storage form: `as encoded`, or the size of the raw pixels. */
   readonly from: { readonly fingerprint: string; readonly stored: string };
-  /** This is how the original images are decoded. It is missing in sets that reader version 1 made. */
+  /** This is how the original images are decoded. Older sets lack it, which means `version-1`. */
   readonly decoding?: Decoding;
   readonly images: number;
   readonly classes: number;
@@ -43,12 +43,14 @@ export interface Manifest {
   readonly sources: readonly string[];
   /** This is the number of verification pairs, which may be 0. */
   readonly pairs: number;
+  /** This many corrupt images were left out. */
   readonly broken: number;
+  /** This many images are byte-identical to an earlier one. They are kept. */
   readonly duplicates: number;
   readonly duplicatesAcrossClasses: number;
   /** This counts the files that were skipped in the original data set. It is missing in older sets. */
   readonly ignored?: Readonly<Record<IgnoredReason, number>>;
-  /** This is missing in older sets. */
+  /** These are the copied metadata files. Older sets lack this field. */
   readonly lists?: readonly PreparedList[];
   readonly shards: readonly PreparedShard[];
   /** These are the checksums of index.bin, classes.jsonl and, if it exists, pairs.bin. */

@@ -35,6 +35,7 @@ export interface ShardAccess {
 export function openPrepared(path: string, options: LinkOptions, remote?: ShardAccess): ImageDataset {
   const folder = dataFolder(path, options);
   const root = folder.path;
+  // `pathOf` throws if a file is a link that leaves the folder.
   [MANIFEST, INDEX, CLASSES, PAIRS].forEach(folder.pathOf);
   const manifest = readManifest(root);
   const shards = remote ?? localShards(path, new Map(manifest.shards.map(({ file }) => [file, folder.pathOf(file)])));
@@ -124,7 +125,7 @@ function classNames(root: string, manifest: Manifest): string[] {
   return names as string[];
 }
 
-/** Checks that every index entry lies within its shard and names an existing class and source, so that later reads need no checks. */
+/** Checks that every index entry lies within its shard and has a valid class and camera, so reads need no checks. */
 function validateIndex(
   access: ShardAccess,
   { images, classes, sources, shards }: Manifest,
@@ -148,6 +149,7 @@ function validateIndex(
   }
 }
 
+/** Reads the verification pairs. Each is three uint32 values: two image indices, and 1 for the same identity or 0. */
 function pairsOf(root: string, { pairs, images, sha256 }: Manifest): DatasetPairs {
   const bytes = readVerified(root, PAIRS, sha256.pairs);
   const isInRange = (index: number): boolean => bytes.readUInt32LE(4 * index) < (index % 3 === 2 ? 2 : images);

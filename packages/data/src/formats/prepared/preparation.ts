@@ -40,6 +40,7 @@ export interface Preparation extends AsyncDisposable {
   readonly numBroken: number;
   readonly numDuplicates: number;
   addCorrupt(itemIndex: number, id: string, reason: string): Promise<void>;
+  /** Appends one image's encoded record. Its header's `place` is the item's index in the original data set. */
   addRecord(record: Buffer): Promise<void>;
   finish(): Promise<Manifest>;
 }
@@ -67,6 +68,7 @@ export async function openPreparation(dataset: ImageDataset, options: PrepareOpt
 /** These settings determine the output, so they must match for a resume. */
 interface Settings {
   readonly fingerprint: string;
+  /** This is `as encoded`, or the size and resize settings of the stored raw pixels. */
   readonly pixels: string;
   readonly shardBytes: number;
   readonly decoding: Decoding;
@@ -83,7 +85,7 @@ function settingsOf(dataset: ImageDataset, { pixels, resize = {}, shardBytes = 2
   };
 }
 
-/** Returns the reader version that the set in a folder was prepared or begun with, or the newest one if there is no set yet. */
+/** Returns the version of the file-reading rules that a folder's set was begun with, or the newest if it has no set. */
 export function readerVersionOfPrepared(folder: string): ReaderVersion {
   const path = [MANIFEST, IN_PROGRESS_FILE].map((name) => join(folder, name)).find((file) => existsSync(file));
   if (path === undefined) return READER_VERSION;
@@ -148,6 +150,7 @@ async function unfinishedPreparation(folder: string, dataset: ImageDataset, sett
   let [numImages, numBroken, numDuplicates, numAcross] = [0, 0, 0, 0];
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
+  // This adds a written record to the index, and logs it if its image is a duplicate.
   const register = async (header: RecordHeader, bytes: number, shard: number, offset: number): Promise<void> => {
     if (shard >= MAX_PREPARED_SHARDS)
       throw new PrepareError(folder, `it takes more than ${MAX_PREPARED_SHARDS} shards; make them larger`);

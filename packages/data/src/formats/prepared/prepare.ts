@@ -117,6 +117,7 @@ function validateOptions(dataset: ImageDataset, { folder, pixels, shardBytes, at
   check.integer('atOnce', atOnce ?? 8, 1, 256);
   if (pixels !== undefined) check.imageShape('pixels', pixels);
   check.throwIfInvalid();
+  // `sources` are the cameras. A record stores the camera in 16 bits, whose largest value means none.
   if (dataset.sources.length >= NO_SOURCE)
     throw new PrepareError(folder, `it has ${dataset.sources.length} sources, at most ${NO_SOURCE - 1} are kept`);
 }

@@ -2,7 +2,10 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PreparedShard } from './manifest.ts';
 
-/** This appends records to shard files of about equal size. A full shard is flushed to disk before the next one starts. */
+/**
+ * This appends image records to the shard files of `circlet prepare`, which have about `shardBytes` bytes each. A full
+ * shard is flushed to disk before the next one starts.
+ */
 export interface ShardWriter extends AsyncDisposable {
   append(record: Buffer): Promise<{ shard: number; offset: number }>;
   /** Flushes the last shard, and returns the list of all shards. */

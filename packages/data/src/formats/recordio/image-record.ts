@@ -1,6 +1,6 @@
 import { MAX_LABELS } from '../../limits.ts';
 
-/** The header before the image has a flag, a label and two keys. */
+/** In MXNet's RecordIO files, each image follows a header with a flag, a label and two keys (record IDs). */
 export const IMAGE_HEADER_BYTES = 24;
 
 export interface ImageRecord {

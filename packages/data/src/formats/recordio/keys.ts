@@ -2,7 +2,7 @@ import { column } from '../../core/columns.ts';
 import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 
-/** This looks up the keys of a RecordIO file's records, which must be asked for in file order. */
+/** This looks up the keys (IDs) of an MXNet RecordIO file's records in its .idx file. Ask for them in file order. */
 export interface KeysInFileOrder {
   /** Returns a record's key, or null if the index lacks it. @throws FormatError if the index has an offset between records */
   keyOf(offset: number): number | null;

@@ -44,6 +44,7 @@ export async function* walkRecords(path: string): AsyncGenerator<readonly Walked
         if (end > file.bytes) throw new Error(`it ends within a chunk of ${chunk.bytes} bytes`);
         // A header that contains the magic number is split over several chunks, so they are joined.
         if (head.length < HEAD_BYTES) head = extendHead(head, bytes, chunk, isWithin);
+        // The writer removed a 4-byte magic number wherever it split the record, and that counts towards its length.
         recordBytes += chunk.bytes + (isWithin ? 4 : 0);
         offset = end;
         isWithin = chunk.flag === CHUNK.FIRST || chunk.flag === CHUNK.MIDDLE;
@@ -75,6 +76,7 @@ function extendHead(head: Buffer, buffered: Buffer, { flag, bytes }: ChunkHeader
   return flag === CHUNK.WHOLE ? chunkData : Buffer.from(chunkData);
 }
 
+/** Wraps a parsing error in a FormatError. An error with a `code`, such as a failed read, stays as it is. */
 function damaged(path: string, offset: number, cause: unknown): Error {
   const { message, code } = cause as Error & { code?: unknown };
   if (typeof code === 'string') return cause as Error;

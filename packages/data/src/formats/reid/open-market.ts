@@ -49,6 +49,7 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
         numJunk++;
         continue;
       }
+      // Version 1 of the file-reading rules, which older runs keep, never merges a training and a test person.
       if (part === 'train' && readerVersion > 1) trained.add(person);
       const className = `${part === 'train' || trained.has(person) ? 'train' : 'test'}/${String(person).padStart(4, '0')}`;
       images.push({ id: `${folder}/${fileName}`, className, source: String(camera), part });

@@ -22,7 +22,7 @@ type Files = Readonly<Record<string, string | Uint8Array>>;
 type Draw = (image: SyntheticImage) => Promise<Uint8Array>;
 type Layout = (size: SyntheticSize, draw: Draw) => Promise<Files>;
 
-/** Each layout imitates a published data set's file names, folders, lists and approximate image size. */
+/** Each layout makes the files of a fake data set that imitates a published one's names, lists and image size. */
 export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
   /** This is InsightFace's RecordIO with class records. It has no held-out classes. */
   async recordio({ train, imagesPerClass }, draw) {
@@ -121,6 +121,7 @@ function padded(value: number, digits: number): string {
   return String(value).padStart(digits, '0');
 }
 
+// These are the MAT-file format's codes for element types, and then for array classes.
 const [INT8, INT32, UINT32, DOUBLE, MATRIX, UTF8] = [1, 5, 6, 9, 14, 16];
 const [STRUCT, CHAR, NUMBERS] = [2, 4, 6];
 const FIELD_BYTES = 32;

@@ -56,7 +56,7 @@ const USUAL_NAMES: Readonly<Record<string, readonly string[]>> = {
   ),
 };
 
-/** These names may mean either, so they are used only for a role that no other column has. */
+/** These names are ambiguous, so they are used for the path or the label only if no other column has that role. */
 const FALLBACK_NAMES = {
   path: words('imageid imgid name id'),
   label: words('id name sku product species breed'),
@@ -90,7 +90,7 @@ export function columnNamesOf(names: ColumnNames | string = {}): ColumnNames {
   return Object.fromEntries(entries);
 }
 
-/** Counts how many of the two required columns a header has. */
+/** Counts how many of the two required columns, path and label, a header has. */
 export function countRequired(header: readonly string[], names: ColumnNames): number {
   const { byRole } = matchColumns(header, names);
   return Number(byRole.has('path')) + Number(byRole.has('label'));
@@ -169,6 +169,7 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   const isPlainLabel = /^labels?$/.test(keyOfRole('label') ?? '');
   return {
     byRole,
+    // A column named `label` or `labels` wins outright, unless another column has the same name.
     rivalLabels: [...otherLabels, ...fallbackLabels].filter(
       (index) => !isPlainLabel || keys[index] === keyOfRole('label'),
     ),

@@ -76,8 +76,8 @@ export async function openFolderOrTables<File extends FoundFile>(
 }
 
 /**
- * Sorts the tables of a folder into those with a path and a label column, and those with only one of them. The label column of a
- * `certain` table is not a guess.
+ * Sorts a folder's tables into `labeled`, with a path and a label column, and `unlabeled`, which have only one of them
+ * or cannot be parsed. `certain` holds those whose label column has an unambiguous name or was named by the user.
  */
 async function findTables(
   { root, files }: Listing<FoundFile>,
@@ -87,6 +87,7 @@ async function findTables(
   const candidates = files
     .map(({ path }) => path)
     .filter((path) => isTableName(path) && path.split('/').length <= MAX_TABLE_DEPTH + 1)
+    // A file such as Kaggle's sample_submission.csv has placeholder labels.
     .filter((path) => !isSystemFile(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
     .sort();
   const names = candidates.length > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;

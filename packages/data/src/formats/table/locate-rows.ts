@@ -8,7 +8,7 @@ import { parseSplitName } from '../../core/split-names.ts';
 import { DataTableError } from '../../errors.ts';
 import type { TableRow } from './table-rows.ts';
 
-/** This says where to search for a table's images. */
+/** This says where to search for the images that a table of labels, such as a CSV file, lists. `table` is its path. */
 export interface ImageSearch {
   readonly table: string;
   /** The absolute path of the folder that holds all images. */
@@ -16,6 +16,7 @@ export interface ImageSearch {
   /** The table's own folder below the root, or ''. */
   readonly tableFolder: string;
   readonly finder: FileFinder;
+  /** Whether a row may name a file outside the root. */
   readonly outsideLinks: boolean;
 }
 
@@ -117,7 +118,7 @@ function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finde
       }
     }
   }
-  // The same names may be in train_images and test_images.
+  // The same names may be in train_images and test_images, so the folder named after the rows' split (`part`) wins.
   const part = rows[0]?.part ?? 'train';
   const matchingSplit = best.filter(({ base }) => base.split('/').some((name) => parseSplitName(name)?.part === part));
   const [rule, another] = matchingSplit.length > 0 ? matchingSplit : best;

@@ -30,7 +30,8 @@ interface LocatedRow {
 }
 
 /**
- * Opens the images that tables list, in the order of their rows. docs/data.md describes the columns.
+ * Opens the images that tables of labels (CSV, JSON Lines or Parquet) list, in the order of their rows. A row's `part`
+ * is its split, such as `train`. docs/data.md describes the columns.
  *
  * @param source - The path that the user gave: the only table, or the folder in which the tables were found.
  * @param listing - The contents of that folder.

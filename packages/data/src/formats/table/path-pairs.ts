@@ -79,7 +79,7 @@ function pairOf(cells: readonly string[], line: number): PathPair | null {
     cells.length === 4 &&
     /^\d+$/.test(cells[0] ?? '') &&
     [SAME, DIFFERENT].some((answer) => answer.test(cells[3] ?? ''));
-  // Further columns of text are ignored. A second number could be the answer too.
+  // The answer is the same-or-different flag. Other text is ignored, but a second number makes the row ambiguous.
   const [answer = '', extra] = cells
     .slice(hasIndex ? 1 : 0)
     .filter((cell) => SAME.test(cell) || DIFFERENT.test(cell) || !Number.isNaN(Number(cell)));

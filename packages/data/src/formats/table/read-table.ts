@@ -47,6 +47,7 @@ export async function openTableFile(
       const header = names ?? cells;
       // A header in the file beats a default one, and a row of several cells beats a single cell.
       const score = 2 * scoreHeader(header) + (names === null && cells.length > 1 ? 1 : 0);
+      // A default header wins only if no header was found, or if the best one is incomplete and not above this row.
       const isBetter = names === null || best.score < 1 || (best.lastHeaderRow >= row && best.score < 4);
       if (score > best.score && isBetter)
         best = { score, delimiter, header, lastHeaderRow: row - Number(names !== null) };

@@ -108,7 +108,7 @@ export async function readRows(
       part = flags.find(([role]) => TRUE.test(cell(role)))?.[1] ?? (byRole.has('istrain') ? 'test' : 'train');
       isSplitByFlags = true;
     }
-    // In open-metric-learning's tables, an image that is both is searched among all the others.
+    // In open-metric-learning's tables, an image that is both query and gallery is searched among all the others.
     const [isQuery, isGallery] = [TRUE.test(cell('isquery')), TRUE.test(cell('isgallery'))];
     if (isQuery !== isGallery) part = isQuery ? 'query' : 'gallery';
     else if (isQuery) part ??= 'validation';

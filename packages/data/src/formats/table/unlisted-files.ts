@@ -5,7 +5,7 @@ import { isSystemFile, nameOfBytes, parentOf, printablePath, systemPath } from '
 import { READER_VERSION } from '../../core/reader-version.ts';
 import type { SkipLog } from '../../core/skipped-files.ts';
 
-/** Logs every file of a data set's folder that is not used. Paths are relative to that folder. */
+/** Logs every file of a data set's folder that its table of labels does not list. Paths are relative to the folder. */
 export function logUnusedFiles(files: readonly FoundFile[], used: readonly string[], skipLog: SkipLog): void {
   const usedPaths = new Set(used.map(printablePath));
   const unused = files.map(({ path }) => path).filter((path) => !usedPaths.has(path));
@@ -22,6 +22,7 @@ export function logUnusedImages(root: string, used: readonly string[], skipLog: 
   for (const path of used) addFolder(usedFolders, parentOf(path));
   const visit = (folder: string): void => {
     const entries = entriesOf(join(root, folder));
+    // These two files mark the output folder of a training run.
     const isRunFolder = ['run.json', 'recipe.yaml'].every((name) => entries.some((entry) => entry.name === name));
     if (isRunFolder && !usedFolders.has(folder)) return;
     for (const entry of entries) {
@@ -33,6 +34,7 @@ export function logUnusedImages(root: string, used: readonly string[], skipLog: 
         continue;
       }
       const reason = reasonToSkip(name, READER_VERSION) ?? 'notListed';
+      // `litter` means hidden and system files.
       if (reason !== 'litter' && reason !== 'notAnImage') skipLog.add(reason, printablePath(path));
     }
   };

@@ -26,6 +26,7 @@ export function firstValuesOf(example: Buffer): Map<string, FeatureValue> {
     });
     if (value !== undefined) features.set(name, value);
   };
+  // Field 1 of an Example is its Features, and field 1 of that is repeated for each named feature.
   forEachField(reader, example.length, (outer, mapEnd) => {
     if (outer === 1) forEachField(reader, mapEnd, (inner, end) => (inner === 1 ? readEntry(end) : undefined));
   });

@@ -122,6 +122,7 @@ async function* samplesOf(path: string): AsyncGenerator<Sample> {
         sample.label ??= await readLabel(file, member, name.field);
     }
   } catch (cause) {
+    // An error with a `code`, such as a failed read, is not a fault of the format.
     const { code } = cause as { code?: unknown };
     if (typeof code === 'string') throw cause;
     throw new FormatError(path, FORMAT, (cause as Error).message, { cause });
