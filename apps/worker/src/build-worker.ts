@@ -38,6 +38,7 @@ export interface BuildOptions {
   readonly threads: number | undefined;
   /** The location of the data on this host. Default: the recipe's. */
   readonly data: string | undefined;
+  /** The address and access rules of the HTTP server for `/metrics`. */
   readonly metrics: PageAccess;
   /** The number of decoder processes. Default: the recipe's, else what suits the device. */
   readonly decoders?: number | undefined;
@@ -65,8 +66,9 @@ export interface BuiltWorker extends AsyncDisposable {
   /** These notes on the worker's automatic choices are logged before the first step. */
   readonly notes: readonly string[];
   readonly metrics: WorkerMetrics;
+  /** The HTTP server that serves `/metrics`. */
   readonly page: Page;
-  /** @throws PlanTooLargeError if the run should move to a plan that needs less GPU memory */
+  /** @throws PlanTooLargeError if the run should use more gradient accumulation or activation checkpointing */
   assertFitsGpu(): void;
   /** Returns the trainer. A sharded head depends on the rank and world size, so a change of them builds a new one. */
   trainerAt(place: Place): Promise<Trainer>;
@@ -77,7 +79,7 @@ const SHARDED_NOTE =
   'and a lost worker costs the steps since the last checkpoint. ' +
   '--set=head.sharded=false keeps the run fully elastic.';
 
-/** Opens the data, TensorFlow and the metrics server. @throws if the data, installation or recipe is unusable */
+/** Sets up a worker from the coordinator's `welcome` message. @throws if the data, TensorFlow or recipe is unusable */
 export async function buildWorker(
   options: BuildOptions,
   welcome: ControlBodies['welcome'],
@@ -105,6 +107,7 @@ export async function buildWorker(
       throw error;
     },
   );
+  // If the recipe leaves open whether the head (the class weights) is sharded, the number of classes decides.
   const isHeadOpen = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
   if (isHeadOpen) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
   setPhase(0, 'starting TensorFlow');

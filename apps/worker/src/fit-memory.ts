@@ -4,7 +4,7 @@ import { gpusOf, type Runtime } from '@circlet/tensorflow';
 import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
 import { estimateMemory, type TrainerOptions, TrainingPlanError } from '@circlet/training';
 
-/** Where no plan seems to fit, plans within this factor of the smallest count as equally small. */
+/** If no plan seems to fit, plans that need at most this multiple of the smallest estimate count as equally small. */
 const SIMILAR_SIZE = 1.1;
 /** TensorFlow leaves this much of a recent GPU's free memory to CUDA and its libraries. */
 const RESERVED_MIB = 1536;

@@ -43,6 +43,7 @@ const CLOCK_SAMPLE_MS = 200;
  */
 export async function joinRun(options: JoinOptions): Promise<number> {
   let worker: BuiltWorker | null = null;
+  /** The recipe and memory settings for which `worker` was built. */
   let builtFor = '';
   let job: string | null = null;
   let hasJoined = false;
@@ -177,7 +178,8 @@ async function runSession(
     await link[Symbol.asyncDispose]();
   }
   if (failure.nextMemoryPlan !== undefined) {
-    // The coordinator accepts a smaller memory plan by sending all workers away.
+    // This worker ran out of GPU memory and proposed settings that need less. If the coordinator adopts them, it drops
+    // all workers, which then join again.
     if (link.ended.reason instanceof LeftBehindError) return link.ended.reason.message;
     printWarning(errorText(failure));
   }

@@ -6,14 +6,15 @@ import { killSelf } from './kill-self.ts';
  *
  * - `user`: SIGTERM, SIGHUP and Ctrl-C ask it to leave the run in order. A second Ctrl-C ends it at once.
  * - `coordinator`: only SIGTERM asks it to leave. The coordinator handles the terminal's signals.
- * - `task`: it ignores all three. A scheduler such as Slurm signals every process, and the worker's parent stops the run.
+ * - `task` (a node's process in a scheduler's job): it ignores all three. A scheduler such as Slurm signals every
+ *   process, and the worker's parent stops the run.
  */
 export type Starter = 'user' | 'coordinator' | 'task';
 
 /** npx, Nx and the worker's own parent process pass a Ctrl-C on, so one key press arrives several times within this interval. */
 const SAME_PRESS_MS = 500;
 
-/** Returns a signal that is aborted, with the reason, when the worker is asked to leave. A repeated SIGTERM never costs the checkpoint. */
+/** Returns a signal that a request to leave aborts, with the reason. A repeated SIGTERM never costs the checkpoint. */
 export function leaveOnSignals(starter: Starter): AbortSignal {
   const leave = new AbortController();
   let askedAtMs = Infinity;

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+// This entry point runs one job, such as training or evaluating, that the command line or the parent process names.
 import { once } from 'node:events';
 import { errorText, EXIT } from '@circlet/common';
 import { CommanderError } from 'commander';
@@ -9,6 +10,7 @@ import { endWithParent, runTask } from './tasks/run-task.ts';
 import { hasLargePool, runWithLargePool } from './thread-pool.ts';
 
 process.on('disconnect', endWithParent);
+// A closed terminal or pipe must not end the worker.
 process.stdout.on('error', () => undefined);
 process.stderr.on('error', () => undefined);
 

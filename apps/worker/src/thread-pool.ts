@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { POOL_THREADS, STOP_SIGNALS } from '@circlet/common';
 
-/** Returns whether libuv's thread pool is large enough. Only a new process can change its size. */
+/** Returns whether libuv's thread pool has room for TensorFlow's blocking calls. Only a new process can resize it. */
 export function hasLargePool(environment: NodeJS.ProcessEnv): boolean {
   return Number(environment['UV_THREADPOOL_SIZE'] ?? 4) >= POOL_THREADS;
 }

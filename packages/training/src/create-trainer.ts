@@ -21,7 +21,9 @@ import type { HeldState, PendingStep, Trainer, TrainingBatch } from './trainer.t
 /** A step whose gradients are computed, and which is not yet applied or discarded. */
 interface Pending extends PendingStep {
   readonly tensors: StepGradients['tensors'];
+  /** With Partial FC, the rows of the class weights that this step sampled. */
   readonly headRows: StepGradients['headRows'];
+  /** The global batch's labels and embeddings for the cross-batch memory, if the recipe has one. */
   readonly batch: StepGradients['batch'];
   /** The loss scale with which the gradients were computed. */
   readonly lossScale: number;

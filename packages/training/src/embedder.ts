@@ -63,6 +63,7 @@ interface StageSpec {
   readonly input: TensorSpec;
   readonly dimension: number;
   readonly precision: Recipe['precision'];
+  /** The model's variables, from which the inference weights in `folded` are computed. */
   readonly sources: Record<string, Variable>;
   readonly folded: readonly FoldedSpec[];
   forward(input: tf.Tensor, context: ForwardContext): tf.Tensor2D;
@@ -83,7 +84,7 @@ function stage(engine: Engine, spec: StageSpec): Stage {
   let folded: Record<string, DeviceTensor> | undefined;
   const { dimension, input } = spec;
   const rowLength = numElements(input.shape);
-  /** The run in progress uses these, and disposes them if they were invalidated meanwhile. */
+  /** A running `run` uses these inference weights, and disposes them if they were invalidated meanwhile. */
   let inUse: Record<string, DeviceTensor> | undefined;
   const invalidate = (): void => {
     if (folded !== inUse) disposeAll(folded ?? {});

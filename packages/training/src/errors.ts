@@ -14,7 +14,7 @@ export class TrainingPlanError extends TrainingError {
   }
 }
 
-/** A batch does not have the plan's shape. */
+/** A rank's micro-batches differ in number or size from those that its graphs were compiled for. */
 export class BatchShapeError extends TrainingError {
   readonly code = 'CIRCLET_TRAINING_BATCH';
 
@@ -23,7 +23,7 @@ export class BatchShapeError extends TrainingError {
   }
 }
 
-/** A state does not belong to this recipe's model. Nothing was restored. */
+/** A training state (weights and optimizer state) does not belong to this recipe's model. Nothing was restored. */
 export class TrainingStateError extends TrainingError {
   readonly code = 'CIRCLET_TRAINING_STATE';
 

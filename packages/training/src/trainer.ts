@@ -20,7 +20,7 @@ export interface Trainer extends AsyncDisposable {
   /** The number of steps applied so far, which is also the next step's number. */
   readonly step: number;
   readonly numParameters: number;
-  /** The shapes of the gradients that are all-reduced. A sharded head's is not among them. */
+  /** The shapes of the all-reduced gradients. A sharded head (class weights split over the ranks) is not among them. */
   readonly gradientShapes: readonly (readonly number[])[];
   /** The FLOPs of this rank's convolutions and matrix products in one step. It is null without compiled graphs. */
   readonly flopsPerStep: number | null;
@@ -123,6 +123,7 @@ export interface PendingStep {
   >;
   /** The start of the step, on the clock of `performance.now()`. */
   readonly beginMs: number;
+  /** The times of this rank's forward and backward passes. */
   readonly passes: readonly Pass[];
   /** This rank's collectives in the step, in their start order. A single worker has none. */
   readonly exchanges: readonly ExchangeTimes[];

@@ -89,6 +89,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
         (error: unknown) => failed(step, isLast, error),
       );
       const clear = (): void => {
+        // The last checkpoint of a run may already have replaced this one as `current`.
         if (current?.onDisk === onDisk) current = null;
       };
       current = { step, beganMs, onDisk, ended: ended.finally(clear) };

@@ -44,11 +44,11 @@ export interface CheckpointDependencies {
   readonly arithmetic: readonly string[];
   readonly progress: Progress;
   readonly group: Group;
-  /** This signal is aborted when the generation ends. */
+  /** This signal is aborted when the generation (the current set of workers) ends, because one joins or leaves. */
   readonly ended: AbortSignal;
   readonly runFolder: RunFolder;
   readonly saves: BackgroundSaves;
-  /** Resolves when the ledger (the file that records which batches were trained) has all batches before this one. */
+  /** Resolves when the ledger (the file that records which batches were trained) lists the first `batches` batches. */
   readonly flushLedger: (batches: number) => Promise<void>;
 }
 

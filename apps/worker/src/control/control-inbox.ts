@@ -2,6 +2,7 @@ import type { ControlBodies, ControlKind, ControlMessage } from '@circlet/protoc
 import { JoinRefusedError, LeftBehindError, RunAbortedError } from '../errors.ts';
 import { pendingReplies } from './pending-replies.ts';
 
+/** The coordinator announces, starts, cancels or winds down a process group, or dismisses this worker. */
 export type MembershipMessage = Extract<
   ControlMessage,
   { kind: 'prepare' | 'commit' | 'abandon' | 'drain' | 'goodbye' }
@@ -37,6 +38,7 @@ export interface WritableInbox extends ControlInbox {
   receive(message: ControlMessage): void;
   /** Sets the listener for acknowledgements, which cover all of this worker's messages up to `sequence`. */
   onAcknowledged(listener: (sequence: number) => void): void;
+  /** Sets the listener for the coordinator's answer to a reconnection. */
   onWelcomeBack(listener: (body: ControlBodies['welcomeBack']) => void): void;
   /** Aborts `ended`, after which no message arrives. */
   end(reason: Error): void;

@@ -88,6 +88,7 @@ export async function joinCoordinator(
   /** This number grows each time a new coordinator takes the run over. */
   let incarnation = 0;
   let peerTimeoutMs = expectedPeerTimeoutMs;
+  /** `welcome` sets the run's ID, the token for reconnecting, and how long to wait for a lost coordinator. */
   let membership: { readonly job: string; readonly token: JoinToken | null; readonly waitMs: number } | null = null;
   /** These messages are sent in order after `welcomeBack`. One with sequence number 0 needs no acknowledgement. */
   let backlog: PendingMessage[] = [];

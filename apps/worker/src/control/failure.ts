@@ -13,13 +13,14 @@ export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): 
   return { code, message: isKnown ? message : (stack ?? message), userError: isUserError(error) };
 }
 
-/** Works like {@link failureOf} for a worker on a GPU. If that has too little memory, it proposes a smaller memory plan. */
+/** Describes a GPU worker's error. Out of memory, it proposes more gradient accumulation or checkpointing. */
 export function gpuFailureOf(
   thrown: unknown,
   { recipe, numShards, memoryPlans = [] }: ControlBodies['welcome'],
 ): Failure {
   if (thrown instanceof PlanTooLargeError) return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan };
   if (!isOutOfMemory(thrown)) return failureOf(thrown);
+  // `memoryPlans` lists such settings, the current ones first. `numShards` is the number of micro-batches.
   const [plan = { numShards, checkpointing: false }] = memoryPlans;
   const failure = failureOf(thrown, gpuMemoryAdvice(parseStoredRecipe(recipe), plan));
   return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1 } : failure;

@@ -81,10 +81,12 @@ export async function participate(
   });
   const log: RunLogger = (level, text) => link.send('note', { level, text });
   const sampled = timeline === null ? sampledTimeline(link) : null;
+  /** The sockets that are bound for the next generation's process group. */
   let lanes: BoundLanes | null = null;
   let isOver = false;
   using selfCheck = allReduceCheck(worker.engine);
 
+  /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // After this worker has left, another rank writes checkpoints into the same folder.
     if (leave.aborted) await saves.settled();
@@ -123,6 +125,7 @@ export async function participate(
         const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
         group = formed;
         await selfCheck.run(formed, signal);
+        // `record.source` is the rank that passes its training state to `record.receivers`, or −1 if none has one.
         if (recipe.head.sharded && record.source < 0) {
           // Re-sharding replaces the trainer, whose tensors a checkpoint in progress still reads.
           await unlessAborted(saves.settled(), signal);

@@ -7,7 +7,8 @@ const TRACE_DELAY_MS = 20;
 
 /**
  * Compiles the graphs for neighboring world sizes ahead of time, so that a resize does not wait for a compilation. It
- * tries one rank fewer, then one more, then two fewer (a lost host), and compiles at most one graph in each step.
+ * tries one rank fewer, then one more, then two fewer (a lost host), and compiles at most one graph in each step. The
+ * world size cannot exceed `numShards`, the number of micro-batches, and with `isFixed` it cannot change at all.
  *
  * @param announce - Reports that the event loop is about to block. Its result is disposed of after the compilation.
  * @returns A function to call whenever a step has started to compute its gradients.

@@ -55,6 +55,7 @@ export interface ReplicaEvidence {
   readonly ranks: readonly number[];
   /** Each rank's GPU or CPU model. */
   readonly devices: readonly string[];
+  /** A replica's values are divided into this many consecutive slices, which are hashed separately. */
   readonly numSlices: number;
   /** The slices that differ, with their tensors and each rank's hash. A newcomer's hash is empty. */
   readonly slices: readonly {

@@ -8,7 +8,7 @@ import { initialMembership, type MembershipEffect, type MembershipEvent, step } 
 export interface GenerationWork {
   /** Connects the process group and synchronizes the training state. Resolves to the `ready` message. */
   form(): Promise<ControlBodies['ready']>;
-  /** Trains, and resolves to the `finished` message, or to null if all ranks left for the next generation. */
+  /** Trains until the end (`finished`) or the next generation (null). `wishes` returns requests to stop or save. */
   train(wishes: () => Wishes): Promise<ControlBodies['finished'] | null>;
   /** Aborts the group's collective ops on all ranks. */
   abort(reason: string): void;
@@ -67,6 +67,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       case 'say':
         return link.send(effect.message, effect.body);
       case 'stand':
+        // This worker tells the coordinator that it can join the next generation.
         return void reportAvailable(effect.generation).catch(end);
       case 'form':
         return form(effect.record);

@@ -36,6 +36,7 @@ export type MembershipEvent =
   | { readonly kind: 'finished'; readonly finished: ControlBodies['finished'] }
   /** The process received a signal that asks it to leave. */
   | { readonly kind: 'leave'; readonly reason: string }
+  /** The coordinator dismisses this worker. */
   | { readonly kind: 'goodbye' };
 
 type SentKind = 'ready' | 'suspect' | 'leaving' | 'finished';

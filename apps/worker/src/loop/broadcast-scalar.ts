@@ -3,6 +3,7 @@ import type { Group } from '@circlet/collective';
 /** Broadcasts one number from rank 0, rounded to fp32, so that all ranks base a decision on the same value. */
 export async function broadcastScalar(group: Group, name: string, value: number): Promise<number> {
   const shared = Float32Array.of(value);
+  // The `urgent` lane is a connection for small messages, which do not queue behind the gradients.
   await group.broadcast(shared, 0, { name, lane: 'urgent' });
   return shared[0] as number;
 }

@@ -16,7 +16,7 @@ import type { Trainer } from '@circlet/training';
 import type { HeldOut, TrainingData } from '@circlet/training/loader';
 
 interface HeldOutOptions extends Required<EmbeddingOptions> {
-  /** Whether the ranks divide whole batches instead of images, so that no batch depends on the world size. */
+  /** Whether the ranks divide whole batches of `BLOCK` images, so that no batch depends on the world size. */
   readonly inBlocks: boolean;
   /** Called on a rank whose images or embeddings cannot be evaluated. All ranks then skip this evaluation. */
   readonly onSkipped: (error: Error) => void;
@@ -31,7 +31,8 @@ export interface HeldOutScores extends RetrievalScores {
 const FAILED = -1;
 
 /**
- * Embeds the held-out images, divided among the ranks, and computes the retrieval metrics on rank 0.
+ * Embeds the held-out ("unseen") images, divided among the ranks, and computes the retrieval metrics on rank 0.
+ * `onShare` receives the fraction of this rank's images that is done.
  *
  * @param onEmbedded - Receives all embeddings on rank 0, after they were scored.
  * @returns The metrics on rank 0. It is null on other ranks, without held-out classes, or after a skipped evaluation.
@@ -92,6 +93,7 @@ export async function evaluateRawPixels(data: TrainingData, unseen: ImageDataset
   return { ...scores, conventions: { ...scores.conventions, embedding } };
 }
 
+/** Builds the coordinator's `evaluation` message. Its `conventions` say how the metrics were computed. */
 export function scoresMessage(
   what: 'unseen' | 'validation' | 'pretrained' | 'raw-pixels',
   step: number,

@@ -60,7 +60,7 @@ export async function finishTraining(finish: FinishContext): Promise<string> {
   let { step } = trainer;
   const keepsPretrained = recipe.validation.keepPretrained === true;
   const pretrained = keepsPretrained ? await evaluatePretrained(finish) : null;
-  // Trained weights that alone cannot be evaluated count as worse, as when their embeddings are not finite.
+  // If only the trained weights cannot be evaluated, as when their embeddings are not finite, they count as worse.
   const isWorse = pretrained !== null && (scores === null || isWorseThan(scores, pretrained, recipe.validation));
   if (keepsPretrained && (await broadcastScalar(group, 'pretrained', Number(isWorse))) === 1) {
     await writeModel(finish);
@@ -106,7 +106,7 @@ async function evaluateBest(finish: FinishContext): Promise<HeldOutScores | null
   return restoresBest || validation !== null ? await evaluateTest(finish) : last;
 }
 
-/** Puts the initial weights back and evaluates them. Weights that cannot be read any more cost a warning, not the trained model. */
+/** Restores and evaluates the pretrained weights. If their file is unreadable, it warns and returns null. */
 async function evaluatePretrained(finish: FinishContext): Promise<HeldOutScores | null> {
   const { trainer, data, group, link, recipe, evaluate, log } = finish;
   link.setPhase(trainer.step, 'evaluation');
@@ -125,7 +125,7 @@ async function evaluatePretrained(finish: FinishContext): Promise<HeldOutScores 
   return await evaluate(data.test, { isBaseline: true });
 }
 
-/** Says which choices the reported images took part in, because each makes their metrics a little optimistic. */
+/** Says whether the test images also served to select the model, which makes their metrics a little optimistic. */
 function selectionOf({ data, progress, recipe }: FinishContext, hasPretrained: boolean): string | null {
   const metric = { recallAt1: 'Recall@1', map: 'mAP', mapAtR: 'mAP@R' }[metricOf(recipe.validation)];
   const hasBest = recipe.validation.bestCheckpoint && progress.best !== null;

@@ -6,7 +6,9 @@ export interface StepResult {
   readonly step: number;
   /** The batch's index in the global order. It exceeds `step` once a batch has been skipped. */
   readonly batch: number;
+  /** The step's loss, gradient norm and other measurements from before the update. */
   readonly pending: Awaited<ReturnType<Trainer['gradients']>>;
+  /** The duration of each phase of the step, such as waiting for data. */
   readonly seconds: Readonly<Record<string, number>>;
 }
 

@@ -37,6 +37,7 @@ export interface GenerationOptions {
   readonly runFolder: RunFolder;
   readonly group: Group;
   readonly replicas: ReplicaCheck;
+  /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
   readonly wishes: () => Wishes;
   /** This signal is aborted when the generation is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
@@ -54,6 +55,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const { progress } = rankState;
   const { rank, size, generation } = group;
   const dimension = recipe.model.embeddingDimension;
+  // A "shard" is a micro-batch of the global batch, and `deal` tells the data loader which ones this rank loads.
   const localMicroBatches = planShards(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
   data.deal(localMicroBatches);
   const begin = performance.now();
@@ -98,6 +100,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     });
     if (shown !== null) link.send('retrievals', shown);
   };
+  // The ledger is the coordinator's file that records which batches were trained or skipped.
   const flushLedger = (batches: number): Promise<void> => untilRecorded(link, generation, batches, signal);
   const checkpoints = generationCheckpoints({
     trainer,

@@ -15,7 +15,7 @@ export interface TrainingLoop {
   readonly data: TrainingData;
   readonly progress: Progress;
   readonly phases: Phases;
-  /** Returns this rank's flags (stop, save, a hash of its weights), which are all-reduced with the step's last gradient bucket. */
+  /** Returns this rank's flags (stop, save, a hash of its weights), which are all-reduced with the gradients. */
   readonly nextCommitFlags: () => Promise<StepBallot>;
   /** Resolves when all ranks have called it. */
   readonly barrier: () => Promise<void>;
@@ -114,6 +114,7 @@ async function validateAndSave(
   { stop, save }: { readonly stop: boolean; readonly save: boolean },
 ): Promise<boolean> {
   const { step } = trainer;
+  // `progress.followed` is the last step whose validation and checkpoint are done.
   const isNew = progress.followed < step;
   if (isNew && validation.isDue(step) && progress.validated < step) {
     await phases.run('validation', step - 1, () => validation.run());

@@ -1,6 +1,6 @@
 import { bindLanes, connectGroup, type Group } from '@circlet/collective';
 
-/** Sends this probe's endpoints to `circlet doctor`, which answers with its rank and the endpoints of all ranks. */
+/** Sends the socket addresses of this test process (a probe) to `circlet doctor`, which answers with all ranks'. */
 export type Rendezvous = (
   endpoints: readonly string[],
 ) => Promise<{ readonly rank: number; readonly endpoints: readonly (readonly string[])[] }>;

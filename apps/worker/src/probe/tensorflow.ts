@@ -26,6 +26,7 @@ export function runtimeInfo(runtime: Runtime): RuntimeInfo {
 /** The result of `circlet doctor`'s test of TensorFlow, which runs in a separate process. */
 export interface TensorflowProbe extends RuntimeInfo {
   readonly directory: string;
+  /** Whether the libraries' `directory` was named in the environment, chosen by `circlet install`, or found. */
   readonly source: string;
   /** Whether bf16 is computed natively, and not emulated in float32. */
   readonly isBf16Native: boolean;

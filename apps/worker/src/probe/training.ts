@@ -56,7 +56,7 @@ const VIT = {
   vit: { size: 'tiny', patchSize: 4, pretrainedImageSize: SIDE },
 };
 
-/** Each trial adds the kernels and collective ops that its name lists. */
+/** Returns the recipe overrides of each trial by its name, which lists the kernels and collective ops that it tests. */
 function trialsOf({ mixedPrecision, isReference }: TrialSettings): Record<string, Record<string, OverrideValue>> {
   const bf16Buckets = mixedPrecision === 'bf16' && !isReference ? { megabytes: 0.05 } : null;
   return {
@@ -94,7 +94,7 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
     const recipe = applyOverrides(parseRecipe(RECIPE), { ...overrides, 'batch.global': global });
     trials.push({ name, ...(await train(engine, group, recipe)) });
   }
-  // TF32's error would pass the tolerances of a training. In this product it changes the result from 1 to 0.
+  // TF32's rounding error is too small to show in the trainings above. In this product it turns the result 1 into 0.
   const bits = [await float32BitInProduct(engine, false), await float32BitInProduct(engine, !settings.isReference)];
   trials.push({ name: 'matrix products without TF32', precision: 'fp32', losses: bits, update: bits, weightsHash: '' });
   await group.barrier({ name: 'end' });

@@ -1,4 +1,5 @@
-// The flags of the worker's tasks are declared here once, for the commands of `circlet`, the library and the worker's own subcommands.
+// The command-line flags of a worker's jobs (train, evaluate, embed, …) are declared here once. The `circlet` commands,
+// the library and the worker's own subcommands share them.
 import { type Flag, integerParser, section, WorkerUsageError } from '@circlet/common';
 import { kList, reRankingOf } from '@circlet/inference/protocol-flags';
 

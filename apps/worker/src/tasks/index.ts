@@ -1,3 +1,3 @@
-// This entry point has what another program needs to give a worker a task. It loads neither TensorFlow nor tfjs.
+// This entry point lets another program give a worker a job, such as evaluating, without loading TensorFlow or tfjs.
 export * from './flags.ts';
 export * from './messages.ts';

@@ -35,7 +35,7 @@ export async function runTask<Name extends TaskName>(
   { name, options }: TaskRequest<Name>,
   onProgress: OnProgress,
 ): Promise<TaskResult<Name>> {
-  // A training worker does both itself, because it claims a GPU of its own.
+  // The `join` task trains. It selects its device and loads its plugins itself, because it claims a GPU of its own.
   if (name !== 'join') {
     await (await import('@circlet/tensorflow/hardware')).selectDevice(options.device ?? 'auto', { warn });
     await (await import('@circlet/plugins')).usePlugins(options.plugin);
@@ -50,7 +50,8 @@ export function endWithParent(): void {
 
 async function join(options: TaskOptions<'join'>): Promise<number> {
   const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
-  // Only a worker that a coordinator started has a slot, which is its index among those workers.
+  // Only a worker that a coordinator started has a slot, which is its index among those workers. The starter `task` is
+  // one node's process in a multi-node job.
   const starter = slot < 0 ? 'user' : options.supervised === true ? 'task' : 'coordinator';
   // A coordinator's own worker outlives it, to wait for a successor.
   if (starter === 'coordinator') process.off('disconnect', endWithParent);

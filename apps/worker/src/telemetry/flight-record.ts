@@ -89,6 +89,7 @@ export function flightRecord(nowMs: () => number): FlightRecord {
     whereabouts() {
       const at = nowMs();
       const collectives = ring.flatMap(({ generation: entryGeneration, activity }) =>
+        // Only a collective op has a `lane`, the connection that carries it.
         entryGeneration === generation && 'lane' in activity ? [activity] : [],
       );
       const progressTimes = collectives.map(({ movedMs, endMs }) => Math.max(movedMs, endMs ?? 0));

@@ -29,7 +29,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   step(step: StepMetrics): void;
   /** Counts a batch that was skipped because its loss or gradient was not finite. */
   refused(): void;
-  /** Counts a rejected connection, frame or request. */
+  /** Counts a connection, message or HTTP request that was rejected as unauthorized or malformed. */
   stranger(reason: StrangerReason): void;
   /** Counts a checkpoint's outcome. For a saved one, `seconds` is the time from its start to its final rename. */
   checkpoint(outcome: 'saved' | 'failed' | 'left out', seconds?: number): void;

@@ -14,7 +14,7 @@ export interface StepTimeline {
   phase(phase: PhaseTimes): void;
   collective(report: Pick<CollectiveReport, 'name' | 'lane' | 'bytes' | 'beginMs' | 'endMs'>): void;
   wait(wait: Wait): void;
-  /** Adds the spans of an applied step and sends them. */
+  /** Adds an applied step's forward and backward `passes` and its collective ops (`exchanges`), and sends all spans. */
   applied(step: number, pending: Pick<PendingStep, 'beginMs' | 'passes' | 'exchanges'>): void;
   /** Sends the remaining spans. The worker calls it before its final message. */
   flush(): void;
@@ -67,11 +67,13 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
       if (first !== undefined && last !== undefined) add('step', `step ${applied}`, first.beginMs, last.endMs);
       const at = (secondsIn: number): number => beginMs + 1_000 * secondsIn;
       for (const { name, readySeconds, endSeconds } of exchanges) {
+        // "Ports" are the collective ops inside the compiled graph.
         add('ports', name, at(readySeconds), at(endSeconds), true);
       }
       for (const { name, beginSeconds, endSeconds } of passes) add('step', name, at(beginSeconds), at(endSeconds));
       const gradients = stepPhases.findLast(({ phase }) => phase === 'gradients');
       const backward = passes.at(-1);
+      // The `bulk` lane carries the gradient all-reduce. This span is the part that outlasts the backward pass.
       if (gradients !== undefined && backward !== undefined && exchanges.some(({ lane }) => lane === 'bulk')) {
         add('step', 'sums not hidden', at(backward.endSeconds), gradients.endMs);
       }

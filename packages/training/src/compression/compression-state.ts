@@ -5,9 +5,9 @@ import { disposeAll } from '../step/host-arrays.ts';
 import { type Compression, compressionInputs, errorName, INVERSE_WORLD_SIZE, warmStartName } from './power-sgd.ts';
 
 /**
- * PowerSGD's error buffers and warm starts on one worker's device. They are no part of the replica: checkpoints, state transfer
- * and the replica consistency check leave them out. Workers whose warm starts differ still get equal sums, and have equal warm
- * starts again after one step.
+ * PowerSGD's error buffers and warm starts on one worker's device. Unlike the weights, they may differ between workers,
+ * so they are not saved in checkpoints, copied to new workers or compared across ranks. Workers whose warm starts
+ * differ still get equal sums, and have equal warm starts again after one step.
  */
 export interface CompressionState extends Disposable {
   /** Returns the inputs of a compressed step. The caller must not dispose them. */
@@ -57,7 +57,7 @@ function initialState(engine: Engine, compression: Compression, seed: number): R
   compression.stacks.forEach((_, index) => {
     const [error, q] = [specs[errorName(index)], specs[warmStartName(index)]] as [TensorSpec, TensorSpec];
     state[errorName(index)] = engine.upload(error, new Float32Array(numValues([error])));
-    // Dropout masks use the seeds [seed, n] with n ≥ 0.
+    // A negative second seed keeps these numbers apart from the dropout masks, which use [seed, n] with n ≥ 0.
     const warmStart = statelessUniform([seed, -1 - index], numValues([q])).map((value) => value - 0.5);
     state[warmStartName(index)] = engine.upload(q, warmStart);
   });

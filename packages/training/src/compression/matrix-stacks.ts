@@ -13,7 +13,7 @@ export interface MatrixStack {
 /** A matrix is compressed if its two factors are more than this many times smaller, like PyTorch's `min_compression_rate`. */
 const MIN_COMPRESSION_RATE = 2;
 
-/** Returns the gradients that are worth compressing at this rank, grouped by shape. Vectors never are. */
+/** Returns the gradients that are worth approximating by matrices of rank `rank`, grouped by shape. No vector is. */
 export function matrixStacks(
   gradients: readonly { readonly name: string; readonly shape: readonly number[] }[],
   rank: number,

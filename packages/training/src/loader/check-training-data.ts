@@ -10,14 +10,14 @@ const MIN_ANCHOR_FRACTION = 0.1;
 /** The result of the checks when none of them has failed. */
 export interface CheckedData {
   readonly sampler: PlannedSampler;
-  /** Its `unseen` is null if no metric can be computed on the held-out images. */
+  /** Its `unseen` (the held-out images) is null if no metric can be computed on them. */
   readonly split: DatasetSplit;
   readonly warnings: readonly string[];
 }
 
 /**
- * Checks from the index alone, without decoding an image, that batches can be drawn, that the losses find positives and
- * negatives in them, and that the held-out images can be evaluated.
+ * Checks from the labels alone, without decoding an image, that batches can be drawn, that the losses find positives
+ * and negatives in them, and that the held-out images can be evaluated.
  *
  * @param createSampler It is called only if the data fills a batch.
  * @throws TrainingDataError with all problems, if training cannot start or cannot learn
@@ -57,6 +57,7 @@ function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: Datas
   const problems: DataProblem[] = [];
   const numImages = train.items.length;
   const numPaired = countPaired(classSizes(train));
+  // An item's `part` is its predefined split. Without those, every `data.unseenEvery`-th class is held out.
   const isSplitByClass = unseen !== null && train.items.at(0)?.part === undefined;
   const orAll = isSplitByClass
     ? `, or also train the ${unseen.classes.length} held-out classes with --set=data.unseenEvery=0`
@@ -130,6 +131,7 @@ export function evaluationProblem(heldOut: ImageDataset): string | null {
   const queries: { readonly classIndex: number; readonly sourceIndex?: number }[] = [];
   let hasCameras = true;
   items.forEach((item) => {
+    // In re-identification data, `sourceIndex` identifies the camera.
     const { part, classIndex, sourceIndex } = item;
     if (part !== 'query' && part !== 'gallery') return;
     hasCameras &&= sourceIndex !== undefined;

@@ -17,7 +17,7 @@ interface FillRequest {
   readonly items: Int32Array;
 }
 
-/** A linear probe has one feature cache for each split. The caches survive changes of the world size. */
+/** Holds the features of a linear probe's frozen backbone, in one cache for each data split, across resizes. */
 export interface FeatureCaches {
   get(images: ImageDataset): FeatureCache | undefined;
   /** Creates the missing caches and fills them. From now on, all caches compute their features with `extract`. */
@@ -26,7 +26,7 @@ export interface FeatureCaches {
 
 export function featureCaches(dimension: number): FeatureCaches {
   const caches = new Map<ImageDataset, FeatureCache>();
-  // A resize replaces a trainer whose head is sharded, so no cache may hold on to the first one.
+  // A change of the world size may replace the trainer, so the caches always call the latest `extract`.
   let latest: Trainer['features'];
   return {
     get: (images) => caches.get(images),

@@ -16,7 +16,8 @@ export interface TrainingSplit extends CheckedData {
 }
 
 /**
- * Splits a data set as the recipe says, and plans its training batches, each of `numShards` micro-batches.
+ * Splits a data set into training, validation and test (`unseen`) images, and creates the sampler, whose batches have
+ * `numShards` micro-batches. `data.quarterTurns` adds each class's rotations by 90°, 180° and 270° as new classes.
  *
  * @throws DataError, TrainingDataError
  */

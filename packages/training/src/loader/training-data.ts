@@ -26,13 +26,14 @@ export interface HeldOut {
 }
 
 interface CacheOptions extends FillOptions {
-  /** The position of the next batch in the global order. */
+  /** The index of the next global batch, counted over all epochs. */
   readonly position: number;
   readonly includesHeldOut: boolean;
 }
 
 /** One rank's access to the data of a run: its training batches, and the held-out splits. */
 export interface TrainingData extends RankBatches, AsyncDisposable {
+  /** The training images (`train`) and the held-out test images (`unseen`). */
   readonly split: DatasetSplit;
   /** These are shown before the first step, for example if the run cannot be evaluated. */
   readonly warnings: readonly string[];
@@ -54,6 +55,7 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
   cacheFeatures(extract: Trainer['features'], options: CacheOptions): Promise<void>;
   /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
   mustBeThatOf(samplerState: JsonValue): void;
+  /** The corrupt images found so far. */
   readonly skipped: readonly { readonly id: string; readonly reason: string }[];
 }
 

@@ -58,6 +58,7 @@ function shardedClassObjective(
     gather: (row: tf.Tensor2D): tf.Tensor2D => allGather(row, { name: 'head/parts', counts: ranks.map(() => 1), rank }),
   };
   return fp32(() => {
+    // A loss with `parts` is applied separately to equally long pieces of the embedding.
     const results = losses.classLevel.map(({ loss, weight, input, parts }) => {
       // Each rank's classes contribute to the gradient of every embedding, so that gradient is summed over ranks.
       const embeddings_BD = withSummedGradient(gathered[input] as tf.Tensor2D, { name: 'head/embeddings' });

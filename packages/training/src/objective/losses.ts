@@ -6,7 +6,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { LossDefinition } from './define-loss.ts';
 import { pluginLoss } from './plugin-loss.ts';
 
-/** The output of the network that a loss is computed on. */
+/** The network output that a loss takes: the final embeddings, or the features before the neck (as in BNNeck). */
 export type LossInput = 'embeddings' | 'features';
 
 export interface WeightedLoss<L> {
@@ -17,7 +17,7 @@ export interface WeightedLoss<L> {
   readonly remembers: boolean;
   /** Whether the loss is a mean of independent per-anchor losses, so that ranks can divide the anchors among them. */
   readonly isPerAnchor: boolean;
-  /** The parts of the embedding, each of which gets its own loss. Null means that the embedding is not split. */
+  /** The loss is applied to the `first` of `of` equally long pieces of the embedding, or with null to the whole. */
   readonly parts: EmbeddingParts | null;
 }
 
@@ -33,6 +33,7 @@ export function buildLosses(recipes: readonly LossRecipe[]): Losses {
     weight: recipe.weight,
     input: recipe.input,
     remembers: 'memory' in recipe && recipe.memory !== null,
+    // The kinds of loss that accept a cross-batch memory are means over anchors, unless `reduction` says otherwise.
     isPerAnchor: 'reduction' in recipe ? recipe.reduction === 'anchor-mean' : 'memory' in recipe,
     parts: partsOf(recipe),
   }));

@@ -27,7 +27,7 @@ export interface Objective {
   readonly value: tf.Scalar;
   /** The first loss's statistics have shape [NUM_STATISTICS] and no gradient. */
   readonly statistics: tf.Tensor1D;
-  /** This is the first loss's sample of similarities (see `LossResult`), or null if another graph computes it. */
+  /** The first loss's similarities of R anchors to K partners, for plots. Null if another graph computes them. */
   readonly sample_2RK: tf.Tensor3D | null;
   /** The global batch's detached embeddings for the cross-batch memory, if this graph all-gathers them. */
   readonly remembered_BD?: tf.Tensor2D;

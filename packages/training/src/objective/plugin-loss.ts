@@ -27,6 +27,7 @@ type Built = ((...inputs: unknown[]) => unknown) &
  */
 export function pluginLoss(recipe: LossEntry, find: () => LossDefinition): PairLevelLoss | ShardableLoss {
   const { kind: name, level = 'pair' } = recipe;
+  // `x` holds embeddings or class cosines, and the mask `nonzero_B` is 0 for samples whose embedding is all zeros.
   const evaluate = (
     x: tf.Tensor2D,
     labels: tf.Tensor1D,

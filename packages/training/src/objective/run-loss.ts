@@ -25,6 +25,7 @@ export function lossOfRun(
 ): Objective {
   const { losses, recipe, head } = plan;
   const terms: Objective[] = [];
+  // `gathering` says how a loss sees the global batch: by an all-gather in this graph, or by gradient caching.
   if (plan.gathering === 'direct') terms.push(directBatchLoss(plan, outputs, parameters, inputs));
   if (plan.gathering === 'cached') terms.push(cachedBatchLoss(plan, outputs, inputs));
   if (losses.classLevel.length > 0 && head?.sharded === false) {
@@ -64,7 +65,7 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
   });
 }
 
-/** With gradient caching, an earlier pass computed the embeddings' gradient. This term has it, and the value 0. */
+/** Returns a term whose value is 0 and whose gradient is the embeddings' gradient that an earlier pass cached. */
 function cachedBatchLoss(plan: TrainingPlan, outputs: Outputs, inputs: Tensors): Objective {
   const local_BD = outputs[batchLossInputs(plan)[0] as LossInput];
   return fp32(() => {

@@ -16,7 +16,7 @@ export interface AnchorShard {
 /** A loss over the global batch. It is equal on all ranks, except for the sample of similarities. */
 export type BatchResult = Pick<LossResult, 'loss' | 'statistics' | 'sample_2RK'>;
 
-/** From this many pairs in a step, dividing them saves more than the extra all-reduce costs (docs/benchmarks.md). */
+/** From this many pairs in a step, dividing them among the ranks saves more time than the extra all-reduce costs. */
 const MIN_PAIRS_TO_SHARD = 1_024 * 1_024;
 
 /** Returns whether each rank computes only its anchors' pairs. `capacity` is the cross-batch memory's size, or 0. */

@@ -99,6 +99,7 @@ function compileUpdate(
     xla,
     inputs: {
       scalars: float32([2 * SCALARS.length]),
+      // This vector holds the all-reduced loss, its statistics and batch norm's batch statistics.
       [TOTALS]: float32([totalsLength(model)]),
       ...Object.fromEntries(groups.map((group) => [gradientName(group.name), float32(gradientShape(plan, group))])),
       ...headRowsInput(plan),
@@ -122,7 +123,8 @@ function compileUpdate(
           updateGroup(recipe.optimizer, { group, gradient, scalars, rows_K, allowsFusedAdam }, scope);
         }
       };
-      // XLA compiles all flat groups as one cluster. Each large parameter has its own, so that their temporaries need not coexist.
+      // A flat group stores many small parameters in one vector, and XLA compiles all of those as one cluster. Each
+      // large parameter has its own cluster, so that their temporaries need not coexist.
       fusible(() => update(groups.filter(({ isFlat }) => isFlat)));
       update(groups.filter(({ isFlat }) => !isFlat));
       if (model.buffers.length > 0) updateRunningStatistics(model, scope);

@@ -59,7 +59,7 @@ export function isUsedIn16Bits({ group }: ModelParameter): boolean {
   return group === 'weight' || group === 'prelu';
 }
 
-/** @throws TrainingPlanError if a rate factor names no parameter, because a typo would silently train at another rate */
+/** @throws TrainingPlanError if a per-layer learning rate factor names no layer, so that a typo is not ignored */
 export function assertRateFactorsNameLayers({ rateFactors }: OptimizerRecipe, { parameters }: Model): void {
   const unknown = rateFactors.find(({ layer }) => !parameters.some(({ name }) => isInLayer(name, layer)));
   if (unknown === undefined) return;

@@ -17,6 +17,7 @@ export function scheduleFactor(
 ): number {
   const warmupSteps =
     schedule.warmupSteps > 0 ? schedule.warmupSteps : Math.round(schedule.warmupEpochs * stepsPerEpoch);
+  // `warmupFrom` is LinearLR's `start_factor`, `final` the cosine's last factor, and `factor` MultiStepLR's `gamma`.
   if (step < warmupSteps) return schedule.warmupFrom + (1 - schedule.warmupFrom) * (step / warmupSteps);
   const progress = Math.min(1, (step - warmupSteps) / Math.max(1, totalSteps - warmupSteps));
   switch (schedule.kind) {

@@ -38,7 +38,7 @@ export interface Bucket {
 /** Gradients of up to this many values, such as those of norm layers, stay in float32. Together they are a few hundred kilobytes. */
 const MAX_FLOAT32_VALUES = 4096;
 
-/** Returns the buckets that a recipe asks for. With `bf16Buckets`, the small gradients follow in one float32 bucket. */
+/** Returns a recipe's all-reduce buckets. `bf16Buckets` sends large gradients in bf16, then small ones in float32. */
 export function gradientBuckets(parameters: readonly Sized[], collective: Recipe['collective']): Bucket[] {
   const { firstBucketMegabytes, bucketMegabytes, bf16Buckets = null } = collective;
   const bucketsOf = (some: readonly Sized[], megabytes: number, bf16: boolean): Bucket[] => {

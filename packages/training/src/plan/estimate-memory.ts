@@ -69,6 +69,7 @@ function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
   const labels_B = tensors['labels'] as tf.Tensor1D;
   const head_CD = tensors[HEAD] as tf.Tensor2D;
   const terms = [...penalties];
+  // Some loss needs the embeddings of the whole global batch.
   if (plan.gathering !== 'none') {
     const pad = (rows: tf.Tensor2D): tf.Tensor2D => tf.concat([rows, tf.zeros([global - runSize, rows.shape[1]])]);
     const gathered = fp32(() => ({ embeddings: pad(outputs.embeddings), features: pad(outputs.features) }));

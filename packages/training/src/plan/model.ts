@@ -10,6 +10,7 @@ export const HEAD = 'head.weight';
 export interface ModelParameter {
   readonly name: string;
   readonly shape: readonly number[];
+  /** The parameter's role, such as weight or norm scale, which decides whether it gets weight decay. */
   readonly group: ParameterGroup;
   readonly trainable: boolean;
 }

@@ -18,6 +18,7 @@ export interface StepTimes {
   readonly beginMs: number;
   /** With gradient caching, the end of the first forward pass and of the loss's gradient. Otherwise it is null. */
   readonly embeddedMs: number | null;
+  /** The executions of the compiled forward and backward graph, one for each gradient accumulation step. */
   readonly runs: readonly RunTimes[];
   /** This is when the last gradient was computed. After it, the last graph only waited for the all-reduce. */
   readonly backwardEndMs: number;

@@ -135,7 +135,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     );
   }
   const rowCounts = ranks.map(({ count }) => count * shardSize);
-  // Collective ops are ordered by their depth in the graph, which surely agrees only if all graphs have the same ops.
+  // Ranks can divide the anchors only if their graphs have the same ops, because collective ops run in the order of
+  // their depth in the graph.
   const haveSameOps = !runsAtOnce || synchronised || numShards % size === 0;
   const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head);

@@ -15,7 +15,7 @@ export interface AllReduceCheck extends Disposable {
   run(group: Group, signal?: AbortSignal): Promise<void>;
 }
 
-/** A tensor of this length leaves the graph on its own, as a layer's gradient does. */
+/** A tensor this long is passed from the graph to the all-reduce unpacked, as a large layer's gradient is. */
 const LENGTH = 16_384;
 
 /** Inputs are integers below this prime, so float32 sums are exact in any order for up to 65,000 ranks. */

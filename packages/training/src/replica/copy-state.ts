@@ -34,6 +34,7 @@ export async function copyState(
   };
   const steps = Float64Array.of(step);
   await broadcastPiece(new Uint8Array(steps.buffer));
+  // Only a tensor that is sharded over the ranks has a `part`.
   const replicated = [...tensors.values()].filter(({ part }) => part === undefined);
   const total = replicated.reduce((sum, { values }) => sum + values.length, 0);
   let done = 0;

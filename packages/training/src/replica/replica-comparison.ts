@@ -9,7 +9,8 @@ export interface ReplicaComparison {
 }
 
 /**
- * Hashes each rank's replica in slices, and all-gathers the hashes. All ranks must call it, the compared at one step.
+ * Hashes each rank's replica in slices (consecutive ranges of its values), and all-gathers the hashes. All ranks must
+ * call it, and those that are compared must be at the same step.
  *
  * @param isCompared - Default: every rank is compared.
  */

@@ -4,7 +4,10 @@ import * as tf from '@tensorflow/tfjs-core';
 import { numValues } from '../plan/model.ts';
 import { numReplicaSlices, sliceReplica, type TensorRange } from './replica-slices.ts';
 
-/** Hashes a replica (the state that is equal on all ranks) in slices. Comparing one in each step finds corruption. */
+/**
+ * Hashes a replica (the weights and optimizer state, which must be equal on all ranks) in slices, which are consecutive
+ * ranges of its values. The ranks compare one slice's hash in each step to detect corruption.
+ */
 export interface ReplicaHashes {
   /** The number of slices. Every value belongs to exactly one of them. */
   readonly numSlices: number;

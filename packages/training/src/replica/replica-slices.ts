@@ -12,7 +12,10 @@ const MAX_SLICES = 64;
 /** `bitHash` accepts at most this many values. */
 const MAX_SLICE_VALUES = 2 ** 22;
 
-/** Returns in how many slices a rank's state is hashed, so that checking one slice takes a small part of a step. */
+/**
+ * Returns into how many slices (ranges) a rank's replica of the weights and optimizer state is divided. The ranks
+ * compare the hash of one slice in each step to detect corruption, so a slice must be quick to hash.
+ */
 export function numReplicaSlices(numValues: number): number {
   const preferred = Math.min(MAX_SLICES, Math.ceil(numValues / MIN_SLICE_VALUES));
   return Math.max(1, preferred, Math.ceil(numValues / MAX_SLICE_VALUES));

@@ -42,6 +42,7 @@ export async function initializeHeadFromEmbeddings(
   const { step, tensors } = await trainer.snapshot();
   const head = tensors.get(HEAD) as StateTensor;
   const [numRows, dimension] = head.shape as [number, number];
+  // If the class weights are sharded over the ranks, `part` says which rows this rank holds.
   const { firstRow = 0, rowsPerClass = numRows / numClasses } = head.part ?? {};
   const sums_RD = new Float32Array(numRows * dimension);
   const numSeen = new Int32Array(numClasses);
@@ -84,6 +85,7 @@ async function embedBatch(trainer: Trainer, images: HeadImages, start: number, o
   const dimension = embeddings_BD.length / BATCH_SIZE;
   for (let index = 0; index < output.length / dimension; index++) {
     const embedding = rowOf(embeddings_BD, index, dimension);
+    // The loader replaces a corrupt image with another one, which must not count for this class.
     if (batch.items[index] === requested[index] && rescale(embedding, 1)) output.set(embedding, index * dimension);
   }
 }

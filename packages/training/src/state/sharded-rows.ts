@@ -3,7 +3,7 @@ import type { Group } from '@circlet/collective';
 import { classRange } from '@circlet/loss';
 import type { StateTensor } from '../trainer.ts';
 
-/** Returns the shape of the complete tensor, of which this rank may have only some rows. */
+/** Returns a tensor's complete shape. If its rows are sharded over the ranks, `part` says which this rank has. */
 export function fullShape({ shape, part }: Pick<StateTensor, 'shape' | 'part'>): readonly number[] {
   return part === undefined ? shape : [part.totalRows, ...shape.slice(1)];
 }

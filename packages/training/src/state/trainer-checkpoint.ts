@@ -36,9 +36,9 @@ export interface CheckpointWriting {
  * Starts to save a checkpoint in the background. Every rank must call it at the same step, between two optimizer steps,
  * and rank 0 only after its previous checkpoint is written.
  *
- * Only rank 0 writes, so the hosts need no shared disk. It reads a snapshot of the variables while training continues.
- * A sharded head is gathered on rank 0 before this function resolves, so the checkpoint can be resumed with any world
- * size, sharded or not.
+ * Only rank 0 writes, so the hosts need no shared disk. It writes a snapshot of the variables into a temporary folder,
+ * the draft, while training continues. A sharded head (class weights of which each rank holds a `part`) is gathered on
+ * rank 0 before this function resolves, so the checkpoint can be resumed with any world size, sharded or not.
  *
  * @param metadata - The checkpoint's contents other than the tensors and the step.
  * @param afterDraftCreated - Every rank awaits it once rank 0 has created the empty draft folder. From then on, a

@@ -20,6 +20,7 @@ export function modelTensors<T>({ tensors }: { readonly tensors: ReadonlyMap<str
 
 /** Takes copy-on-write snapshots of variables, which stay on the device until they are read. */
 export function holdVariables(variables: readonly Variable[], head: HeadPlan | null, step: number): HeldState {
+  // If the class weights are sharded over the ranks, `part` says which rows this rank holds.
   const part: RowRange | undefined = head?.sharded
     ? { firstRow: head.firstRow, totalRows: head.totalRows, rowsPerClass: head.weightsPerClass }
     : undefined;

@@ -8,7 +8,7 @@ import { FlatVariable, writeAll } from './flat-variables.ts';
 
 type Variables = Readonly<Record<string, Variable>>;
 
-/** All training state on the device, by its names in checkpoints. Many of these variables are views of flat variables. */
+/** All training state on the device, by checkpoint name. Small tensors are views of shared flat vectors, as in FSDP. */
 export interface TrainingVariables extends Disposable {
   readonly parameters: Variables;
   /** The running statistics of batch norm. */
@@ -22,7 +22,7 @@ export interface TrainingVariables extends Disposable {
   /** `optimizer/loss-scaling`, in fp16. */
   readonly scaling: Variables;
   readonly groups: readonly ParameterGroup[];
-  /** Returns the variables that really hold memory, by these names: those of the groups, of their slots and EMA, and {@link BUFFERS}. */
+  /** Returns by name the variables that own memory: those of `groups`, their optimizer state and EMA, and `BUFFERS`. */
   storage(names: readonly string[]): Variables;
   /** Returns the variables of a checkpoint, in an order that is the same on all ranks. */
   all(): Variable[];

@@ -9,7 +9,7 @@ export interface Vote {
   readonly regroup: boolean;
   /** All ranks save a checkpoint after this step, because the user asked for one. */
   readonly save: boolean;
-  /** The replicas differed when the step began, so its gradients must be discarded. */
+  /** The ranks' weights differed when the step began, so its gradients must be discarded. */
   readonly differ: boolean;
 }
 
@@ -59,6 +59,7 @@ export async function stepBallot(
 /** Returns collectives that append the commit flags, if there are any, to a graph's last bucket. So they cost no extra round trip. */
 export function withCommitFlags(collectives: Collectives, { ports }: Program, flags: Ballot | undefined): Collectives {
   if (flags === undefined) return collectives;
+  // `ports` are the graph's collective ops, and the `bulk` lane carries the gradient buckets.
   const last = ports.findLast(({ kind, lane }) => kind === 'allReduce' && lane === 'bulk');
   return {
     ...collectives,

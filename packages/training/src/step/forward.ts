@@ -92,7 +92,7 @@ function forwardTraining(
   };
 }
 
-/** Returns the context of a forward pass in evaluation mode, for the tensors of `network.folded`. */
+/** Returns the context of a forward pass in evaluation mode, whose weights have the batch norms folded in. */
 export function foldedContext(folded: Tensors): ForwardContext {
   return { parameters: folded, buffers: folded, folded: true, training: false, batchNorm: 'per-shard' };
 }

@@ -26,7 +26,7 @@ export interface CachedGradients {
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
   /** The [B, D] embeddings of the global batch. */
   readonly embeddings: Float32Array;
-  /** The timings of the collective ops that the losses waited for. Sharded anchors and a sharded head need such ops. */
+  /** The timings of the collective ops inside the loss's graph, which it has if the ranks divide the loss's work. */
   readonly ports: readonly PortTimes[];
 }
 
@@ -36,6 +36,7 @@ export interface CacheInputs {
   readonly labels: Int32Array;
   /** With Partial FC, this holds the head's rows that were sampled for this step. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
+  /** Returns the dropout seeds of this rank's micro-batch number `run`. */
   readonly dropoutSeeds: (run: number) => Int32Array;
 }
 

@@ -51,7 +51,7 @@ interface GradientSpec {
   readonly shape: readonly number[];
 }
 
-/** Returns the shape of a parameter's gradient on this rank. A sampled head's gradient has only the rows that the step uses. */
+/** Returns a gradient's shape on this rank. With Partial FC (a sampled head), it has only the step's class weights. */
 export function gradientShape({ head, rank }: TrainingPlan, { name, shape }: GradientSpec): readonly number[] {
   return name === HEAD && head?.sampled === true ? [head.rowsInStep[rank] as number, ...shape.slice(1)] : shape;
 }
@@ -99,6 +99,7 @@ export function compileGradients(
     labels: { shape: [runSize], dtype: 'int32' },
     dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
   };
+  // `gathering` says how a loss sees the global batch: by an all-gather in this graph, or by gradient caching.
   if (plan.gathering === 'direct') {
     inputs['allLabels'] = { shape: [plan.recipe.batch.global], dtype: 'int32' };
     Object.assign(inputs, headRowsInput(plan));

@@ -34,7 +34,7 @@ export interface StepGradients extends Pick<
 > {
   /** The gradients and the totals, named as the optimizer step expects them. The caller must dispose them. */
   readonly tensors: Readonly<Record<string, DeviceTensor>>;
-  /** For a sampled head, the rows that its gradient belongs to. */
+  /** With Partial FC (a sampled head), the rows of the class weights that the head's gradient belongs to. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
   /** For a cross-batch memory, the global batch's labels, and its embeddings unless they are among `tensors`. */
   readonly batch: Readonly<Record<string, HostArray>>;
@@ -45,6 +45,7 @@ export interface StepGradients extends Pick<
 
 /** The part of a training step before the optimizer: forward, backward and all-reduce over this rank's micro-batches. */
 export interface GradientStep {
+  /** A hash of the recipe, the parameters' shapes and the order of the collective ops, which ranks must agree on. */
   readonly planHash: string;
   /** This rank's floating-point operations in one step. It is null if the engine runs eagerly, without graphs. */
   readonly flops: number | null;
@@ -60,6 +61,7 @@ interface GradientOptions {
   /** PowerSGD's state, if the plan compresses gradients. */
   readonly compressionInputs: Readonly<Record<string, HostArray | DeviceTensor>>;
   readonly signal?: AbortSignal | undefined;
+  /** This rank's requests, such as to stop or save, which are all-reduced with the last gradient bucket. */
   readonly commitFlags?: Ballot | undefined;
 }
 
@@ -130,6 +132,7 @@ export function gradientStep(
       const embeddedMs = cached === null ? null : performance.now();
       const times: RunTimes[] = [];
       let sample = cached?.similarities;
+      // "Ports" are the collective ops inside a compiled graph.
       const ports: PortTimes[] = [];
       // A single worker reports no collectives, even in the deterministic mode, where its graphs contain some.
       const onPort = (times: PortTimes): void => void (plan.ranks.length > 1 && ports.push(times));

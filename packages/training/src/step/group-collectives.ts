@@ -1,7 +1,12 @@
 import type { Group } from '@circlet/collective';
 import type { Collectives } from '@circlet/tensorflow';
 
-/** Connects a compiled graph's collective ops ("ports") to a process group. */
+/**
+ * Connects a compiled graph's collective ops to a process group. Each op names its `lane`, the connection that carries
+ * it, and sets `bf16Pairs` if each float32 word of its buffers already holds two bfloat16 values.
+ *
+ * @param wire - The number format in which float32 gradients are sent.
+ */
 export function groupCollectives(group: Group, wire: 'fp32' | 'bf16'): Collectives {
   return {
     allReduce: ({ name, lane, bf16Pairs = false }, buffers, signal) =>

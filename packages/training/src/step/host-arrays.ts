@@ -29,7 +29,7 @@ export function concatenatedLabels(batches: readonly TrainingBatch[]): Int32Arra
   return Int32Array.from(batches.flatMap(({ labels }) => [...labels]));
 }
 
-/** Concatenates micro-batches into one batch. */
+/** Concatenates micro-batches into one batch. Their `images` are uint8 pixels, or a linear probe's float features. */
 export function joinedBatch(microBatches: readonly TrainingBatch[]): TrainingBatch {
   const parts = microBatches.map(({ images }) => images);
   return {

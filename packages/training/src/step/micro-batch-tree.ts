@@ -15,9 +15,9 @@ export interface MicroBatchTree {
 type Values = readonly Float32Array[];
 
 /**
- * Sums gradients along a fixed binary tree over the micro-batches of the global batch, so that the bits do not depend
- * on the world size. A rank first adds up the subtrees that it holds, which keeps about log₂ of its micro-batches in
- * memory. The all-reduce then completes the tree.
+ * Sums gradients along a fixed binary tree whose leaves are the micro-batches (shards) of the global batch, so that the
+ * bits do not depend on the world size. A rank first adds up the subtrees that it holds, which keeps about log₂ of its
+ * micro-batches in memory. The all-reduce then completes the tree.
  *
  * TensorFlow performs none of these additions, because it flushes denormal numbers to zero, and the world size would
  * decide which ones.
@@ -39,7 +39,7 @@ export function microBatchTree(
         const earlierSums = partialSums.get(name) ?? [];
         const leaf = { subtree: { begin: microBatch, end: microBatch + 1 }, sum: buffers };
         if (run < numRuns - 1) {
-          // The graph's buffers are valid only during this call, so they are copied unless an earlier sum took them in.
+          // The graph's buffers are valid only during this call, so they are copied unless they were added to a sum.
           const sums = addUp<Values>(numShards, [...earlierSums, leaf], addInto);
           const copied = (each: SubtreeSum<Values>) => ({ ...each, sum: buffers.map((buffer) => buffer.slice()) });
           const kept = sums.map((each) => (each.sum === buffers ? copied(each) : each));

@@ -18,6 +18,7 @@ export interface Overlap {
 export function overlapOf(times: readonly PortTimes[]): Overlap | null {
   const bulk = times.filter(({ port }) => port.lane === 'bulk');
   if (bulk.length === 0) return null;
+  // `leftMs` is the time at which the graph had computed the op's input.
   const backwardEndMs = Math.max(...bulk.map(({ leftMs }) => leftMs));
   const seconds = (until: number): number =>
     bulk.reduce((sum, { beginMs, endMs }) => sum + Math.max(0, Math.min(endMs, until) - beginMs), 0) / 1000;

@@ -5,7 +5,7 @@ import type { AnchorSimilarities } from '../trainer.ts';
 const INTERVAL_MS = 1_000;
 
 export interface SimilaritySampling {
-  /** Reads a graph's sample if the interval has passed, and otherwise returns null. It always disposes the sample. */
+  /** Reads a step's sampled anchor-partner similarities at most once a second, and always disposes the tensor. */
   take(sample_2RK: DeviceTensor | undefined): Promise<readonly AnchorSimilarities[] | null>;
 }
 

@@ -11,7 +11,7 @@ export interface NeededProgram {
   readonly compile: () => Program;
 }
 
-/** The two additional graphs of gradient caching. */
+/** Gradient caching adds two graphs: one embeds a micro-batch, and one computes the loss of the global batch. */
 export interface CachePrograms {
   readonly embedding: NeededProgram;
   readonly batchLoss: NeededProgram;
@@ -32,6 +32,7 @@ export function stepPrograms(
   plan: TrainingPlan,
   { parameters, memory }: Pick<TrainingVariables, 'parameters' | 'memory'>,
 ): StepPrograms {
+  // `gathering` is `direct` if the graph all-gathers the embeddings, and `ports` is whether it has collective ops.
   const { gathering, runSize, batchesInRun, ports, numRuns, rank, rowCounts, recipe } = plan;
   const isSynchronised = recipe.model.batchNorm === 'synchronised';
   const common = [gathering, runSize, batchesInRun, isRankDependent(plan) ? [rank, ...rowCounts] : []];

@@ -2,12 +2,12 @@ import { type ClockReading, clockReading } from '@circlet/protocol';
 import type { ControlLink } from '../../control/control-link.ts';
 import { type StepTimeline, stepTimeline } from '../step-timeline.ts';
 
-/** Each requested timeline adds one clock reading, and only this many are kept. */
+/** A reading pairs this worker's clock with the coordinator's. Each request adds one, and this many are kept. */
 const MAX_READINGS = 32;
 /** A reading whose offset differs by more than this is of a new coordinator. Clocks drift only 0.3 s an hour. */
 const OTHER_CLOCK_MS = 1_000;
 
-/** Returns a timeline that sends only the single steps that the dashboard requests, without their collective ops. */
+/** Returns a profiler timeline that sends only the steps that the dashboard requests, without their collective ops. */
 export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWanted' | 'onClockAnswer'>): StepTimeline {
   let wanted = -1;
   let readings: ClockReading[] = [];

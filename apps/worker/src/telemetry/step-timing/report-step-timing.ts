@@ -35,6 +35,7 @@ export function reportStepTiming(dependencies: StepTimingDependencies): StepTimi
     step(step, seconds, pending) {
       const { exchanges } = pending;
       const { forwardBackward, gatherWait } = pending.seconds;
+      // `exchanges` are the step's collective ops, and those of the `bulk` lane all-reduce the gradients.
       const bulk = exchanges.filter(({ lane }) => lane === 'bulk');
       const computeSeconds =
         Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (seconds['apply'] ?? 0);
