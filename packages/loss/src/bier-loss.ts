@@ -65,6 +65,7 @@ export function bierLoss(options: BierLossOptions = {}): PairLevelLoss {
         tf.div(negative_BB, tf.maximum(tf.sum(negative_BB), 1)),
       );
       const pairs_BB = tf.mul(softplus(tf.neg(z_BB)), tf.mul(normalizers_BB, weights));
+      // `lossResult` divides by the number of valid anchors. The terms are normalized already, so this cancels that.
       const losses_B = tf.mul<tf.Tensor1D>(tf.sum(pairs_BB, 1), tf.sum(valid_B));
       const separated_BB = tf.less<tf.Tensor2D>(detached(cosines_BB), threshold);
       return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));

@@ -1,15 +1,17 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { Sample } from './result.ts';
 
-/** A sample for plots has at most this many anchors, and this many classes besides each anchor's target class. */
+/** The excerpt has at most this many rows, and this many classes besides each row's target class. */
 const SAMPLE_SIDE = 63;
 
 /**
- * Takes a sample of a class-level loss's similarities for plots: the first anchors, with their target class in column 0
- * and the first classes after it.
+ * Cuts a small excerpt out of the logits [B, C] (batch × classes), for plots. It holds the first R rows, with the
+ * target class in column 0 and the first classes after it. `kinds_RK` marks each of the R × K entries as a target (1),
+ * another class (−1) or unused (0).
  *
- * @param targetUsed_B 1 where `target_B` is valid. In a sharded head, only the rank that holds the target class may
- * know it.
+ * @param used_B 1 for the rows that count in the loss, and otherwise 0.
+ * @param targetUsed_B 1 where the target logit `target_B` is valid. If the classes are sharded over ranks, only the
+ * rank that holds the target class may know it.
  */
 export function sampleOfClasses(
   logits_BC: tf.Tensor2D,

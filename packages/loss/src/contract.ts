@@ -1,6 +1,7 @@
 import type { Scalar, Tensor1D, Tensor2D, Tensor3D } from '@tensorflow/tfjs-core';
 
-// Shapes: B = anchors in the batch, D = embedding dimension, C = classes.
+// The types that all losses share. s_p and s_n are an anchor's similarities to its own class and to other classes.
+// Shapes: B = anchors in the batch, D = embedding dimension, C = classes, M = rows of the cross-batch memory.
 
 /** Scalar statistics of the batch. They have no gradient. */
 export interface LossStatistics {
@@ -104,7 +105,7 @@ export interface ShardableLoss extends ClassLevelLoss {
   shard(shard: ClassShard): ClassLevelLoss;
 }
 
-/** `weights_CD`: one row per class, as torch.nn.Linear keeps them. */
+/** Computes logits [B, C]. `weights_CD` has one row per class, as in torch.nn.Linear. */
 export type ClassLogits = (embeddings_BD: Tensor2D, weights_CD: Tensor2D) => Tensor2D;
 
 /**

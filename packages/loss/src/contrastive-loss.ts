@@ -9,6 +9,8 @@ import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
 import { lossResult } from './result.ts';
 
+// Shapes: B = anchors, R = their partners (the batch, then any cross-batch memory), D = embedding dimension.
+
 export interface ContrastiveOptions {
   /** The distance beyond which a negative pair has no loss. Default: 1. */
   readonly margin?: number;
@@ -23,7 +25,8 @@ export interface ContrastiveOptions {
  * Euclidean distances. An anchor's loss is the mean over its positives plus the mean over its negatives, so that the many
  * negatives do not outweigh the few positives.
  *
- * An anchor with only positives or only negatives is valid too. `pastBoundary` counts the negatives beyond the margin.
+ * An anchor with only positives or only negatives counts too. The result's statistic `pastBoundary` is the fraction of
+ * negatives beyond the margin.
  *
  * @throws LossOptionsError
  * @example

@@ -24,6 +24,7 @@ export function batchCosines(embeddings_BD: tf.Tensor2D, memory?: NormalizedMemo
   return { cosines_BR: tf.matMul(unit_BD, unit_RD, false, true), nonzero_B };
 }
 
+/** Computes the cosine and the Euclidean distance of each embedding to each partner, like `torch.cdist`. */
 export function batchGeometry(
   embeddings_BD: tf.Tensor2D,
   normalize: boolean,

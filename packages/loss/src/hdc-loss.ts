@@ -73,7 +73,8 @@ function hardest(losses_BB: tf.Tensor2D, pairs_BB: tf.Tensor2D, fraction: number
     const once_BB = tf.mul(pairs_BB, upperTriangle(...pairs_BB.shape));
     const pairLosses_BB = tf.mul(losses_BB, once_BB);
     const sorted_N = tf.topk(tf.reshape(pairLosses_BB, [-1]), pairLosses_BB.size).values;
-    // The number of selected pairs depends on the labels, which a trace does not know, so a mask replaces an index.
+    // The number of selected pairs depends on the labels, which are unknown when the graph is compiled. So a mask takes
+    // the place of an index.
     const isTaken_N = tf.lessEqual(tf.range(1, pairLosses_BB.size + 1), tf.mul(tf.sum(once_BB), fraction));
     const threshold = tf.min(tf.where(isTaken_N, sorted_N, tf.fill(sorted_N.shape, Infinity)));
     const isHard_BB = tf.logicalAnd<tf.Tensor2D>(

@@ -53,7 +53,7 @@ export function layersTargets(model: { readonly outputShape: readonly unknown[] 
   });
 }
 
-/** One-hot rows have the right shape too, and their first column would train silently on two classes. So this reads the values. */
+/** Checks that each row repeats one integer. One-hot rows would pass a shape check, and train on two classes. */
 function assertIntegerTargets(loss: string, targets_BK: tf.Tensor2D): void {
   const values = targets_BK.dataSync();
   const width = targets_BK.shape[1];

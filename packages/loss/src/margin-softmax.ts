@@ -14,6 +14,7 @@ import { shardableLoss } from './shardable-loss.ts';
 export interface MarginSoftmaxDefinition {
   readonly name: string;
   readonly logits: 'cosine' | 'inner';
+  /** The functions `positive` and `negative`, which apply scale and margin to the target's and the other logits. */
   readonly exponents: Exponents;
   /** Label smoothing, as in CrossEntropyLoss. It is valid only with the exponents −s and s. */
   readonly labelSmoothing?: number;
@@ -108,7 +109,7 @@ export function oneHotTargets(labels_B: tf.Tensor1D, firstClass: number, numColu
   return tf.cast(tf.equal(tf.expandDims(labels_B, 1), tf.expandDims(class_C, 0)) as tf.Tensor2D, 'float32');
 }
 
-/** Combines each part over all ranks, with one all-gather. Without a sharded head it returns the parts unchanged. */
+/** Combines per-sample vectors over all ranks, with one all-gather. Without a sharded head they stay unchanged. */
 function overRanks(parts: [tf.Tensor1D, 'sum' | 'logSumExp'][], shard?: ClassShard): tf.Tensor1D[] {
   if (shard === undefined) {
     return parts.map(([part]) => part);

@@ -4,7 +4,7 @@ import { noGrad } from './custom-gradient.ts';
 import { maskedMax, maskedMin } from './distances.ts';
 import type { PairMasks } from './pairs.ts';
 
-// Shapes: B = anchors, R = partners.
+// Shapes: B = anchors, R = the samples that each anchor is compared with.
 
 /**
  * The miner that selects the pairs of a pair-level loss.
@@ -29,7 +29,7 @@ export function miningProblems(mining: PairMining | undefined): string[] {
   return problems;
 }
 
-/** Returns the masks of the pairs that the miner selects. An anchor stays valid even if none of its pairs is. */
+/** Returns the masks of the selected pairs. An anchor still counts in the loss's mean if none of its pairs is kept. */
 export function minePairs(
   { positive_BR, negative_BR }: PairMasks,
   similarities_BR: tf.Tensor2D,

@@ -10,7 +10,7 @@ import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies } from './pairs.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = samples of the batch, as anchors; R = their partners: the batch and the memory.
+// Shapes: B = anchors, R = their partners (the batch, then any cross-batch memory), D = embedding dimension.
 
 export interface MultiSimilarityOptions {
   /** α: scale of the positives. Default 2. */
@@ -28,7 +28,7 @@ export interface MultiSimilarityOptions {
  *
  *     L = 1/α log(1 + Σ_p exp(−α(s_p − λ))) + 1/β log(1 + Σ_n exp(β(s_n − λ)))
  *
- * `pastBoundary` counts the negatives below λ.
+ * The result's statistic `pastBoundary` is the fraction of negatives whose cosine is below λ.
  *
  * @throws LossOptionsError
  * @example

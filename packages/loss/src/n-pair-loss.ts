@@ -23,8 +23,8 @@ export interface NPairOptions {
  *
  *     L_i = log(1 + Σ_{j≠i} exp(f_iᵀ f_j⁺ − f_iᵀ f_i⁺))
  *
- * Use batches with two images per class, because further samples are ignored. `pastBoundary` counts the negatives that are less
- * similar than the positive.
+ * Use batches with two images per class, because further samples are ignored. The result's statistic `pastBoundary` is
+ * the fraction of negatives that are less similar than the positive.
  *
  * @throws LossOptionsError
  * @example

@@ -4,7 +4,10 @@ import type { EmbeddingMemory, Labels, LossResult, MemoryLoss } from './contract
 import { checkedLabels } from './inputs.ts';
 import { tidyResult } from './result.ts';
 
-/** Wraps a formula over pairs of embeddings: it checks the inputs, makes a label tensor and frees intermediates. */
+/**
+ * Turns a formula over embeddings [B, D] into a loss function that checks its inputs and frees intermediate tensors.
+ * `memory` holds embeddings of earlier batches, with which the batch is also compared.
+ */
 export function pairLoss(
   name: string,
   evaluate: (embeddings_BD: Tensor2D, labels_B: Tensor1D, memory?: EmbeddingMemory) => LossResult,

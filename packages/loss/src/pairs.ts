@@ -57,7 +57,7 @@ export function upperTriangle(numAnchors: number, numPartners: number): tf.Tenso
   return asFloat(tf.less(tf.expandDims(index_B, 1), tf.expandDims(index_R, 0)));
 }
 
-/** A sample for plots has about this many entries, but at least MIN_ANCHORS rows. */
+/** Plots get the similarity matrix's first rows: about this many entries, but at least MIN_ANCHORS rows. */
 const SAMPLE_ENTRIES = 4_096;
 const MIN_ANCHORS = 8;
 

@@ -46,8 +46,9 @@ export interface ProxyAnchorOptions {
  *
  *     L = 1/|P⁺| Σ_{p∈P⁺} log(1 + Σ_{x∈X⁺} exp(−α(s(x, p) − δ))) + 1/|P| Σ_p log(1 + Σ_{x∈X⁻} exp(α(s(x, p) + δ)))
  *
- * P⁺ are the proxies whose class is in the batch. The loss does not decompose over samples or micro-batches, so each valid entry
- * of `losses_B` holds the loss of the whole batch. `pastBoundary` counts the negatives below −δ.
+ * P⁺ are the proxies (class weights) whose class is in the batch. The loss does not decompose over samples or
+ * micro-batches, so each valid entry of the per-sample `losses_B` holds the loss of the whole batch. The statistic
+ * `pastBoundary` is the fraction of negatives below −δ.
  *
  * @throws LossOptionsError
  * @example

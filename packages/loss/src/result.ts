@@ -7,22 +7,26 @@ export interface Tally {
   readonly count: tf.Scalar;
 }
 
+/** The raw statistics of a batch, from which `lossResult` computes the means that are logged. */
 export interface Tallies {
+  /** This and `negative` sum the similarities of same-class pairs and of different-class pairs. */
   readonly positive: Tally;
   readonly negative: Tally;
+  /** This counts the negative pairs that already lie beyond the loss's margin. */
   readonly pastBoundary: Tally;
+  /** The number of embeddings with a norm near 0, which the loss ignores. */
   readonly zeroVectors: tf.Scalar;
   readonly sample: Sample;
 }
 
-/** A sample of the similarities, for plots. Rows are anchors, and columns are their partners or classes. */
+/** An excerpt of the similarities, for plots. The R rows are anchors, and the K columns are samples or classes. */
 export interface Sample {
   readonly similarities_RK: tf.Tensor2D;
   /** 1 positive, −1 negative, 0 neither. */
   readonly kinds_RK: tf.Tensor2D;
 }
 
-/** Builds a loss's result from its per-anchor losses, which must be 0 for invalid anchors. */
+/** Builds a loss's result from per-anchor losses [B]. Both tensors are 0 for anchors that do not count (invalid). */
 export function lossResult(losses_B: tf.Tensor1D, valid_B: tf.Tensor1D, tallies: Tallies): LossResult {
   const validAnchors = tf.sum<tf.Scalar>(valid_B);
   return {

@@ -4,7 +4,10 @@ import type { ClassLevelLoss, ClassShard, Labels, LossResult, ShardableLoss } fr
 import { checkNonzeroMask, checkedLabels } from './inputs.ts';
 import { tidyResult } from './result.ts';
 
-/** Computes a class-level loss from validated inputs. The caller disposes of its intermediate tensors. */
+/**
+ * Computes a loss from validated logits [B, C] (batch × classes). `nonzero_B` is 0 for samples whose embedding is all
+ * zeros. The caller disposes of the intermediate tensors.
+ */
 type ClassEvaluation = (
   logits_BC: tf.Tensor2D,
   labels_B: tf.Tensor1D,
@@ -12,7 +15,10 @@ type ClassEvaluation = (
   shard?: ClassShard,
 ) => LossResult;
 
-/** Wraps a formula over class logits with input checks. `shard` adapts it to a rank that holds only some classes. */
+/**
+ * Turns a formula over class logits into a loss function that checks its inputs. The result's method `shard` returns
+ * the same loss for a model-parallel classifier, in which each rank holds only some classes.
+ */
 export function shardableLoss(
   properties: Pick<ClassLevelLoss, 'name' | 'logits' | 'weightsPerClass'>,
   evaluate: ClassEvaluation,

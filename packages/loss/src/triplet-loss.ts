@@ -9,7 +9,7 @@ import { pairLoss } from './pair-loss.ts';
 import { type PairMasks, pairMasks, pairTallies } from './pairs.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = samples of the batch, as anchors; R = their partners: the batch and the memory, as positives and negatives.
+// Shapes: B = anchors, R = their partners (the batch, then any cross-batch memory), D = embedding dimension.
 
 export interface TripletOptions {
   /**
@@ -67,7 +67,7 @@ function semiHard(distances_BR: tf.Tensor2D, masks: PairMasks, margin: number): 
   return tf.div(tf.sum(kept_BR, 1), tf.maximum(masks.numPositive_B, 1));
 }
 
-/** Zeroes the losses of invalid anchors. Their distance is ∓1e30, so multiplying by the mask would not be safe. */
+/** Zeroes anchors without a positive or a negative. Their distance is ∓1e30, so multiplying by a mask is unsafe. */
 function finite(losses_B: tf.Tensor1D, masks: PairMasks): tf.Tensor1D {
   return tf.where(asCondition(masks.valid_B), losses_B, tf.zerosLike(losses_B));
 }

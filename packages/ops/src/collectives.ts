@@ -13,8 +13,8 @@ export interface AllReduceOptions {
 }
 
 /**
- * Returns the sum of x over all ranks. This needs a graph that is compiled with `ports: true`, which enables collective
- * ops. Anywhere else there is only one rank, and the result is x.
+ * Returns the sum of x over all ranks, like `dist.all_reduce`. Ranks communicate only inside a graph that is compiled
+ * with the option `ports: true`. Anywhere else there is only one rank, and the result is x.
  *
  * The gradient is all-reduced too, because every rank's result depends on every rank's x.
  */
@@ -23,6 +23,7 @@ export function allReduce<X extends tf.Tensor>(x: X, options: AllReduceOptions =
   return runKernel(ALL_REDUCE, { x }, attributes)[0] as X;
 }
 
+/** `composed` is the fallback for one rank. The TensorFlow backend replaces these ops with ones that communicate. */
 const ALL_REDUCE: KernelDefinition<'x'> = {
   name: 'CircletAllReduce',
   composed: ({ x }) => [tf.clone(x)],

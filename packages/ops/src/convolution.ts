@@ -57,7 +57,7 @@ function assertGroupsFit(x_BHWC: tf.Tensor4D, { shape }: tf.Tensor4D, groups: nu
   );
 }
 
-/** Only the exporter has this kernel, so that it sees one convolution. */
+/** Only the backend that records a model for export has this kernel. It then sees one op instead of several. */
 const GROUPED_CONV2D = 'CircletGroupedConv2d';
 
 /**

@@ -12,6 +12,7 @@ import { composite, firstGradient, type KernelDefinition, runKernel } from './ke
  */
 export function linear(x_MI: tf.Tensor2D, weight_IO: tf.Tensor2D, bias_O: tf.Tensor1D, scale?: tf.Tensor): tf.Tensor2D {
   const scaled = (x: tf.Tensor): tf.Tensor => (scale === undefined ? x : tf.mul(x, scale));
+  // `composite` just runs the function below, except in a model export, which records it as one named op.
   return composite('CircletLinear', { x: x_MI, weight: weight_IO, bias: bias_O, ...(scale && { scale }) }, {}, () =>
     biasAdd(matMul(x_MI, scaled(weight_IO), false, false), scaled(bias_O) as tf.Tensor1D),
   );

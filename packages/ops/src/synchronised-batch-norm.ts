@@ -33,6 +33,7 @@ const SYNCHRONISED_BATCH_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
   composed: ({ x, scale, offset }, attributes) => {
     const channels = x.shape[3] ?? 0;
     const localSums = tf.concat([tf.sum(x, AXES), tf.fill([1], x.size / channels)]);
+    // The `urgent` lane is a communication stream that never waits behind the all-reduce of gradient buckets.
     const sums = allReduce(localSums, { name: 'batchNorm/sums', lane: 'urgent' });
     const count = tf.slice(sums, channels, 1);
     const mean = tf.div(tf.slice(sums, 0, channels), count);
@@ -45,7 +46,7 @@ const SYNCHRONISED_BATCH_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
   gradient: {
     inputsToSave: ['x', 'scale'],
     outputsToSave: [false, true, false, true, true],
-    // This is the formula of batch-norm.ts, with both means taken over all ranks.
+    // dx = scale/√(v+ε) · (dy − mean(dy) − x̂ · mean(dy · x̂)) for normalized x̂, with both means over all ranks.
     gradFunc: (dys, saved) => {
       const [x, scale, mean, inverse, count] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);

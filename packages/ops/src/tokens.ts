@@ -8,7 +8,7 @@ import { fp32 } from './precision.ts';
 
 interface TokenTables {
   readonly classToken_11D: tf.Tensor;
-  /** Registers have no position embedding. */
+  /** The register tokens, which are extra learned tokens as in DINOv2. They have no position embedding. */
   readonly registers_1RD?: tf.Tensor;
   /** [1, 1 + G · G, D]: the class token's position embedding, then the grid's. */
   readonly positions: tf.Tensor;
@@ -23,6 +23,7 @@ export function embedTokens(patches_BHWD: tf.Tensor4D, tables: TokenTables): tf.
   const [batch, height, width, dimension] = patches_BHWD.shape;
   const side = rows_HG.shape[1] as number;
   const inputs = { patches: patches_BHWD, classToken: classToken_11D, positions, rows: rows_HG, columns: columns_WG };
+  // `composite` just runs the function below, except in a model export, which records it as one named op.
   return composite('CircletEmbedTokens', { ...inputs, ...(registers_1RD && { registers: registers_1RD }) }, {}, () =>
     fp32(() => {
       const grid = tf.reshape(tf.slice(positions, [0, 1, 0], [1, side * side, dimension]), [side, side * dimension]);

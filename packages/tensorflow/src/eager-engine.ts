@@ -123,6 +123,7 @@ function eagerProgram(definition: ProgramDefinition, withBackend: OnBackend): Pr
   return {
     name,
     ports: [],
+    // There is no graph here, so there are no collective ops (ports), no FLOP count and nothing to hash.
     hash: name,
     flops: null,
     prepare: () => undefined,
@@ -155,6 +156,7 @@ function runBody(
       const values = Object.fromEntries(
         Object.entries(variables).map(([name, { tensor }]) => [name, tf.clone(tensor)]),
       );
+      // A flat variable packs several parameters (parts), like FSDP's `FlatParameter`. The function sees each by name.
       for (const [vector, parts] of Object.entries(definition.parts ?? {})) {
         const lengths = parts.map(({ shape }) => tf.util.sizeFromShape([...shape]));
         const pieces = tf.split(values[vector] as tf.Tensor, lengths);
@@ -198,6 +200,7 @@ function scopeOf(
         `variable '${name}' is updated twice; combine the updates into one`,
       );
     }
+    // This throws if the variable does not exist.
     value(name);
     updates.set(name, tf.clone(tensor));
   };

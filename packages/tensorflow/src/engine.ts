@@ -98,8 +98,9 @@ export interface ProgramDefinition {
   /** These variables are cast to the 16-bit type as one vector, which takes two launches on a GPU instead of one for each. */
   readonly castTogether?: readonly string[];
   /**
-   * Lists, for some vectors among `variables`, the tensors that they store end to end. The body can read each named part like a
-   * variable, and `castTogether` may name it. Only the whole vector can be updated.
+   * Lists the tensors (parts) that each flat variable packs, like FSDP's `FlatParameter`. The body can read a part by
+   * its name like a variable, and `castTogether` may name it. A part that the body does not use has the name null. Only
+   * the whole vector can be updated.
    */
   readonly parts?: Readonly<
     Record<string, readonly { readonly name: string | null; readonly shape: readonly number[] }[]>

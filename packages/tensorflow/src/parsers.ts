@@ -1,4 +1,4 @@
-// These parsers of untrusted input are exported only for the fuzzer in tools/campaign. The public API is in index.ts.
+// This entry point exports the installer's parsers of downloaded wheels for fuzz tests. The public API is index.ts.
 export { InstallError } from './errors.ts';
 export { cudaRequirements } from './install/install.ts';
 export { unpackWheel } from './install/unpack.ts';

@@ -10,7 +10,7 @@ export interface ProductChain {
   readonly chain: number;
   /** The shape of the input, and of each product. */
   readonly x: readonly number[];
-  /** The shape of the weights. Their values should map ones to ones, so that a chain of any length stays finite. */
+  /** The shape of `weights`. Their values should map ones to ones, so that a chain of any length stays finite. */
   readonly weight: readonly number[];
   readonly weights: Float32Array;
   readonly product: (x: tf.Tensor, weight: tf.Tensor) => tf.Tensor;
@@ -29,6 +29,7 @@ export async function productRate(engine: Engine, definition: ProductChain): Pro
   using program = engine.compile({
     name,
     precision,
+    // The graph needs no collective ops.
     ports: false,
     inputs: { x: { shape: x, dtype: 'float32' }, weight: { shape: weight, dtype: 'float32' } },
     variables: {},

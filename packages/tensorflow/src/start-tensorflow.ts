@@ -9,8 +9,9 @@ import { GpuUnusableError } from './errors.ts';
 import { selectedDevice } from './hardware/select-device.ts';
 
 export interface StartOptions {
+  /** The folder with TensorFlow's shared libraries. */
   readonly directory: string;
-  /** Default: the selected device's share of the cores. */
+  /** The intra-op threads, as in `torch.set_num_threads`. Default: this process's share of the host's cores. */
   readonly threads: number | undefined;
   readonly deterministic?: boolean;
   readonly tf32?: boolean;
@@ -65,7 +66,8 @@ function diagnose(gpu: Gpu, directory: string): GpuUnusableError {
     const reason = `${directory} holds the CPU build of TensorFlow`;
     return new GpuUnusableError(gpu, reason, gpuBuildRemedy());
   }
-  // TensorFlow looks for GPUs once in a process, and this one's log was silenced. A second process repeats the search aloud.
+  // TensorFlow looks for GPUs only once in a process, and this process has silenced its log. So a child process starts
+  // TensorFlow again with full logging.
   const { stderr } = spawnSync(process.execPath, [programPath('worker'), 'tensorflow-log', directory], {
     encoding: 'utf8',
     stdio: ['ignore', 'ignore', 'pipe'],

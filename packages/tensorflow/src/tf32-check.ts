@@ -4,7 +4,7 @@ import type { Engine } from './engine.ts';
 
 const SIDE = 256;
 
-/** float32 holds 1 + this exactly, and every partial sum of the product below. TF32's 10-bit mantissa rounds it to 1. */
+/** float32 represents 1 + LOW_BIT and the product's partial sums exactly. TF32's 10-bit mantissa rounds it to 1. */
 const LOW_BIT = 2 ** -12;
 
 /**
@@ -18,6 +18,7 @@ export async function float32BitInProduct(engine: Engine, xla: boolean): Promise
   using program = engine.compile({
     name: 'tf32-check',
     precision: 'fp32',
+    // The graph needs no collective ops.
     ports: false,
     xla,
     variables: {},

@@ -28,7 +28,10 @@ interface TensorEntry {
   values: tf.BackendValues | null;
 }
 
-/** The graph that is being traced. `ports` adds its collective ops; without it they return their inputs. */
+/**
+ * The graph that is being traced, as by `torch.fx`: `trace` records each op instead of running it. `ports` adds
+ * all-reduces and all-gathers to the graph. Without it, those ops return their inputs.
+ */
 export interface ActiveProgram {
   readonly trace: Trace;
   readonly ports?: PortGraph;

@@ -21,6 +21,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
   const NodeJSKernelBackend = loadTfjsNode();
   const eager = createEagerBinding(runtime);
   const savedModels = createSavedModels(runtime, eager);
+  // While a function is traced, as by `torch.fx`, this holds the graph that records its ops. Otherwise ops run eagerly.
   let active: ActiveProgram | undefined;
   const bindingOf = (id: number) => (active !== undefined && isTracedId(id) ? active.trace : eager);
   const binding = {
@@ -59,8 +60,8 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
       try {
         return bindingOf(id).tensorDataSync(id) as tf.BackendValues;
       } catch {
-        // A symbolic tensor has no values. The trace throws that error when the body returns, because a rejection here
-        // would go unhandled.
+        // A symbolic tensor has no values. This promise never settles, because a rejection would go unhandled. The
+        // tracer throws the error instead, once the traced function has returned.
         return new Promise(() => undefined);
       }
     }

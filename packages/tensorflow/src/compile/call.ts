@@ -10,6 +10,7 @@ export interface CallOptions {
   readonly attributes?: readonly OpAttribute[];
   /** The serialized ConfigProto for a function call. */
   readonly configProto?: Uint8Array;
+  /** A TensorFlow cancellation manager, through which the caller can abort the running op. */
   readonly cancellation?: Pointer;
   /** The position from which the inputs form one list argument, as they do for QueueEnqueueV2. */
   readonly listFrom?: number;

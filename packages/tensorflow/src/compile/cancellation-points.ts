@@ -4,17 +4,19 @@ import { type Graph, type GraphNode, operationOf, type Predecessor } from './gra
 import { queueAttributes } from './host-queue.ts';
 import { PRODUCT_OPS } from './precision.ts';
 
-/** With a point after every second heavy op, a step of IResNet100 on two cores passes one every 20 ms. */
+/** With this spacing, a training step of IResNet100 on two cores checks for cancellation every 20 ms. */
 const HEAVY_OPS_PER_POINT = 2;
 
 /**
  * Lets a running CPU graph be cancelled promptly. TensorFlow checks for cancellation only in ops that block, so a step
  * of convolutions would otherwise run on for seconds.
  *
- * After every second heavy op (a convolution or matrix product), the graph enqueues a token and dequeues it again.
- * Those two ops fail at once in a cancelled execution, and the fourth heavy op after them waits for them. Heavy ops
- * thus wait only for ones that were traced earlier, and four may still run at once. Node depths count these control
- * edges, so the order of the collective ops stays free of deadlocks.
+ * After every second heavy op (a convolution or matrix product), this adds a cancellation point: one op enqueues a
+ * dummy token and another dequeues it. Both fail at once in a cancelled execution, and the fourth heavy op after them
+ * waits for them. Heavy ops thus wait only for ones that were added earlier, and four may still run at once.
+ *
+ * A node's `depth` is its longest path from the inputs. Collective ops start in the order of their depth, so the waits
+ * that are added here count towards it, which keeps that order free of deadlocks.
  */
 export class CancellationPoints {
   readonly #graph: Graph;

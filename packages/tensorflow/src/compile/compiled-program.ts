@@ -45,6 +45,7 @@ export function compileProgram(
   traced.graph.delete();
   const configProto = encodeConfigProto(runtime.options, traced.channelsFirst);
   const server = createPortServer(runtime, functionName, traced.ports);
+  // At its cancellation points, the graph passes a dummy token through this queue, which fails once it is cancelled.
   const tokens = traced.hasCancellationPoints
     ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], -1)
     : null;
@@ -53,7 +54,7 @@ export function compileProgram(
   const threads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
   const variables = Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
   let running = false;
-  /** TensorFlow's last call, or null when idle. It may return long after an abandoned run has rejected. */
+  /** TensorFlow's last call, or null when idle. It may return long after an aborted `run` has rejected. */
   let pendingCall: Promise<void> | null = null;
 
   return {
@@ -136,7 +137,7 @@ export function compileProgram(
     return new RunAbandonedError(definition.name, traced.updatesVariables, { cause: signal?.reason });
   }
 
-  /** Starts a run. It rejects at once on failure or abandonment; only the next run waits for TensorFlow's return. */
+  /** Executes the graph. It rejects at once on failure or abort; only the next run waits until TensorFlow returns. */
   function start(inputs: readonly Pointer[], options: RunOptions): Promise<Pointer[]> {
     const cancellation = api.TFE_NewCancellationManager();
     const stop = new AbortController();
@@ -221,6 +222,7 @@ function zerosOf({ shape, dtype }: TensorSpec): HostArray {
   return dtype === 'int32' ? new Int32Array(length) : new Uint8Array(length);
 }
 
+/** Hashes the graph's structure. Ranks compare the hash to check that they have compiled the same graph. */
 function programHash(definition: ProgramDefinition, traced: TracedProgram): string {
   const signature = {
     precision: definition.precision,

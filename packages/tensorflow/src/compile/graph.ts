@@ -16,7 +16,7 @@ export interface GraphNode {
   readonly isStatic: boolean;
   /** Whether the value depends only on constants. TensorFlow may then compute it once and reuse its memory. */
   readonly isConstant: boolean;
-  /** The number of ops on the longest path from the inputs, with control edges. It orders the collective ops. */
+  /** The number of ops on the longest path from the inputs, with control edges. All-reduces start in this order. */
   readonly depth: number;
 }
 
@@ -35,7 +35,7 @@ type InputGroup = GraphNode | readonly GraphNode[];
 export class Graph {
   readonly api: CApi;
   readonly pointer: Pointer;
-  /** The types of the ops in the order in which they were added. Ranks compare a hash of this list. */
+  /** The op types in the order of their addition. Ranks compare a hash of them to check that their graphs match. */
   readonly opTypes: string[] = [];
   readonly peakMemory: PeakMemory = new PeakMemory();
   readonly #constants = new Map<string, GraphNode>();

@@ -21,7 +21,7 @@ interface GradientResult {
   grads: (tf.Tensor | null | undefined)[];
 }
 
-/** Creates a position. `guarded` keeps the names of the running tfjs kernels in `kernels`, the innermost last. */
+/** Tracks where tracing is. `guarded` keeps the names of the running tfjs kernels in `kernels`, innermost last. */
 export function tracePosition(): TracePosition & { readonly kernels: string[] } {
   const kernels: string[] = [];
   return {
@@ -47,8 +47,9 @@ function tfjsOp(stack: string): string | undefined {
 const RANDOM_OP_SCOPE = /^(rand|random\w+|truncatedNormal|multinomial)__op$/;
 
 /**
- * Runs `body` with tfjs patched to throw for code that a graph cannot repeat: random numbers drawn in JavaScript (every
- * step would get the same ones), assignments to tfjs variables (only JavaScript would see them), and missing gradients.
+ * Runs `body`, a function that is being traced into a graph as by `torch.jit.trace`. Meanwhile tfjs is patched to throw
+ * for code that a graph cannot repeat: random numbers drawn in JavaScript (every step would get the same ones),
+ * assignments to tfjs variables (only JavaScript would see them), and missing gradients.
  */
 export function guarded<T>(position: TracePosition & { kernels: string[] }, names: TensorNames, body: () => T): T {
   const restore = [guardEngine(position, names), forbidRandomness(position), forbidAssignment(position)];

@@ -13,13 +13,14 @@ export interface HostQueue extends Disposable {
   enqueue(tensors: readonly Pointer[]): void;
   /** Waits for one element on a pool thread. The caller owns the handles. */
   dequeue(cancellation: Pointer): Promise<Pointer[]>;
-  /** Removes what an abandoned run left behind. Nothing else may be using the queue. */
+  /** Removes what a cancelled execution of the graph left behind. Nothing else may be using the queue. */
   drain(): void;
 }
 
 /**
- * Without an explicit device, TensorFlow puts a queue on the GPU, where every access synchronises the stream. With the queue on
- * the CPU, the program's ops on it follow it there, and TensorFlow copies their tensors asynchronously through pinned memory.
+ * Without an explicit device, TensorFlow puts a queue on the GPU, where every access synchronises the stream. With the
+ * queue on the CPU, the graph's enqueue and dequeue ops run there too, and TensorFlow copies their tensors
+ * asynchronously through pinned memory.
  */
 const HOST_DEVICE = '/device:CPU:0';
 

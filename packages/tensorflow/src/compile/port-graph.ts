@@ -18,15 +18,18 @@ export interface PortNode extends PortRequest {
   readonly outbound: GraphNode;
   readonly inbound: GraphNode;
   readonly enqueue: Pointer;
-  /** The depth of the sent tensors in the graph. Ports start in this order. */
+  /** The longest path of ops from the graph's inputs to the sent tensors. Ports start in this order. */
   readonly depth: number;
 }
 
 export interface PortRequest {
   readonly name: string;
   readonly kind: Port['kind'];
+  /** The communication stream: `bulk` for gradient buckets, or `urgent` for ops that must not wait behind them. */
   readonly lane: Port['lane'];
+  /** The number of elements that each rank contributes to an all-gather. */
   readonly counts?: readonly number[];
+  /** Whether each float32 word that is sent holds two bfloat16 values. */
   readonly bf16Pairs?: boolean;
 }
 

@@ -26,7 +26,7 @@ export interface PortServer extends Disposable {
     cancellation: Pointer,
     onPort?: (times: PortTimes) => void,
   ): readonly Promise<void>[];
-  /** Removes what an abandoned run left in the queues, so that the next run starts clean. */
+  /** Removes what a cancelled execution of the graph left in the queues, so that the next one starts clean. */
   drain(): void;
 }
 
@@ -42,6 +42,7 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     kind: node.kind,
     lane: node.lane,
     index,
+    // With `bf16Pairs`, each float32 word holds two bfloat16 values.
     numElements: node.lengths.reduce((sum, length) => sum + length, 0) * (node.bf16Pairs === true ? 2 : 1),
     ...(node.bf16Pairs === true ? { bf16Pairs: true } : {}),
     ...(node.counts === undefined ? {} : { counts: node.counts }),
@@ -96,6 +97,7 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
 /** The tensors that a graph has put into a port's outbound queue, as views in host memory. */
 interface OutboundTensors {
   readonly views: readonly HostView[];
+  /** When the tensors left the graph, by `performance.now()`. */
   readonly leftMs: number;
   release(): void;
 }

@@ -1,7 +1,7 @@
 /**
- * Returns how many threads of libuv's pool may block in TensorFlow. A quarter stays free for fs, dns, crypto and image
- * decoding. Of libuv's default 4 threads that leaves 3, which is enough for one graph and its two streams of collective
- * ops.
+ * Returns how many threads of Node's pool (libuv) may block in TensorFlow. A quarter stays free for fs, dns, crypto and
+ * image decoding. Of the default 4 threads that leaves 3: one runs a graph, and two wait for the tensors that it hands
+ * out for all-reduces and all-gathers.
  *
  * @param poolSize - The value of UV_THREADPOOL_SIZE, which libuv reads once.
  */

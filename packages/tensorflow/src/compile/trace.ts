@@ -52,11 +52,11 @@ export function isTracedId(id: number): boolean {
 export interface TraceOptions extends Pick<ProgramDefinition, 'precision' | 'cancellable' | 'xla'> {
   /** Whether bf16 is computed in fp32, on operands rounded to bf16. */
   readonly emulatesBf16: boolean;
-  /** The keys of the convolutions that stay direct although Winograd's algorithm suits them. Default: none. */
+  /** The convolutions that must not use Winograd's algorithm, by their `size` joined with `x`. Default: none. */
   readonly directConvolutions?: ReadonlySet<string>;
 }
 
-/** A convolution that Winograd's algorithm suits. */
+/** A 3×3 convolution that Winograd's algorithm can compute, tile by tile and with fewer multiplications. */
 export interface TileableConvolution {
   /** [images, height, width, input channels, output channels]. */
   readonly size: readonly [number, number, number, number, number];
@@ -89,7 +89,7 @@ export class Trace implements TensorBinding {
   readonly recomputation: Recomputation;
   readonly xla: XlaClusters;
   readonly directConvolutions: ReadonlySet<string>;
-  /** The convolutions so far that suit Winograd's algorithm, by their keys. */
+  /** The convolutions so far that suit Winograd's algorithm, by their `size` joined with `x`. */
   readonly tileableConvolutions: Map<string, TileableConvolution> = new Map();
   /** The element types in which the convolutions so far compute. */
   readonly convolutionTypes: Set<number | undefined> = new Set();
@@ -130,6 +130,7 @@ export class Trace implements TensorBinding {
     }
   }
 
+  /** Gives a node a tensor id, under which tfjs can use it as a symbolic tensor. */
   register(node: GraphNode): TensorMetadata {
     const id = nextTracedId++;
     this.#nodes.set(id, node);
@@ -137,6 +138,7 @@ export class Trace implements TensorBinding {
     return { id, shape: [...node.shape], dtype: node.dtype === this.#lowType ? DT.FLOAT : node.dtype };
   }
 
+  /** Returns the node of a tensor id. An eager tensor is captured, which means that it becomes a constant. */
   node(id: number): GraphNode {
     const node = this.#nodes.get(id) ?? this.#captured.get(id);
     if (node !== undefined) {
@@ -170,7 +172,7 @@ export class Trace implements TensorBinding {
     return node.dtype === this.#lowType ? this.#cast(node, DT.FLOAT) : node;
   }
 
-  /** Casts float32 tensors to the 16-bit type as one vector. An op that needs one in that type reads its slice. */
+  /** Casts float32 tensors to 16 bits in one op, as one concatenated vector. Later ops read their slice of it. */
   castTogether(nodes: readonly GraphNode[], concatenated?: GraphNode): void {
     const { graph } = this;
     const lowType = this.#lowType;
@@ -178,7 +180,8 @@ export class Trace implements TensorBinding {
     const lengths = nodes.map(({ shape }) => numElements(shape));
     const parts = graph.split(graph.cast(concatenated ?? graph.concat(nodes), lowType), lengths);
     nodes.forEach((node, index) => {
-      // The slice gets the depth that a separate cast would have, so the order of the collective ops does not change.
+      // Collective ops start in the order of their depth in the graph. The slice gets the depth that a separate cast
+      // would have, so that this order does not change.
       const cast = { ...graph.reshape(parts[index] as GraphNode, node.shape), depth: node.depth + 1 };
       this.#casts.set(castKey(node, lowType), cast);
     });
@@ -317,7 +320,7 @@ export class Trace implements TensorBinding {
     return outputs;
   }
 
-  /** Hashes the sequence of op types. The values of constants are covered by the recipe's hash. */
+  /** Hashes the sequence of op types, for ranks to compare. The training config's hash covers the constants. */
   hash(): string {
     return createHash('sha256').update(this.graph.opTypes.join(',')).digest('hex');
   }
@@ -326,7 +329,8 @@ export class Trace implements TensorBinding {
     if (node.dtype === dtype) {
       return node;
     }
-    // A fused layer widens its own operands. If it shared that cast with its gradient, the float32 copy would be written and kept.
+    // Each layer that XLA fuses gets its own cast to float32. If it shared the cast with its backward pass, the float32
+    // copy would be written to memory and kept.
     const key = castKey(node, dtype) + (dtype === DT.FLOAT ? (this.xla.layerCluster ?? '') : '');
     const known = this.#casts.get(key);
     if (known !== undefined) {

@@ -20,6 +20,7 @@ export interface TracedProgram {
    */
   readonly inputs: readonly GraphNode[];
   readonly ports: readonly PortNode[];
+  /** Whether the graph has ops that check for cancellation, by passing a dummy token through a queue. */
   readonly hasCancellationPoints: boolean;
   readonly updatesVariables: boolean;
   /** Whether TensorFlow's layout optimizer should convert the graph from NHWC to NCHW. */
@@ -28,7 +29,9 @@ export interface TracedProgram {
   /** The ops that must run for their side effects, such as variable updates. */
   readonly effects: readonly Pointer[];
   readonly flops: number;
+  /** A hash of the graph's ops. Ranks compare it to check that they have traced the same graph. */
   readonly hash: string;
+  /** The 3×3 convolutions that Winograd's algorithm can compute, by their size. */
   readonly tileableConvolutions: ReadonlyMap<string, TileableConvolution>;
   /** The position of each of `ports` in the order of creation. */
   readonly portOrder: readonly number[];
@@ -115,7 +118,8 @@ export function traceProgram(
         return { name, node, spec: { shape: tensor.shape, dtype: tensor.dtype as ElementType } };
       });
       const effects = access.finish();
-      // XLA's clusters add dependencies that depths do not count, but only on ops that were added earlier.
+      // Collective ops normally start in the order of their depth in the graph. XLA's fusion adds dependencies that
+      // depths miss, but only on ops that were added earlier, so the order of creation is safe then.
       const defaultOrder = trace.xla.reachesPorts ? ports.ports : startOrder(ports.ports);
       const portOrder = first?.portOrder ?? defaultOrder.map((port) => ports.ports.indexOf(port));
       const ordered = portOrder.map((index) => ports.ports[index] as PortNode);

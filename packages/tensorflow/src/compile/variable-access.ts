@@ -13,7 +13,7 @@ interface PendingUpdate {
   readonly changes: readonly string[];
   readonly inputs: readonly GraphNode[];
   readonly attributes: readonly ReturnType<typeof typeAttribute>[];
-  /** This value is subtracted from the first input's variable, in place, before the op runs. */
+  /** AdamW's weight decay. It is subtracted from the first input's variable, in place, before the op runs. */
   readonly decay: GraphNode | undefined;
 }
 
@@ -25,7 +25,7 @@ interface PendingUpdate {
 export class VariableAccess {
   /** The placeholders for the variables' resource handles, in the order of the definition. */
   readonly resources: Map<string, GraphNode> = new Map();
-  /** The value of each variable, and of each named part of one. */
+  /** The value of each variable, and of each named part of a flat one (as in FSDP's `FlatParameter`). */
   readonly values: Map<string, GraphNode> = new Map();
   readonly #trace: Trace;
   readonly #backend: KernelBackend;
@@ -42,6 +42,7 @@ export class VariableAccess {
     this.#backend = backend;
     this.#definition = definition;
     const { graph } = trace;
+    // Mixed precision casts these weights to 16 bits in one op, which saves kernel launches on a GPU.
     const toCast = new Set(definition.castTogether);
     for (const [variable, { spec }] of Object.entries(definition.variables)) {
       const resource = graph.placeholder(`variable_${variable}`, [], DT.RESOURCE);
@@ -57,7 +58,8 @@ export class VariableAccess {
       const lengths = parts.map(({ shape }) => numElements(shape));
       const pieces = graph.split(value, lengths);
       const partValues = parts.map(({ name, shape }, index) => {
-        // A part counts as deep as a variable, so the order of the collective ops does not depend on how variables are stored.
+        // Collective ops start in the order of their depth in the graph. A part gets its variable's depth, so that this
+        // order does not depend on how parameters are packed.
         const part = { ...graph.reshape(pieces[index] as GraphNode, shape), depth: value.depth };
         if (name !== null) {
           this.values.set(name, part);

@@ -5,7 +5,7 @@ import { boolAttribute, type GraphNode, stringAttribute } from './graph.ts';
 import { PRODUCT_OPS } from './precision.ts';
 import type { AddedOp } from './recomputation.ts';
 
-/** TensorFlow packs and splits more tensors than this in one launch, and XLA would need long to compile such an op. */
+/** An op with more inputs or outputs stays unfused: TensorFlow runs it in one launch, and XLA compiles it slowly. */
 const MAX_FUSED_PARTS = 16;
 
 /** A cluster returns all its gradients at its end. It ends after this many filter gradients, so that their all-reduce can start. */
@@ -21,12 +21,14 @@ const VIEWS: ReadonlySet<string> = new Set(['Identity', 'Reshape']);
 const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
 
 /**
- * Decides which ops XLA compiles together. TensorFlow compiles connected ops with the same `_XlaScope` attribute as one cluster, and
- * never joins two scopes. A scope is either one layer, such as a GELU, or with `xla: true` both passes and their matrix products.
+ * Decides which ops of a graph the XLA compiler fuses, much as `torch.compile` would. Connected ops with the same
+ * `_XlaScope` attribute are compiled together, as one cluster, and two scopes are never joined. A scope covers either
+ * one layer, such as a GELU, or the whole forward and backward pass with its matrix products.
  *
- * A cluster starts when all its inputs are there, and no edge of the graph leads through a collective op. A cluster that reached
- * across one would wait for itself. So each scope is a run of consecutive ops that ends at the next collective op, and constants,
- * which ops of several scopes share, belong to none. An epilogue adds no input to its cluster, so it may join at any time.
+ * A cluster starts only when all its inputs exist. A collective op (a port), such as an all-reduce, sends its input out
+ * of the graph and receives the result, with no edge between the two. A cluster with ops on both sides would wait for
+ * its own output. So a scope holds consecutive ops and ends at the next collective op. Constants belong to no scope,
+ * because several share them. An op in EPILOGUES adds no input to its cluster, so it may join at any time.
  */
 export class XlaClusters {
   readonly #isEnabled: boolean;

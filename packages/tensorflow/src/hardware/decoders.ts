@@ -2,7 +2,7 @@ import type { SelectedDevice } from './select-device.ts';
 
 /** A decoder process decodes four images at once. */
 const CORES_PER_DECODER = 4;
-/** A decoder needs a fraction of this. The rest is left to the worker that it feeds. */
+/** The memory budgeted for each decoder. It uses a fraction, and the rest is left to the training process. */
 const MEMORY_BYTES_PER_DECODER = 2e9;
 const MAX_DECODERS = 8;
 
@@ -12,7 +12,7 @@ export function decodersThatFit({ cores, memoryBytes }: Pick<SelectedDevice, 'co
   return Math.max(1, Math.min(MAX_DECODERS, Math.ceil(cores / CORES_PER_DECODER), byMemory));
 }
 
-/** Returns a training worker's default. Training on a CPU is slower than one decoder, and needs the cores itself. */
+/** Returns a training process's default number of decoders. On a CPU one keeps up, and training needs the cores. */
 export function defaultDecoders(device: SelectedDevice | undefined): number {
   return device?.gpu == null ? 1 : decodersThatFit(device);
 }

@@ -12,7 +12,7 @@ export function isDeviceChoice(text: string): text is DeviceChoice {
 export interface GpuSelection {
   /** The usable GPUs, in the order of CUDA_VISIBLE_DEVICES. */
   readonly gpus: readonly Gpu[];
-  /** How many GPUs and MIG slices the host has; 0 when they are hidden on purpose, because the driver is not asked then. */
+  /** The host's GPUs and MIG slices (GPU partitions). If all are hidden, the driver is not asked and this is 0. */
   readonly numInstalled: number;
   /** A sentence about a mistake in CUDA_VISIBLE_DEVICES that hides GPUs, or null. */
   readonly problem: string | null;

@@ -4,7 +4,7 @@ import { readable } from '@circlet/common';
 import { DeviceError } from '../errors.ts';
 import { tryOr } from '../try-or.ts';
 
-/** A device that one worker can compute on: a whole GPU or a MIG slice. */
+/** A device that one worker can compute on: a whole GPU, or a slice (partition) of a Multi-Instance GPU (MIG). */
 export interface Gpu {
   /** The entry of CUDA_VISIBLE_DEVICES that selects it under CUDA_DEVICE_ORDER=PCI_BUS_ID: an index or a UUID. */
   readonly id: string;

@@ -17,7 +17,10 @@ export interface SelectedDevice {
 }
 
 export interface SelectOptions {
-  /** Set for a training worker, which claims a GPU of its own and moves to that GPU's NUMA node. */
+  /**
+   * Set for a training worker, which claims a GPU of its own and moves to that GPU's NUMA node. `threads` is its number
+   * of compute threads, or undefined for its share of the cores.
+   */
   readonly training?: { readonly threads: number | undefined };
   readonly warn: (text: string) => void;
 }
@@ -44,7 +47,8 @@ export async function selectDevice(choice: string, { training, warn }: SelectOpt
     // A GPU that the user or the launching coordinator named alone is used even if another worker holds it.
     const isAssigned = gpus.length === 1 && process.env['CUDA_VISIBLE_DEVICES'] !== undefined;
     const { gpu } = await (isAssigned ? claimAssignedGpu(first) : claimFreeGpu(gpus));
-    // A scheduler may have cut the affinity and the cgroup down to this worker's share already, so only visible GPUs divide them.
+    // A scheduler such as Slurm may already have limited this process to its share. So what the process may use is
+    // divided only by its visible GPUs, and the host's total by all GPUs. The smaller result counts.
     const shareOf = (usable: number, ofHost: number): number => Math.min(usable / gpus.length, ofHost / numInstalled);
     const cores = Math.max(1, Math.floor(shareOf(selected.cores, cpus().length)));
     const { bindToCpus, numaBindingOf } = await import('./numa.ts');

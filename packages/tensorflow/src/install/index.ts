@@ -10,9 +10,12 @@ import { findPythonTensorflow } from './python-tensorflow.ts';
 
 /** The flags of `circlet install`, which choose TensorFlow's libraries. Without any, the previous choice applies. */
 export interface InstallChoice {
+  /** The build to download: `cpu` or `gpu`. */
   readonly flavour?: string | undefined;
+  /** Uses the TensorFlow that Python has installed. `dir` names a folder with the libraries instead. */
   readonly fromPython?: boolean | undefined;
   readonly dir?: string | undefined;
+  /** Forgets the stored choice, and downloads the build that fits this machine. */
   readonly download?: boolean | undefined;
 }
 

@@ -9,10 +9,10 @@ export const TENSORFLOW_VERSION = '2.21.0';
 
 export type Flavour = 'cpu' | 'gpu';
 
-/** The choice from `circlet install`, shared by all clones: a folder of libraries, or the build to download. */
+/** What the user chose with `circlet install`: a folder of libraries, or the build (flavour) to download. */
 export type Choice = { readonly directory: string } | { readonly flavour: Flavour };
 
-/** Returns the cache folder that all clones share: `$XDG_CACHE_HOME/circlet`, or by default `~/.cache/circlet`. */
+/** Returns the cache that all checkouts of Circlet share: `$XDG_CACHE_HOME/circlet`, or else `~/.cache/circlet`. */
 export function cacheDirectory(): string {
   return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'circlet');
 }
@@ -42,6 +42,7 @@ export function hasLibraries(directory: string): boolean {
 export interface RuntimeLocation {
   /** The folder with `libtensorflow_cc` and `libtensorflow_framework`. */
   readonly directory: string;
+  /** `named` by CIRCLET_TENSORFLOW_DIR, `chosen` with `circlet install`, or downloaded and `installed` in the cache. */
   readonly source: 'named' | 'chosen' | 'installed';
 }
 

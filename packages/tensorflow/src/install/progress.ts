@@ -13,6 +13,7 @@ export function progressReporter(stream: ProgressStream, nowMs?: () => number): 
   return {
     line: display.print,
     progress(task, bytes, total) {
+      // A new download or extraction, and a bar that has just filled, are shown without waiting for the interval.
       const isUrgent = task !== lastTask || (isTerminal && bytes === total);
       if (!display.isDue(isUrgent ? 0 : INTERVAL_MS[isTerminal ? 'terminal' : 'plain'])) return;
       lastTask = task;

@@ -6,9 +6,11 @@ import { DT, numElements } from '../dtypes.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * Implements `bitHash` of @circlet/ops in a graph, with the 64-bit integers that tfjs lacks. int32 would not do,
- * because TensorFlow computes it on the host even with a GPU. Outside a graph, the values are read and hashed in
- * JavaScript.
+ * Implements `bitHash` of @circlet/ops, a 64-bit checksum of a tensor's bits with which ranks compare their weights. It
+ * lays the bits out as a matrix of integers, and takes weighted sums over the columns and then the rows.
+ *
+ * A traced graph uses TensorFlow's int64, which tfjs lacks. int32 would not do, because TensorFlow computes it on the
+ * host even with a GPU. In eager mode, the values are read and hashed in JavaScript.
  */
 export function bitHashKernel(tfjs: TfjsBackend): Kernel {
   return ({ x }, _attributes, backend) => {

@@ -8,8 +8,9 @@ import type { Port } from '../engine.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * Implements the collective ops of @circlet/ops. Each adds a port, a node at which tensors leave the traced graph to be
- * exchanged, on a lane (an ordered stream). In eager mode, or in a graph without ports, they return their inputs.
+ * Implements all-reduce and all-gather for @circlet/ops. While a graph is traced, each adds a port: a node at which
+ * tensors leave the running graph, are exchanged with the other ranks, and return. Its lane is the communication stream
+ * that it uses. In eager mode, or in a graph that is compiled without ports, these ops return their inputs.
  */
 export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
   /** Returns a collective op's flattened results, or null if the graph has no ports. */
@@ -25,6 +26,7 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
     }
     const { trace } = program;
     const nodes = backend.getInputTensorIds(values).map((id) => (keepsType ? trace.node(id) : trace.float32(id)));
+    // XLA must not fuse ops from both sides of a collective op, because the fused kernel would wait for itself.
     trace.xla.cutAtPort();
     return port(program.ports, nodes).map((node) => backend.createOutputTensor(trace.register(node)));
   };

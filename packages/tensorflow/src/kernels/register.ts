@@ -50,7 +50,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   registerMissingGradients();
 }
 
-/** Implements `secondsUntil` of @circlet/ops as the difference of two timestamps in the graph. The first one has no dependencies. */
+/** Measures the time until x is computed, from a timestamp that waits for nothing and one that waits for x. */
 function secondsUntilKernel(runtime: Runtime, tfjs: TfjsBackend): Kernel {
   return ({ x }, _attributes, backend) => {
     const trace = tfjs.activeProgram()?.trace;

@@ -19,8 +19,9 @@ interface ConvolutionKernel {
   readonly operands: readonly [string, string];
   filterShape(operands: Operands, attributes: tf.NamedAttrMap): readonly number[];
   /**
-   * The operand for which all transforms wait. Without that wait, TensorFlow would transform all filters of the network
-   * at the start, and would keep the forward pass's transforms for the backward pass, both of which cost memory.
+   * The index of the operand that must be computed before any of Winograd's transforms starts. Without that wait,
+   * TensorFlow would transform all filters of the network at the start, and would keep the forward pass's transforms
+   * for the backward pass, both of which cost memory.
    */
   readonly awaited: 0 | 1;
   compute(fused: Fused, operands: Operands): tf.Tensor;
@@ -63,9 +64,9 @@ function imagesOf(x: tf.Tensor4D, begin: number, size: number): tf.Tensor4D {
 }
 
 /**
- * The result of each trace's latest convolution, for which the next one waits. Otherwise TensorFlow would run a
- * convolution's two gradients at once, and hold the tiles of both in memory. The wait costs some time, because one
- * alone keeps two cores only 75% busy.
+ * The latest convolution's result in each graph that is being traced. The next convolution waits for it. Otherwise
+ * TensorFlow would run a convolution's two gradients at once, and hold the tiles of both in memory. The wait costs some
+ * time, because one alone keeps two cores only 75% busy.
  */
 const previousResults = new WeakMap<Trace, GraphNode>();
 
@@ -108,8 +109,9 @@ function winogradConvolution(
   const size = [images, height, width, channels, outputs] as const;
   const key = size.join('x');
   const hasGradients = kernel !== KERNELS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
+  // Both algorithms are timed for the sizes recorded here. `directConvolutions` lists those where direct won.
   trace.tileableConvolutions.set(key, { size, hasGradients });
-  // The direct algorithm uses the same groups of images as Winograd's, so the cancellation points do not move.
+  // The direct algorithm splits the batch as Winograd's does, so the graph checks for cancellation at the same places.
   const computeDirect = ([first, second]: Operands): tf.Tensor =>
     direct({
       inputs: { [kernel.operands[0]]: first, [kernel.operands[1]]: second },

@@ -13,7 +13,7 @@ import type { Runtime } from '../runtime.ts';
 import { tryOr } from '../try-or.ts';
 import { isDirectFaster } from './time-algorithms.ts';
 
-/** Smaller graphs and convolutions use Winograd's algorithm without a trial, which would cost more than it could save. */
+/** Below these FLOPs, a graph or a convolution uses Winograd's algorithm, because timing both would not pay off. */
 const MIN_PROGRAM_FLOPS = 50e9;
 const MIN_CONVOLUTION_FLOPS = 0.5e9;
 
@@ -28,6 +28,7 @@ export function traceForThisCpu(runtime: Runtime, tfjs: TfjsBackend, definition:
   const first = traceProgram(runtime, tfjs, definition);
   const direct = [...first.tileableConvolutions].filter(([key, convolution]) => {
     if (mode !== 'auto') return mode === 'direct';
+    // A 3×3 convolution takes 2 · 9 FLOPs for each image, pixel, input channel and output channel.
     if (first.flops < MIN_PROGRAM_FLOPS || 18 * numElements(convolution.size) < MIN_CONVOLUTION_FLOPS) return false;
     const file = join(choicesFolder(runtime), `${key}-${convolution.hasGradients ? 'training' : 'inference'}`);
     return cachedChoice(file, () => (isDirectFaster(runtime, tfjs, convolution) ? 'direct' : 'winograd')) === 'direct';
@@ -53,8 +54,9 @@ function choicesFolder(runtime: Runtime): string {
 }
 
 /**
- * Returns the choice in a file, after making it if there is none. Of several processes the first one to write decides for all.
- * It returns null if the choice cannot be stored, because a new trial in every run could give other bits each time.
+ * Returns the choice that a file stores, and calls `choose` first if the file is missing. Of several processes, the
+ * first to write decides for all. It returns null if the choice cannot be stored, because timing again in every run
+ * could pick another algorithm, which rounds differently.
  */
 export function cachedChoice(file: string, choose: () => string): string | null {
   if (!existsSync(file)) {

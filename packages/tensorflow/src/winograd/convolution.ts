@@ -6,10 +6,12 @@ import { alongAxis, inputAxis, inputGradientAxis, outputAxis, outputGradientAxis
  * Computes 3 × 3 convolutions of stride 1 by Winograd's minimal filtering in tiles of 4 × 4 outputs. That takes (4 +
  * 2)² / 4² = 2.25 multiplications for each output and channel instead of 9 (Lavin and Gray, CVPR 2016).
  *
- * The formula is Y = Aᵀ[(G w Gᵀ) ⊙ (Bᵀ x B)]A. Both gradients are transposes of it, so they share one transform of the
- * output's gradient and need as few multiplications.
+ * The formula is Y = Aᵀ[(G w Gᵀ) ⊙ (Bᵀ x B)]A, where the constant matrices B, G and A transform an input tile x, the
+ * filter w and their product. Both gradients are transposes of it, so they share one transform of the output's
+ * gradient and need as few multiplications.
  *
- * Shapes: B = images, H × W = feature map, P × Q = tiles, N = 6, C = input channels, K = output channels.
+ * Shapes: B = images, H × W = feature map, P × Q = tiles, M = 4 and N = 6 are the sides of an output and an input tile,
+ * C or I = input channels, K or O = output channels.
  */
 
 /**

@@ -15,10 +15,14 @@ const NUM_RUNS = 4;
 /** The direct algorithm must take less than this fraction of Winograd's wall time and CPU time, so that noise does not decide. */
 const MAX_DIRECT_FRACTION = 0.9;
 
-/** Times one convolution, with its gradients if it has any, by both algorithms in turn. It blocks the thread meanwhile. */
+/**
+ * Times a 3×3 convolution, with its gradients if it has any, by Winograd's tiled algorithm and by TensorFlow's ordinary
+ * (direct) one, like `cudnn.benchmark`. It blocks the thread meanwhile.
+ */
 export function isDirectFaster(runtime: Runtime, tfjs: TfjsBackend, convolution: TileableConvolution): boolean {
   const { api, context, configProto } = runtime;
   const definition = trialOf(convolution);
+  // Each algorithm gets its own graph. The second one lists the convolution's size among those to compute directly.
   const trials = [[], [convolution.size.join('x')]].map((direct, index) => {
     const name = `circlet_convolution_trial_${convolution.size.join('x')}_${Number(convolution.hasGradients)}_${index}`;
     const { graph, inputs, outputs } = traceProgram(runtime, tfjs, definition, { directConvolutions: new Set(direct) });

@@ -2,11 +2,12 @@ import * as tf from '@tensorflow/tfjs-core';
 import { type Matrix, type MinimalFiltering, transposed } from './cook-toom.ts';
 
 /**
- * The transforms before and after the matrix products of a Winograd convolution. Each handles one axis, and is applied
- * to the height and then to the width. XLA compiles each into one pass over memory.
+ * The linear transforms before and after the matrix products of Winograd's fast 3×3 convolution, which cuts a feature
+ * map into overlapping tiles. Each handles one axis, and is applied to the height and then to the width. XLA compiles
+ * each into one pass over memory. A cell is one position along that axis.
  *
- * Shapes: M = outputs of a tile, N = M + 2, T = tiles along the axis, X and L = the axes before it, Y = the axes after
- * it.
+ * Shapes: M = outputs of a tile (`tile`), N = M + 2 = its inputs, T = tiles along the axis, X (`outer`) and L (`lines`)
+ * = the flattened axes before it, Y (`inner`) = the flattened axes after it.
  */
 
 /** Returns Σ_k matrix[:, k] · parts[k], laid out along an axis on which each part has size 1. */
