@@ -28,7 +28,7 @@ export interface Embedder {
   readonly inputShape: readonly [height: number, width: number, channels: number];
   /** The number of dimensions of an embedding. */
   readonly dimension: number;
-  /** The recipe that trained it, as YAML. */
+  /** The recipe (training configuration) that produced the model, as YAML. */
   readonly recipe: string;
   /**
    * The similarity from which two images count as the same, with its error rates. It is null if the model was exported without one.

@@ -1,7 +1,7 @@
 import { fitPixels, type FitOptions, type Pixels, type ResizeKernel } from '@circlet/pixels';
 import { MAX_INPUT_PIXELS } from './limits.ts';
 
-/** The input size and preprocessing of a network, from the recipe that trained it. */
+/** The input size and preprocessing of an exported network, which are the same as in its training. */
 export interface NetworkInput extends FitOptions {
   readonly height: number;
   readonly width: number;

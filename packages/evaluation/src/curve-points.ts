@@ -1,7 +1,7 @@
 import { EvaluationInputError } from './errors.ts';
 import { type RocCurve } from './roc.ts';
 
-/** A point of a ROC (falseAccept, trueAccept) and of a DET curve (falseAccept, falseReject). */
+/** A point of a ROC or detection error tradeoff (DET) curve. A pair is genuine if of one class, else an impostor. */
 export interface CurvePoint {
   /** Pairs with at least this score are accepted. */
   readonly threshold: number;

@@ -30,6 +30,7 @@ export interface DistractorCounts {
   readonly impostors: Float64Array;
   /** The distractors that were counted. */
   readonly ranges: readonly DistractorRange[];
+  /** The number of distractors whose embedding is all zeros. */
   readonly numZero: number;
 }
 

@@ -9,7 +9,7 @@ import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
 
 export interface DistractorOptions {
   readonly probes: LabelledEmbeddings;
-  /** The counts of all distractors. */
+  /** How many distractors outrank each mate, and the histogram of their scores, from `countDistractors`. */
   readonly counts: DistractorCounts;
   /** The false accept rates to report. Default: 1e-6, as in the challenge. */
   readonly fars?: readonly number[];
@@ -32,6 +32,7 @@ export interface DistractorScores {
   readonly numSearches: number;
   readonly numImpostor: number;
   readonly numZeroEmbeddings: number;
+  /** Sentences by topic that say how the metrics were computed. They are printed with the results. */
   readonly conventions: Readonly<Record<string, string>>;
   /** The full ROC curve. `curvePoints` thins it for plotting. */
   readonly curve: RocCurve;

@@ -5,7 +5,7 @@ import { countByFold, type FoldCounts, foldOf, sumOfOthers } from './folds.ts';
 export interface FoldVerificationOptions {
   /** Squared Euclidean distances of unit vectors, 0 to 4, pair by pair in the order of the list. */
   readonly distances: ArrayLike<number>;
-  /** Truthy for each genuine pair. */
+  /** Truthy for each genuine (same-class) pair. The others are called impostor pairs. */
   readonly same: ArrayLike<number | boolean>;
   /** The number of cross-validation folds. Default: 10. */
   readonly numFolds?: number;
@@ -120,6 +120,7 @@ function bestThreshold(counts: FoldCounts, fold: number): number {
   return best;
 }
 
+/** Returns the distance threshold that gives the false accept rate `far` on the other folds, by interpolation. */
 function thresholdAtFar(counts: FoldCounts, fold: number, far: number): number {
   const { step, numThresholds } = VALIDATION_GRID;
   const total = counts.numDifferent.reduce((sum, value, index) => (index === fold ? sum : sum + value), 0);

@@ -20,6 +20,7 @@ export interface FoldCounts {
   readonly numDifferent: Int32Array;
 }
 
+/** Counts the pairs that each distance threshold accepts in each fold, to cross-validate verification accuracy. */
 export function countByFold(
   distances: ArrayLike<number>,
   same: ArrayLike<number | boolean>,

@@ -10,7 +10,7 @@ export interface ListedPairsOptions {
   readonly dimension: number;
   /** The row indices of the pairs, as [first, second, first, second, …]. */
   readonly pairs: ArrayLike<number>;
-  /** Truthy for each genuine pair. */
+  /** Truthy for each genuine (same-class) pair. The others are called impostor pairs. */
   readonly same: ArrayLike<number | boolean>;
   readonly numFolds: number;
   /** The false accept rates to report. Default: 1e-1, 1e-2 and 1e-3, since LFW's 3,000 impostor pairs resolve no lower rate. */
@@ -19,7 +19,7 @@ export interface ListedPairsOptions {
 
 export interface ListedPairsScores extends Omit<FoldVerificationScores, 'protocol'> {
   readonly protocol: 'listed-pairs';
-  /** The area under the ROC curve. Like TAR@FAR it covers all pairs of the list, without cross-validation. */
+  /** The area under the ROC curve. Like `tarAtFar` (true accept rates), it covers all pairs, without folds. */
   readonly rocAuc: number;
   readonly equalErrorRate: number;
   readonly tarAtFar: readonly TarAtFar[];

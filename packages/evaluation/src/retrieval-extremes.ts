@@ -65,6 +65,7 @@ function marginOf(query: number, row: Float32Array, labels: ArrayLike<number>): 
   return wrong === -Infinity ? 0 : right - wrong;
 }
 
+/** Tells whether a query belongs in `kept`, which holds the most extreme query of at most `limit` classes. */
 function isCandidate(
   kept: ReadonlyMap<number, FoundNeighbours>,
   label: number,
@@ -76,6 +77,7 @@ function isCandidate(
   return kept.size < limit || [...kept.values()].some(({ margin }) => isBeyond(margin));
 }
 
+/** Stores a class's query, and drops the least extreme one if over `limit`. `sign` is 1 for best, −1 for worst. */
 function keep(
   kept: Map<number, FoundNeighbours>,
   label: number,

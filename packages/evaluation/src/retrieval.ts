@@ -35,9 +35,9 @@ export interface RetrievalScores {
   readonly recallAt8: number;
   /** The fraction of queries with a match among the K nearest neighbors, by K. */
   readonly recallAt: Readonly<Record<number, number>>;
-  /** Mean average precision: mean over queries of the mean over hits of (k-th hit) / (its rank), over the whole gallery. */
+  /** The mean over queries of the average precision, which averages the precision at each match in the gallery. */
   readonly map: number;
-  /** Mean over queries of 1/R · Σ over ranks k ≤ R that hit of precision@k (Musgrave et al., ECCV 2020). */
+  /** MAP@R (Musgrave et al., ECCV 2020) sums the precision at each match in the top R, and divides by R. */
   readonly mapAtR: number;
   /** The mean fraction of the R nearest neighbors that have the query's class. */
   readonly rPrecision: number;

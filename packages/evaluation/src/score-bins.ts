@@ -3,9 +3,9 @@ import type { RocCurve } from './roc.ts';
 /** Histograms of cosine similarities, over equal bins of [−1, 1]. Each sums to 1. */
 export interface ScoreBins {
   readonly numBins: number;
-  /** The histogram of the genuine pairs (s_p). */
+  /** The histogram of the same-class pairs, whose similarity Circle loss calls s_p. */
   readonly genuine: readonly number[];
-  /** The histogram of the impostor pairs (s_n). */
+  /** The histogram of the different-class pairs, whose similarity Circle loss calls s_n. */
   readonly impostor: readonly number[];
 }
 

@@ -1,13 +1,13 @@
 import { type RocCurve, rocOfCounts } from './roc.ts';
 
 /**
- * Scores are counted in a histogram over [−1, 1], because 100,000 embeddings have 5·10^9 pairs. With 2^21 cells per
- * unit, only scores within 4.8e-7, the rounding error of a float32 cosine, become ties.
+ * The cosine similarities (scores) of pairs are counted in a histogram over [−1, 1], because 100,000 embeddings have
+ * 5·10^9 pairs. With 2^21 cells per unit, only scores within 4.8e-7, a float32 cosine's rounding error, become ties.
  */
 const CELLS_PER_UNIT = 2 ** 21;
 const NUM_CELLS = 2 * CELLS_PER_UNIT + 1;
 
-/** The protocols that use the histogram list this sentence among their conventions. */
+/** An evaluation that uses the histogram prints this sentence with its results, to say how ties were treated. */
 export const HISTOGRAM_TIES: string = `scores within ${1 / CELLS_PER_UNIT} of each other count as equal`;
 
 /** Allocates an empty histogram, which takes 32 MiB. */
@@ -60,8 +60,8 @@ function cellOf(score: number): number {
 }
 
 /**
- * Computes the ROC curve of two histograms and overwrites them. The nonempty cells are compacted and reversed in place,
- * because with billions of pairs nearly all cells are filled.
+ * Computes the ROC curve from the histograms of same-class (genuine) and different-class (impostor) pairs. It
+ * overwrites both, compacting and reversing the nonempty cells in place, because billions of pairs fill nearly all.
  */
 export function rocOfHistograms(genuine: Float64Array, impostor: Float64Array): RocCurve {
   let numFilled = 0;

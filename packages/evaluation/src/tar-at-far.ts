@@ -14,13 +14,13 @@ export type FarRule = 'at-most' | 'linear' | 'nearest' | 'nearest-corner';
 export interface TarAtFar {
   /** The requested false accept rate. */
   readonly far: number;
-  /** The fraction of genuine pairs that are accepted. */
+  /** The true accept rate: the fraction of same-class (genuine) pairs that are accepted. */
   readonly tar: number;
   /** The FAR of the point that was used. With `linear` it equals the target. */
   readonly achievedFar: number;
   /** Pairs with at least this score are accepted. It is null if none is. */
   readonly threshold: number | null;
-  /** False if there are fewer than 1/FAR impostor pairs, so that one false accept exceeds the target. */
+  /** False if there are fewer than 1/FAR different-class pairs, so that one false accept exceeds the target. */
   readonly resolvable: boolean;
 }
 

@@ -11,11 +11,11 @@ export interface TemplateOptions {
   readonly templates: ArrayLike<number>;
   /** The medium (source photo or video) of each image within its template. The frames of one video share it. */
   readonly media: ArrayLike<number>;
-  /** The face detector's score of each image, which weights its embedding (D1). By default there is no weighting (D0). */
+  /** The face detector's score of each image, which weights its embedding (IJB's setting D1). Default: none (D0). */
   readonly detectorScores?: ArrayLike<number>;
   /**
-   * Keeps the embeddings' norms as a measure of image quality (N1, InsightFace's eval_ijbc.py). false normalizes them first (N0,
-   * its ijb_evals.py). Default: true.
+   * Keeps the embeddings' norms as a measure of image quality, like InsightFace's eval_ijbc.py (its setting N1). With
+   * false they are normalized first, like in its ijb_evals.py (N0). Default: true.
    */
   readonly keepNorms?: boolean;
 }

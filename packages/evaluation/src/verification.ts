@@ -16,10 +16,13 @@ export interface VerificationScores {
   readonly protocol: 'verification';
   readonly rocAuc: number;
   readonly equalErrorRate: number;
+  /** The true accept rate (TAR) at each requested false accept rate (FAR). */
   readonly tarAtFar: readonly TarAtFar[];
+  /** Genuine pairs are of one class, and impostor pairs are of two. */
   readonly numGenuine: number;
   readonly numImpostor: number;
   readonly numZeroEmbeddings: number;
+  /** Sentences by topic that say how the metrics were computed. They are printed with the results. */
   readonly conventions: Readonly<Record<string, string>>;
   /** The full ROC curve. `curvePoints` thins it for plotting. */
   readonly curve: RocCurve;

@@ -1,6 +1,6 @@
 import { integerParser, WorkerUsageError } from '@circlet/common';
 
-/** Returns an option as an integer, which may be given as text. @throws WorkerUsageError unless it lies in the range */
+/** Parses a flag's value, number or text, as an integer within the given bounds. @throws WorkerUsageError */
 export const whole: ReturnType<typeof integerParser> = integerParser(WorkerUsageError);
 
 /** Works like {@link whole} on an option that may be absent. */

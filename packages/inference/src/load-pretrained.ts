@@ -3,7 +3,7 @@ import { HubModel, isHubUrl } from '@circlet/storage';
 import { buildNetwork, type Trainer } from '@circlet/training';
 import { describeMatch, matchWeights, readWeights } from '@circlet/weights';
 
-/** Loads the recipe's `model.initialWeights`, if any, into the trainer. @throws WeightsError if they do not fit */
+/** Loads the pretrained weights that the recipe (configuration) names, if any. @throws WeightsError on a mismatch */
 export async function putInitialWeights(
   trainer: Trainer,
   { model, seed }: Pick<Recipe, 'model' | 'seed'>,
@@ -14,5 +14,6 @@ export async function putInitialWeights(
   const file = await readWeights(isHubUrl(source) ? await new HubModel(source, { log }).fetchWeights() : source);
   const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed);
   trainer.loadWeights(matched.tensors);
+  // Batch norms that an exporter folded away (`numMerged`) load as a mere shift, which training would undo.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));
 }

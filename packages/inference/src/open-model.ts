@@ -16,7 +16,7 @@ import {
   type Trainer,
 } from '@circlet/training';
 
-/** A model file, with the recipe that a run keeps beside it. */
+/** A model file, with the recipe (training configuration) that a training run saves beside it. */
 export interface FoundModel {
   readonly path: string;
   readonly recipe: Recipe;
@@ -39,6 +39,7 @@ export async function readEmbeddingTensors(path: string): Promise<EmbeddingTenso
 }
 
 interface EngineOptions {
+  /** The folder of the TensorFlow library. */
   readonly directory: string;
   readonly threads: number | undefined;
 }
@@ -53,6 +54,7 @@ export async function loadModel(model: FoundModel, tensors: EmbeddingTensors, en
 /** Starts TensorFlow, and builds the network with the random weights of the recipe's seed. */
 export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOptions): Trainer {
   const engine = tensorflowEngine(startTensorflow({ directory, threads, tf32: recipe.tf32 }));
+  // The trainer is only used for inference here, so its classes, process group and schedule are placeholders.
   return createTrainer({ engine, group: null, recipe, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 });
 }
 
@@ -110,7 +112,10 @@ function modelFile(path: string): string {
   );
 }
 
-/** The recipe that a run keeps beside its model. The model file holds the averaged weights, so no average is kept here. */
+/**
+ * Reads the recipe beside a model, or two folders up for a checkpoint, and turns off training-only settings. The model
+ * file already holds the moving average of the weights, so no further average is kept.
+ */
 function recipeOf(model: string): Recipe {
   const path = [dirname(model), join(dirname(model), '../..')]
     .map((folder) => join(folder, 'recipe.yaml'))

@@ -2,6 +2,7 @@ import type { WorkFacts } from './run-facts.ts';
 
 /** The cost of training on 1,000 images. A value is null if it is unknown. */
 export interface Cost {
+  /** The wall-clock time summed over all workers. `processorSeconds` is their CPU time. */
   readonly workerSeconds: number | null;
   readonly processorSeconds: number | null;
   /** The cost in the currency of the hourly price. */
@@ -25,7 +26,7 @@ export interface Speed {
   readonly imagesPerSecond: number | null;
   /** The mean FLOP/s of one worker. */
   readonly flopsPerWorker: number | null;
-  /** That rate as a fraction of the measured peak, also known as MFU. */
+  /** That rate as a fraction of the measured peak (`limitPerWorker`), also known as model FLOPs utilization (MFU). */
   readonly shareOfLimit: number | null;
 }
 

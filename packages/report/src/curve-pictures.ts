@@ -74,7 +74,7 @@ function stepAxis(runs: readonly RunFacts[]): AxisOptions {
   return { label: 'step', domain: [Math.max(0, Math.min(minStep, maxStep) - stride), maxStep] };
 }
 
-/** Plots one run's mean s_p and s_n, with bands for the middle 50% and 90% of the sampled pairs. */
+/** Plots the mean same-class (s_p) and different-class (s_n) cosine, with bands for the middle 50% and 90% of pairs. */
 function similarities(run: RunFacts): Picture[] {
   const { steps } = run.curves;
   const lines = (['positive', 'negative'] as const).map((kind): Line => {

@@ -87,6 +87,7 @@ function caption(runs: readonly Summarised[], what: string, of: (scores: PairSco
 const pixelScores = (runs: readonly Summarised[]): readonly RawPixels<PairScores>[] =>
   rawPixelsOf(runs.map(({ name, summary: { rawPixels } }) => ({ name, rawPixels })));
 
+/** Plots histograms of the cosines of same-class (s_p) and different-class (s_n) pairs, before and after training. */
 function distributions(scores: PairScores, untrained: PairScores | null): Picture {
   const lines = (of: PairScores, when: string, dash: string): Line[] => [
     { name: `s_p ${when}`, colour: 'recall', dash, ...binned(of.bins.positive) },

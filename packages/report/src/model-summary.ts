@@ -18,6 +18,7 @@ export interface PairScores {
   readonly equalErrorRate: number;
   /** The ROC curve, from the strictest threshold on. */
   readonly roc: { readonly falseAccept: readonly number[]; readonly trueAccept: readonly number[] };
+  /** The true accept rate at each false accept rate, which is `resolvable` if there are enough negative pairs. */
   readonly tarAtFar: readonly { readonly far: number; readonly tar: number; readonly resolvable: boolean }[];
   /** The fraction of queries with a match in the top 1, 2, 3 and so on. */
   readonly cmc: readonly number[];
@@ -25,6 +26,7 @@ export interface PairScores {
   readonly bins: { readonly positive: readonly number[]; readonly negative: readonly number[] };
   readonly numPositive: number;
   readonly numNegative: number;
+  /** Sentences that say how the metrics were computed. */
   readonly conventions: readonly string[];
 }
 
@@ -37,7 +39,7 @@ export interface Sheet {
   readonly columns: number;
 }
 
-/** A sample of images with their PCA and UMAP coordinates. */
+/** A sample of images with their classes and 2-D coordinates. `shares` is the variance explained by each PCA axis. */
 export interface ImageMap {
   readonly classes: readonly string[];
   readonly sheet: Sheet;

@@ -1,4 +1,4 @@
-/** The raw-pixel baseline, as a column or line beside the models. */
+/** The metrics of raw pixels used as embeddings. The report shows this baseline beside the trained models. */
 export interface RawPixels<T> {
   readonly name: string;
   readonly scores: T;

@@ -2,8 +2,8 @@ import type { Threshold } from '@circlet/common/threshold';
 import type { ModelSummary } from './model-summary.ts';
 
 /**
- * The data of one run that its report shows. All text is untrusted, because it comes from recipes, host names and class
- * folders. NaN in a curve marks a missing value.
+ * The data of one training run that its report shows. All text is untrusted, because it comes from recipes (training
+ * configurations), host names and class folders. NaN in a curve marks a missing value.
  */
 export interface RunFacts {
   /** The name of the run's folder. */
@@ -20,10 +20,13 @@ export interface RunFacts {
   readonly curves: Curves;
   /** The metrics on held-out classes, from 0 to 1. */
   readonly scores: Scores | null;
+  /** The same metrics for the baseline that uses raw pixels as embeddings. */
   readonly rawPixels: Scores | null;
   /** The untouched initial weights on the same images, if the run evaluated them. */
   readonly pretrained?: Scores | null;
+  /** The calibrated cosine similarity from which two images count as the same. */
   readonly threshold?: Threshold | null;
+  /** Sentences that say how the metrics were computed. */
   readonly conventions: readonly string[];
   readonly work: WorkFacts;
   readonly history: ClusterHistory;
@@ -66,7 +69,7 @@ export type StepColumn =
   | 'meanNegative'
   | QuantileColumn;
 
-/** The 5th, 25th, 50th, 75th and 95th percentiles of s_p and s_n. */
+/** The 5th, 25th, 50th, 75th and 95th percentiles of the same-class (positive) and different-class cosines. */
 export type QuantileColumn = `${'positive' | 'negative'}${5 | 25 | 50 | 75 | 95}`;
 
 /** The time and compute that the run used. */

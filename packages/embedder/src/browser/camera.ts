@@ -6,6 +6,7 @@ export interface CameraOptions {
   failed(reason: string): void;
 }
 
+/** Wires up the camera preview of one of the page's two image panels. `side` is the prefix of its element IDs. */
 export function camera(side: string, { taken, failed }: CameraOptions): void {
   const open = element(`${side}-camera`, HTMLButtonElement);
   const live = element(`${side}-live`, HTMLDivElement);

@@ -8,6 +8,7 @@ import { element } from './element.ts';
 export interface ImageSideOptions {
   /** The width of the network's input divided by its height. */
   readonly aspect: number;
+  /** Returns the image's embedding, and as `seen` the resized pixels that the network received. */
   embed(image: EmbedderImage): Promise<{ readonly seen: ShownPixels; readonly embedding: Float32Array }>;
   /** Is called whenever the embedding has changed. */
   changed(): void;

@@ -9,9 +9,11 @@ export interface Projection {
   readonly shares: readonly [number, number];
 }
 
-/** These iterations separate axes whose variances differ by 1%. For equal variances, any axes of their plane do. */
+/** This many iterations separate axes whose variances differ by 1%. If they are equal, any axes in their plane do. */
 const MAX_ITERATIONS = 500;
+/** The iteration has converged once the squared change of the axis is below this. */
 const TOLERANCE = 1e-20;
+/** A vector that orthogonalization shrinks to this fraction of its length is only rounding error. */
 const ROUNDING = 1e-10;
 
 /**

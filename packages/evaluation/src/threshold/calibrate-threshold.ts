@@ -3,6 +3,7 @@ import type { LabelledEmbeddings } from '../embeddings.ts';
 import { chooseThreshold, type ScoredPair } from './choose-threshold.ts';
 import { forEachSampledPair } from './sample-pairs.ts';
 
+// A threshold is the cosine similarity from which two images count as the same class. A "same pair" has one class.
 const NUM_FOLDS = 10;
 /** Below these numbers the error rates come with a warning. */
 const MIN_PAIRS = 100;
@@ -26,7 +27,7 @@ export function calibrateThreshold(options: CalibrationOptions): Threshold | nul
   const pairs: ScoredPair[] = [];
   const samePairsByClass = new Map<number, number>();
   const foldByClass = new Map<number, number>();
-  // Same pairs are visited first, so the classes that have some are dealt evenly to the folds.
+  // Returns a class's fold as one bit of a mask. Same pairs come first, so their classes spread evenly over the folds.
   const foldOf = (label: number): number => {
     if (!foldByClass.has(label)) foldByClass.set(label, 1 << (foldByClass.size % NUM_FOLDS));
     return foldByClass.get(label) as number;
@@ -76,6 +77,7 @@ export function calibrateThresholdOnPairs(options: ListedCalibrationOptions): Th
   return describe(chooseThreshold(scored), 'its tenth of the list');
 }
 
+/** Adds the method and the warnings as sentences. `leftOut` names what cross-validation held out for each pair. */
 function describe(chosen: ReturnType<typeof chooseThreshold>, leftOut: string): Threshold | null {
   if (chosen === null) return null;
   const warnings: string[] = [];

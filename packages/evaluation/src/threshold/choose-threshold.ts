@@ -7,14 +7,15 @@ export interface ScoredPair {
   readonly folds: number;
 }
 
+/** Besides the equal-error threshold, a stricter one is chosen for each of these rates if there are enough pairs. */
 const TARGET_FALSE_ACCEPT_RATES = [1e-2, 1e-3, 1e-4];
 
 /**
- * Chooses the equal-error threshold and the stricter ones on all pairs. Their error rates are cross-validated: each pair is judged by the
- * threshold that the same rule chooses on the pairs that share no fold with it. If that leaves some pair without a threshold, the rates
- * are those of the final thresholds on all pairs.
+ * Chooses the cosine similarities from which two images count as the same: the equal-error threshold and stricter ones.
+ * Their error rates are cross-validated: each pair is judged by the threshold that the same rule chooses on the pairs
+ * that share no fold with it. If that leaves some pair without a threshold, the final thresholds judge all pairs.
  *
- * @returns Null unless there are both same and different pairs.
+ * @returns Null unless there are both same-class and different-class pairs.
  */
 export function chooseThreshold(scored: readonly ScoredPair[]): Omit<Threshold, 'method' | 'warnings'> | null {
   const pairs = sortPairs(scored);

@@ -1,6 +1,9 @@
 import { positionsByLabel } from '../embeddings.ts';
 
-/** These bound a calibration's time and memory. 250,000 different pairs resolve a false accept rate of 1 in 10,000. */
+/**
+ * These limit the same-class and different-class pairs on which a similarity threshold is calibrated, to bound time and
+ * memory. 250,000 different-class pairs resolve a false accept rate of 1 in 10,000.
+ */
 const MAX_SAME_PAIRS = 50_000;
 const MAX_DIFFERENT_PAIRS = 250_000;
 

@@ -23,7 +23,9 @@ export interface ServedModel {
   readonly decoder: BytesDecoder;
   readonly shape: ImageShape;
   readonly dimension: number;
+  /** The model's calibrated cosine similarity from which two images count as the same, if it has one. */
   readonly threshold: Threshold | null;
+  /** The embeddings that `/search` searches, which stay in memory. */
   readonly index: ResidentIndex | null;
   /** The batch sizes that have a compiled graph, in descending order and ending with 1. */
   readonly batchSizes: readonly number[];
@@ -49,7 +51,10 @@ export function modelEndpoints(model: ServedModel, metrics: ApiMetrics): Readonl
     return queries.map(({ k }, at) => found[at]?.slice(0, k) ?? []);
   });
 
-  /** All images of a request are decoded before any joins a batch, so a corrupt one fails only its own request. */
+  /**
+   * Decodes all images before any joins a batch, so a corrupt one fails only its own request. Search queries are
+   * decoded and flipped as the images of the index `like` were, which may be by the older rules of `version-1`.
+   */
   async function embed(files: readonly Buffer[], signal: AbortSignal, like?: ResidentIndex): Promise<Float32Array[]> {
     const decoding = like?.readerVersion === 1 ? 'version-1' : 'viewer';
     const images: Uint8Array[] = [];

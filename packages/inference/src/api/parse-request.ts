@@ -47,7 +47,8 @@ function tooManyImages({ maxImages }: RequestRules): ApiError {
 }
 
 function parseJson(body: Buffer, rules: RequestRules): Content {
-  // Millions of tiny values would take many times their size to parse. A data URL has a comma of its own.
+  // JSON of millions of tiny values takes many times its size to parse, so brackets and commas are counted first. An
+  // image may need two commas, because a data URL contains one.
   let numLeft = 2 * rules.maxImages + 16;
   for (const character of '[{,') {
     for (let at = body.indexOf(character); at >= 0; at = body.indexOf(character, at + 1)) {

@@ -17,7 +17,9 @@ import { startApiServer } from './server.ts';
 /** The options of `circlet api`. */
 export interface ApiOptions {
   readonly model: string;
+  /** The embeddings file or the images that `/search` searches. */
   readonly index?: string;
+  /** Whether symbolic links in the index's folder of images may lead out of it. */
   readonly outsideLinks?: boolean;
   readonly host: string;
   readonly port: number;
@@ -25,6 +27,7 @@ export interface ApiOptions {
   readonly cert?: string;
   readonly key?: string;
   readonly maxBatch: number;
+  /** The most images in work at once. Further requests are refused. */
   readonly maxQueue: number;
   /** The largest request body, in MiB. */
   readonly maxBody: number;
@@ -39,6 +42,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   const { threads, maxBatch, maxQueue } = options;
   const limits = { maxQueue, maxBodyBytes: 2 ** 20 * options.maxBody, bodyTimeoutMs: 1_000 * options.bodyTimeout };
   const { host, tokenFile, cert, key } = options;
+  // The API shares its token and TLS rules with the metrics pages, whose option names `pageAccess` expects.
   const accessFlags = { metricsHost: host, metricsTokenFile: tokenFile, metricsCert: cert, metricsKey: key };
   const access = pageAccess(accessFlags, options.port, { prefix: '--', readers: 'clients' });
   if (!isLoopback(access.host) && access.tls === null) {

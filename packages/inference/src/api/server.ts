@@ -10,6 +10,7 @@ import { type BodyLimits, bodyTooLarge, readBody } from './read-body.ts';
 import { ApiError, sendError, sendJson } from './responses.ts';
 
 export interface ApiServerOptions extends BodyLimits {
+  /** The address to listen on, with the bearer token and TLS certificate if there are any. */
   readonly access: PageAccess;
   /** The most images in work at once. A request counts as one until its body is parsed. */
   readonly maxQueue: number;

@@ -1,7 +1,10 @@
 import { WorkerUsageError } from '@circlet/common';
 import { formatRate, MIN_FALSE_ACCEPTS, type OperatingPoint, type Threshold } from '@circlet/common/threshold';
 
-/** The user's choice of a threshold. Numbers may be given as text. Without one, the model's balanced threshold applies. */
+/**
+ * The user's choice of the cosine similarity from which two images count as the same. Numbers may be given as text. The
+ * default is the model's balanced threshold, at which false accepts and false rejects are equally likely.
+ */
 export interface ThresholdChoice {
   /** A cosine similarity. */
   readonly threshold?: number | string | undefined;
@@ -23,7 +26,7 @@ export interface Comparison extends DecisionRule {
   readonly similarity: number;
 }
 
-/** Chooses the threshold. `hint` says how the model gets one if it has none. @throws WorkerUsageError */
+/** Chooses the threshold. `hint` tells the user what to do if the model has none `stored`. @throws WorkerUsageError */
 export function decisionRule(
   stored: Threshold | null,
   { threshold, far }: ThresholdChoice,
@@ -63,7 +66,7 @@ export function decisionRule(
 /** Compares two embeddings of length 1. */
 export function decide(first: Float32Array, second: Float32Array, rule: DecisionRule): Comparison {
   const product = first.reduce((sum, value, at) => sum + value * (second[at] as number), 0);
-  // Rounding must not put an image below a threshold of 1 with itself.
+  // An image compared with itself must pass a threshold of 1, even if its dot product rounds to less.
   const isIdentical = product > 0 && first.every((value, at) => value === second[at]);
   const similarity = isIdentical ? 1 : Math.max(-1, Math.min(1, product));
   return { same: rule.threshold === null ? null : similarity >= rule.threshold, similarity, ...rule };

@@ -18,6 +18,7 @@ export interface EmbeddingSettings {
   readonly data: {
     readonly name: string;
     readonly path: string;
+    /** `kind` is the data set's format, and `fingerprint` is a hash of its file names, sizes and classes. */
     readonly kind: string;
     readonly fingerprint: string;
     /** The rules that the images were listed and decoded with. A file without it was made with version 1. */

@@ -61,7 +61,7 @@ export interface EmbedDatasetOptions {
   readonly maxBroken: number;
 }
 
-/** Decodes and embeds a data set as its model's recipe says. @throws as `embeddedBlocks` */
+/** Decodes and embeds a data set, preprocessed as in the model's training recipe. @throws as `embeddedBlocks` */
 export async function* embedDataset(
   dataset: ImageDataset,
   { recipe, trainer, first = 0, unitLength, mirrored, maxBroken }: EmbedDatasetOptions,
@@ -112,6 +112,7 @@ export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerat
     const wanted = request(begin);
     const batch = await loader.load(wanted);
     const all = await trainer.embed(batch.images, wanted.items.length);
+    // The loader replaces a corrupt image with another one, whose embedding is dropped.
     const isIntact = (index: number): boolean => batch.items[index] === wanted.items[index];
     const kept = [...wanted.items.keys()].filter(isIntact);
     const rows_BD = rowsAt(all, dimension, kept);

@@ -16,11 +16,11 @@ export interface Embedded {
 
 export interface EmbeddingOptions {
   readonly signal?: AbortSignal;
-  /** Receives the fraction that is done after each block. */
+  /** Reports progress after each block, as the fraction of the images that are done. */
   readonly onShare?: (share: number) => void;
 }
 
-/** Embeds the images with these indices, block by block. `load` returns the batch of some of them. */
+/** Embeds the data set's images with the indices `items`, in blocks. `load` decodes one block into a batch. */
 export async function embedItems(
   trainer: Pick<Trainer, 'embed'>,
   load: (items: Int32Array) => Promise<TrainingBatch>,
@@ -43,6 +43,7 @@ export async function embedItems(
       loading?.catch(() => undefined);
       const rows_BD = await trainer.embed(batch.images, wanted.length);
       wanted.forEach((item, index) => {
+        // The loader replaces a corrupt image with another one, whose embedding is dropped.
         if (batch.items[index] !== item) return;
         embeddings_ND.set(rows_BD.subarray(index * dimension, (index + 1) * dimension), numKept * dimension);
         items_N[numKept++] = item;
@@ -50,7 +51,7 @@ export async function embedItems(
       onShare(Math.min(1, (begin + BLOCK) / items.length));
     }
   } finally {
-    // Loading cached features may run the backbone, which must be idle when the caller goes on.
+    // A pending `load` may itself run the backbone (for a linear probe), which must be idle when the caller goes on.
     await loading?.catch(() => undefined);
   }
   return { embeddings_ND: embeddings_ND.subarray(0, numKept * dimension), items_N: items_N.subarray(0, numKept) };

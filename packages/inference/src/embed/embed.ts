@@ -21,11 +21,13 @@ export interface EmbedFlags extends LinkFlags, LabelFlags {
   readonly model: string;
   readonly images: string;
   readonly output: string;
+  /** The format of the data set. By default it is detected. */
   readonly kind?: string;
+  /** Adds the embedding of each image's horizontal flip. */
   readonly flip?: boolean;
   /** Skips the L2 normalization. */
   readonly raw?: boolean;
-  /** The most corrupt images to skip before failing. The default is the recipe's. */
+  /** The most corrupt images to skip before failing. The default is that of the model's training configuration. */
   readonly maxBroken?: number | string;
   readonly threads?: number | string;
   readonly json?: boolean;
@@ -69,6 +71,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const model = findModel(flags.model);
   const { recipe } = model;
   const { directory } = locateTensorflow();
+  // A resumed output must list and decode its images by the same version of the rules that it was begun with.
   const readerVersion = await readerVersionOfOutput(flags.output);
   await using dataset = await openImages(flags.images, kind, flags, readerVersion, pluginOptionsOf(recipe.data, kind));
   const { name, fingerprint } = dataset;

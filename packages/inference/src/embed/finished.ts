@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { syncFolder, WorkerUsageError } from '@circlet/common';
 import { differenceOf, type EmbeddingFiles, type EmbeddingsAbout, type EmbeddingSettings, readAbout } from './about.ts';
 
-/** The files in the folder of the partial output. The metadata file exists only once all others are complete. */
+/**
+ * `circlet embed` writes these files in the folder `files.unfinished`, and moves them out when all are complete: the
+ * embeddings, each row's image (`items`), the corrupt images (`broken`), and last of all the metadata (`about`).
+ */
 export const PARTS = { embeddings: 'embeddings', items: 'items', broken: 'broken', about: 'about.json' } as const;
 
 /**

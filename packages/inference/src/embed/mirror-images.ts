@@ -5,6 +5,7 @@ import type { Trainer } from '@circlet/training';
 export function withMirrorImages(trainer: Pick<Trainer, 'embed'>, shape: ImageShape): Pick<Trainer, 'embed'> {
   return {
     async embed(images, count) {
+      // Float input is not pixels, but the cached output of a frozen backbone, which a linear probe trains on.
       if (images instanceof Float32Array) throw new TypeError('Cached features cannot be mirrored; pass the pixels.');
       const original = await trainer.embed(images, count);
       const mirrored = await trainer.embed(mirrorImages(images, shape), count);

@@ -1,6 +1,6 @@
 /**
- * The header of NumPy's file format, version 1.0 (numpy/lib/format.py): magic, version, length, and a Python dictionary padded with
- * blanks to a multiple of 64 bytes. Always as long, so that the number of rows can be written last.
+ * The header of NumPy's file format, version 1.0 (numpy/lib/format.py), has the magic, version, length, and a Python
+ * dictionary padded to a multiple of 64 bytes. Its size is fixed here, so that the number of rows can be written last.
  */
 export const NPY_HEADER_BYTES = 128;
 

@@ -14,11 +14,11 @@ import { DATA_KINDS } from '@circlet/recipe';
 import { isS3Url } from '@circlet/storage';
 
 export interface LinkFlags {
-  /** Links in a folder of images may lead out of it. */
+  /** Whether symbolic links in a folder of images may lead out of it. */
   readonly outsideLinks?: boolean;
 }
 
-/** Opens images that need no labels: a data set, a plain folder or one file. @throws DataError */
+/** Opens a data set, plain folder or file without needing labels, by the rules of `readerVersion`. @throws DataError */
 export function openImages(
   path: string,
   kind: string,
@@ -37,7 +37,7 @@ export function openImages(
   });
 }
 
-/** @throws WorkerUsageError */
+/** Checks that `--kind` names a data set format, built in or from a plugin. @throws WorkerUsageError */
 export function dataKind(text: string = 'auto'): string {
   const fromPlugins = activePlugins().definitions.filter(({ defines }) => defines === 'dataset');
   const kinds = [...DATA_KINDS, ...fromPlugins.map(({ name }) => name)];

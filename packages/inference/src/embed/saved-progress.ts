@@ -7,7 +7,7 @@ import { LAYOUTS } from './layout.ts';
 
 const PROGRESS = 'progress.json';
 
-/** The size of each file of the partial output. A resumed call overwrites any bytes beyond it. */
+/** The sizes of the partial files of embeddings, image names and corrupt images. Resuming overwrites any excess. */
 export type Bytes = Readonly<Record<'embeddings' | 'items' | 'broken', number>>;
 
 /** What `circlet embed` has safely on disk: `next` images, as `rows` embeddings and `broken` corrupt images. */

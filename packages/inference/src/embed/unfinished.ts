@@ -33,6 +33,7 @@ export interface UnfinishedEmbeddings extends AsyncDisposable {
   readonly finished: EmbeddingsAbout | null;
   /** The index of the first image that has not been processed. */
   readonly next: number;
+  /** The numbers of embeddings written and of corrupt images skipped so far. */
   readonly rows: number;
   readonly broken: number;
   append(block: EmbeddedBlock): Promise<void>;
@@ -65,7 +66,7 @@ export async function openEmbeddings(
   });
 }
 
-/** Returns the reader version that an existing output was begun with, or the newest one for a new output. */
+/** Returns the version of the image decoding rules that an output was begun with, or the newest for a new output. */
 export function readerVersionOfOutput(output: string): Promise<ReaderVersion> {
   const files = embeddingFiles(output);
   return guarded(output, () => {
@@ -163,6 +164,7 @@ function assertResumable(files: EmbeddingFiles, settings: EmbeddingSettings): vo
   );
 }
 
+/** Opens the three partial files: the embeddings, each row's image (`items`) and the corrupt images (`broken`). */
 async function openParts(
   { unfinished }: EmbeddingFiles,
   { rows, bytes }: SavedProgress,

@@ -9,11 +9,11 @@ import { type Embedded, labelled } from '../embed/embed-items.ts';
 import { maybeCamerasOf } from './measured-items.ts';
 
 /**
- * Calibrates a threshold on embedded images of a data set. If it has queries and a gallery, same pairs follow the re-identification
- * protocol: they cross cameras, and classes without a query, such as Market-1501's background, have none.
+ * Calibrates the cosine similarity from which two images count as the same. With query and gallery splits, a same-class
+ * pair counts only across cameras, and only if its class has a query, which Market-1501's background lacks.
  *
  * @param hasTrainedClasses - Whether the model was trained on some of these classes, which adds a warning.
- * @returns Null unless there are both same and different pairs.
+ * @returns Null unless there are both same-class and different-class pairs.
  */
 export function calibrateOnImages(
   dataset: ImageDataset,

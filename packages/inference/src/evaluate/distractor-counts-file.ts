@@ -5,8 +5,8 @@ import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
 import { writeOutput } from './output-file.ts';
 
-// MegaFace ranks matches among a million images of other people (distractors). A process can count, for its part of
-// them, how many outrank each match (`ahead_MS`) and a histogram of their scores (`impostors`).
+// MegaFace ranks matches among a million images of other people (distractors). Each process takes a part of them, and
+// counts how many outrank each of M matches at S gallery sizes (`ahead_MS`) and a histogram of scores (`impostors`).
 
 /** The counts of two parts can be merged only if they have the same origin. */
 export interface CountsOrigin {

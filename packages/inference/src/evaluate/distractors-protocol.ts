@@ -24,7 +24,10 @@ const MAX_DISTRACTORS = 1_000_000;
 /** This many distractors are embedded and compared at a time, which is 8 MiB at 512 dimensions. */
 const BLOCK = 4096;
 
-/** InsightFace's remove_noises.py replaces noisy probes. Noisy distractors are too far from all probes to matter. */
+/**
+ * This note is printed if images on the benchmark's lists of mislabeled (noisy) images were left out. InsightFace's
+ * remove_noises.py replaces noisy probes instead. Noisy distractors are too far from all probes to matter.
+ */
 const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
 /**
@@ -122,7 +125,7 @@ function scoresOf(input: ProtocolInput, counts: DistractorCounts): Printable<Dis
   return { ...scores, conventions: { ...scores.conventions, ...(hasNoisy && { noisy: NOISY }) } };
 }
 
-/** Splits the distractors at block boundaries, so that the batches and the scores' bits are those of one process. */
+/** Returns this part's range of whole blocks, so that the scores equal those of a single process bit for bit. */
 function rangeOf({ part, numParts }: CountedPartOptions, numDistractors: number): DistractorRange {
   const numBlocks = Math.ceil(numDistractors / BLOCK);
   const endOf = (parts: number): number => Math.min(numDistractors, BLOCK * Math.floor((parts * numBlocks) / numParts));

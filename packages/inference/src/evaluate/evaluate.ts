@@ -22,7 +22,7 @@ export interface EvaluateOptions extends DataSelection, DistractorOptions {
   readonly model: string;
   /** The default is the data that the model was trained on. */
   readonly data?: string | undefined;
-  /** The default is verification if there are pairs, and retrieval otherwise. */
+  /** The benchmark's rules of evaluation. The default is verification if there are pairs, and retrieval otherwise. */
   readonly protocol?: string | undefined;
   /** Adds the embedding of each image's mirror image. */
   readonly flip?: boolean;
@@ -75,6 +75,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const { directory } = locateTensorflow();
   await using fullDataset = await openEvaluationData(source, recipe, options);
   const { dataset, heldOut, hasTrainedClasses = false, notes } = selectImages(fullDataset, source, recipe, options);
+  // The protocol names the images to embed first (`items`), and how many more `score` will embed itself.
   const { items, numFurther = 0, calibration, score } = protocol(dataset);
   const calibrates = options.saveThreshold === true;
   if (calibrates) assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined });
@@ -112,11 +113,12 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const { embeddings_ND, items_N } = await embed(items);
   const scored = await score({
     ...{ embeddings_ND, items_N, dimension, dataset, embed },
-    // Hashing all weights takes a second, and few protocols ask.
+    // This is a getter because hashing all weights takes a second, and few protocols need the hash.
     get model() {
       return `${modelHash(recipe, tensors)}${flip ? ' with mirror images' : ''}`;
     },
   });
+  // `numBrokenElsewhere` counts the corrupt images that other processes skipped in a distributed evaluation.
   const { curve, numBrokenElsewhere = 0, ...scores } = scored;
   const embedding = flip ? 'of the image plus that of its mirror image' : 'of the image alone';
   const named = { ...scores, conventions: { ...scores.conventions, embedding } };

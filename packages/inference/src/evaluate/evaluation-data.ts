@@ -19,13 +19,13 @@ import { dataKind } from '../embed/open-images.ts';
 
 /** The flags that decide which images are evaluated, and with which labels. */
 export interface DataSelection {
-  /** The format of the data. The default is the recipe's for the training data, and is detected for other data. */
+  /** The data's format. The default is the recipe's (training configuration's) for training data, else detected. */
   readonly kind?: string | undefined;
   /** Whether links in a folder of images may lead out of it, also where the recipe does not say so. */
   readonly outsideLinks?: boolean;
   /** A list of pairs to verify. */
   readonly pairs?: string | undefined;
-  /** `val` or `test`. Absent: the queries and the gallery, else `test`, else `val`. */
+  /** The split to evaluate, `val` or `test`. The default is the query and gallery splits, else `test`, else `val`. */
   readonly split?: string | undefined;
   readonly labels: LabelFlags;
 }
@@ -51,12 +51,15 @@ export function openEvaluationData(source: string, recipe: Recipe, selection: Da
     ...(needsNewReader(data, labels) && { readerVersion: READER_VERSION }),
     ...(kind !== undefined && { kind: dataKind(kind), pluginOptions: pluginOptionsOf(data, kind) }),
     ...(outsideLinks && { outsideLinks }),
-    // A list of pairs brings its own answers.
+    // A list of pairs says which of them match, so the images need no class labels.
     ...(pairs !== undefined && { allowLooseImages: true, allowEmptyClasses: true }),
   });
 }
 
-/** Selects what is evaluated: of the model's training data only what was not trained. @throws WorkerUsageError, DataError */
+/**
+ * Selects the images to evaluate. Of the model's own training data, it takes the held-out (`unseen`) images if there
+ * are any. A `part` is one of a data set's predefined splits. @throws WorkerUsageError, DataError
+ */
 export function selectImages(
   whole: ImageDataset,
   source: string,
@@ -93,7 +96,7 @@ export function selectImages(
   return { dataset, heldOut: false, notes };
 }
 
-/** Reader version 1 knows only class folders and camera patterns, so any other label flag needs the newest one. */
+/** A recipe may pin version 1 of the data loading rules, which supports no label flag but the camera pattern. */
 function needsNewReader(data: Recipe['data'], { layout, namePattern, columns, imageRoot }: LabelFlags): boolean {
   return data.readerVersion === 1 && (layout ?? namePattern ?? columns ?? imageRoot) !== undefined;
 }

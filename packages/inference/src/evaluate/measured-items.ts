@@ -2,6 +2,7 @@ import { evaluatedParts, type ImageDataset, type Part } from '@circlet/data';
 import type { Embedded } from '../embed/embed-items.ts';
 import { rowsAt } from '../embed/rows-at.ts';
 
+// An item is an image's index in the data set, and a part is a predefined split, such as `test`, `query` or `gallery`.
 // Shapes: N = embedded images, D = dimension.
 
 /** Returns the images to evaluate: those outside the training split if the data set has splits, and otherwise all. */
@@ -26,7 +27,7 @@ export function queriesAndGallery(
     : { queries, gallery: rowsOfPart(dataset, embedded, dimension, 'gallery') };
 }
 
-/** Returns the camera of each image, or null if an image has none. */
+/** Returns the camera (`sourceIndex`) of each image, for re-identification, or null if an image has none. */
 export function maybeCamerasOf(dataset: ImageDataset, items: Int32Array): Int32Array | null {
   const cameras = items.map((item) => dataset.items.at(item)?.sourceIndex ?? -1);
   return cameras.includes(-1) ? null : cameras;

@@ -14,7 +14,8 @@ import type { Protocol, Scoring } from './scoring.ts';
 import { videoPairs } from './video-pairs.ts';
 
 /**
- * Returns the verification of the image or video pairs that a file lists. Only the images that it names are embedded.
+ * Returns the face verification benchmark of the image or video pairs that a file lists. Given a data set, it names the
+ * images to embed (`items`), the pairs on which to calibrate a threshold, and the function that scores them.
  * @throws WorkerUsageError if the file cannot be read; PairListError
  */
 export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
@@ -31,6 +32,7 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
       calibration: { items: pairs, same },
       score: ({ embeddings_ND: embeddings, items_N, dimension }) => {
         // A pair cannot be skipped, because the folds would shift and the score would not be comparable.
+        // `items_N` lists the images that could be decoded, so the first mismatch is a corrupt image.
         if (items_N.length < images.length) {
           const row = images.findIndex((item, index) => items_N[index] !== item);
           throw new PairListError(

@@ -5,9 +5,9 @@ import type { Scoring } from './scoring.ts';
 const MAX_FOLDS = 10;
 
 /**
- * Verifies the image pairs of a `PATH PATH 0|1` list, in which 1 means that both show the same class.
- * @throws DataTableError for an image that is not there; PairListError if there are too few pairs or an image is
- * corrupt
+ * Sets up the verification of a `PATH PATH 0|1` list, in which 1 means that both images show the same class. It returns
+ * the images to embed (`items`), the pairs on which to calibrate a threshold, and the scoring function.
+ * @throws DataTableError for a missing image; PairListError if there are too few pairs or an image is corrupt
  */
 export function pathPairs(
   path: string,
@@ -24,6 +24,7 @@ export function pathPairs(
     items: images,
     calibration: { items: rows, same },
     score({ embeddings_ND, items_N, dimension }) {
+      // `items_N` lists the images that could be decoded, so the first mismatch is a corrupt image.
       const corrupt = images.find((item, row) => items_N[row] !== item);
       if (corrupt !== undefined) {
         const line = pairs[Math.floor(items.indexOf(corrupt) / 2)]?.line ?? 0;
@@ -56,7 +57,7 @@ export function arrangeFolds(listed: readonly PathPair[]): {
   }
   const sorted = [...same, ...different];
   const dealt = Array.from({ length: numFolds }, (_, fold) => sorted.filter((_pair, at) => at % numFolds === fold));
-  // The dealt folds have the sizes of the contiguous ones.
+  // The list already mixes them if each contiguous fold, which is as long as the dealt one, has both kinds of pair.
   let end = 0;
   const isMixed = dealt.every(({ length }) => {
     end += length;

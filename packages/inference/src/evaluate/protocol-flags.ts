@@ -1,7 +1,7 @@
 import { WorkerUsageError } from '@circlet/common';
 import type { ReRanking } from '@circlet/evaluation';
 
-/** Checks the values of K, which may be text such as `1,10,100`. @throws WorkerUsageError */
+/** Parses `--ks`, the values of K for Recall@K, which may be text such as `1,10,100`. @throws WorkerUsageError */
 export function kList(given: readonly number[] | string | undefined): number[] | undefined {
   if (given === undefined) return undefined;
   const ks = (typeof given === 'string' ? given.split(',') : [given].flat()).map(Number);
@@ -9,7 +9,7 @@ export function kList(given: readonly number[] | string | undefined): number[] |
   throw new WorkerUsageError(`--ks: expected integers of at least 1 such as 1,10,100,1000, got '${String(given)}'`);
 }
 
-/** Checks k1, k2 and λ of re-ranking, which may be text such as `20,6,0.3`. @throws WorkerUsageError */
+/** Parses k1, k2 and λ of k-reciprocal re-ranking, which may be text such as `20,6,0.3`. @throws WorkerUsageError */
 export function reRankingOf(given: ReRanking | string | undefined): ReRanking | undefined {
   if (given === undefined) return undefined;
   const values = typeof given === 'string' ? given.split(',') : [given.k1, given.k2, given.lambda];
@@ -21,15 +21,13 @@ export function reRankingOf(given: ReRanking | string | undefined): ReRanking | 
   );
 }
 
-/**
- * The part of MegaFace's distractors (a million images of other people) that this process compares with the queries.
- */
+/** The part of MegaFace's distractors (a million images of other people) that this process compares with queries. */
 export interface CountedPartOptions {
   readonly kind: 'part';
   /** The part's number, from 1. */
   readonly part: number;
   readonly numParts: number;
-  /** The file that receives its counts. */
+  /** The file that receives the counts of how many of these distractors outrank each true match. */
   readonly counts: string;
 }
 

@@ -17,9 +17,10 @@ import type { Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 import { identificationProtocol, templatesProtocol } from './templates-protocol.ts';
 
-/** The options that select and configure the evaluation protocol. */
+/** The options of `circlet evaluate` that select and configure the protocol: a benchmark's rules of evaluation. */
 export interface ProtocolOptions {
   readonly protocol: string | undefined;
+  /** The path of a list of pairs to verify, such as LFW's pairs.txt. */
   readonly pairs: string | undefined;
   /** Further values of K for Recall@K and CMC@K. */
   readonly ks: readonly number[] | undefined;
@@ -34,6 +35,7 @@ export interface ProtocolOptions {
   readonly data: string;
 }
 
+/** Given a data set, each protocol returns the images to embed (`items`) and the function that scores them. */
 const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>> = {
   retrieval: ({ ks }) =>
     onAllImages(async (input) => ({ ...(await scoreUnseen(input.dataset, input, input.dimension, ks)) })),

@@ -5,9 +5,9 @@ import { maybeCamerasOf, queriesAndGallery } from './measured-items.ts';
 import { engineSimilarity } from './similarity.ts';
 
 /**
- * Computes the retrieval metrics. If the data set has queries and a gallery, as Market-1501 and MSMT17 do, matches from
- * a query's own camera are excluded. Otherwise, as in CUB-200-2011, every image is a query against all others, whatever
- * their source.
+ * Computes the retrieval metrics of held-out images. If the data set has queries and a gallery, as Market-1501 and
+ * MSMT17 do, matches from a query's own camera are excluded. Otherwise, as in CUB-200-2011, every image is a query
+ * against all others, whatever their camera.
  * @param ks - Further values of K for Recall@K.
  */
 export async function scoreUnseen(

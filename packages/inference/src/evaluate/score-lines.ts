@@ -4,7 +4,7 @@ import type { AnyScores } from './scoring.ts';
 
 type Row = readonly [title: string, value: string, remark?: string];
 
-/** The titles of the conventions whose keys are not words. */
+/** A convention is a sentence that says how a metric was computed. These are the titles of those with cryptic keys. */
 const CONVENTION_TITLES: Readonly<Record<string, string>> = {
   loneQueries: 'queries without a match',
   skippedQueries: 'queries without a match',

@@ -19,6 +19,7 @@ export interface CountedPart {
   readonly conventions: Readonly<Record<string, string>>;
 }
 
+/** The embeddings of the images that a protocol asked for, with what else it needs to score them. */
 export interface ProtocolInput extends Embedded {
   readonly dimension: number;
   readonly dataset: ImageDataset;
@@ -43,12 +44,13 @@ export type Printable<S> = S & Readonly<Record<string, unknown>>;
 
 /** The images that a protocol needs embedded, and the function that scores them. */
 export interface Scoring<S = AnyScores> {
+  /** The indices of the images in the data set. */
   readonly items: Int32Array;
   /** The number of further images that `score` embeds itself. The default is 0. */
   readonly numFurther?: number;
-  /** A threshold can be calibrated on the labels, or on listed pairs of rows of `items`. Without this, it cannot be. */
+  /** The source of pairs for calibrating a similarity threshold, if any: the labels, or listed rows of `items`. */
   readonly calibration?: 'labels' | DatasetPairs;
-  /** Computes the metrics, perhaps with `curve` and `numBrokenElsewhere`, the corrupt images of other processes. */
+  /** Computes the metrics. It may add `curve`, and `numBrokenElsewhere` for the corrupt images of other processes. */
   score(input: ProtocolInput): Promise<Printable<S>>;
 }
 

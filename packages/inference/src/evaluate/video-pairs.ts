@@ -25,7 +25,7 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
         embeddings: embeddings_ND,
         dimension,
         templates: items_N.map((item) => videoOf.get(item) as number),
-        media: new Uint8Array(items_N.length), // Frames count alike.
+        media: new Uint8Array(items_N.length), // All frames are in one group, so they have equal weight.
         keepNorms: false,
       });
       assertAllEmbedded(list, pairs, templates);

@@ -3,10 +3,10 @@ import { type Engine, locateTensorflow, startTensorflow, tensorflowEngine } from
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { classGradients, pairGradients, type State, type ToyGradients } from './toy-gradients.ts';
 
-/** The data of the gradient figure (Sun et al., CVPR 2020, Fig. 2). */
+/** The data of the Circle loss paper's gradient figure (Sun et al., CVPR 2020, Fig. 2). */
 export interface GradientMaps {
   readonly format: 1;
-  /** The grid of s_p and s_n: the centers of equal intervals from 0 to 1. */
+  /** The grid values of the positive (s_p) and negative (s_n) cosine: the centers of equal intervals from 0 to 1. */
   readonly cosines: readonly number[];
   /** The named points (s_n, s_p) whose gradients are listed. */
   readonly states: readonly (State & { readonly name: string })[];
@@ -29,11 +29,12 @@ export interface GradientMapOptions {
 
 /** This many points on each axis resolve the steep edges of the softmax gradients. */
 const GRID_SIZE = 40;
-/** The paper does not state the γ of its figure. A larger one would turn every slope into a step. */
+/** The paper does not state the logit scale γ of its figure. A larger one would turn every slope into a step. */
 const GAMMA = 32;
 
 /**
- * A is from the paper's Fig. 2 (good s_p, bad s_n; B has no coordinates). T and T′, of equal s_p − s_n, are Fig. 1's.
+ * Point A (good s_p, bad s_n) is from the paper's Fig. 2, whose point B has no coordinates. T and T′ are from Fig. 1,
+ * and have the same s_p − s_n.
  */
 const STATES: GradientMaps['states'] = [
   { name: 'A', negative: 0.8, positive: 0.8 },
@@ -43,7 +44,7 @@ const STATES: GradientMaps['states'] = [
 
 type Gradients = (engine: Engine, states: readonly State[]) => Promise<ToyGradients>;
 
-/** The margins are those of the recipes. Circle loss has several, as in the paper. */
+/** The margins m are those of Circlet's training configurations. Circle loss has several, as in the paper. */
 const LOSSES: Readonly<Record<string, Gradients>> = {
   'Triplet, m 0.3': (engine, states) => pairGradients(engine, tripletLoss({ margin: 0.3 }), states),
   [`AM-Softmax, γ ${GAMMA}, m 0.35`]: classLevel(amSoftmaxLoss({ gamma: GAMMA, margin: 0.35 })),

@@ -2,6 +2,7 @@ import type { ClassLevelLoss, PairLevelLoss } from '@circlet/loss';
 import type { DeviceTensor, Engine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 
+// This file computes loss gradients for the Circle loss paper's Fig. 2. In it, `ports: false` means no collective ops.
 // Shapes: B = states, each a sample that is compared with its own class weight and with another.
 
 /** The two cosines of an anchor that has one positive and one negative. */

@@ -12,6 +12,7 @@ import { EmbeddingsDamagedError } from '../errors.ts';
 export interface EmbeddingIndex {
   /** The path of the embeddings file, or of the images if there is none. */
   readonly path: string;
+  /** The metadata. `mirrored` says whether each row includes the embedding of the image's horizontal flip. */
   readonly about: Pick<EmbeddingsAbout, 'rows' | 'dimension' | 'mirrored'> & {
     readonly model: Pick<EmbeddingsAbout['model'], 'sha256'>;
     readonly data: Pick<EmbeddingsAbout['data'], 'name'>;
@@ -30,10 +31,7 @@ export interface StoredIndex extends EmbeddingIndex {
 /** A block has 32 MiB, which takes about 10 ms to read. */
 const BLOCK_VALUES = 2 ** 23;
 
-/**
- * Opens an embeddings file, to be read `blockValues` numbers at a time. @throws WorkerUsageError,
- * EmbeddingsDamagedError
- */
+/** Opens an embeddings file, to read `blockValues` numbers at once. @throws WorkerUsageError, EmbeddingsDamagedError */
 export function openIndex(path: string, blockValues: number = BLOCK_VALUES): StoredIndex {
   const files = embeddingFiles(path);
   if (!existsSync(path)) {

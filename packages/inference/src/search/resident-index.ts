@@ -8,12 +8,12 @@ import { embedIndex, type IndexOptions } from './image-index.ts';
 import { assertSameModel } from './search.ts';
 import { type Neighbour, neighboursOf } from './search-queries.ts';
 
-/** An index that is read and normalised once and stays in memory, for many searches. */
+/** The embeddings of the images to search. They are read and normalised once and stay in memory for many searches. */
 export interface ResidentIndex extends Disposable {
   readonly rows: number;
   /** Whether its embeddings include those of the mirror images, so that a query's must too. */
   readonly mirrored: boolean;
-  /** Queries are decoded as the index's images were. */
+  /** The version of the rules by which the index's images were decoded. Queries must be decoded by the same. */
   readonly readerVersion: ReaderVersion;
   /** Returns the `k` nearest images of each query, nearest first. */
   search(queries_QD: Float32Array, k: number): Promise<Neighbour[][]>;

@@ -33,6 +33,7 @@ export interface SearchFlags extends LinkFlags {
   /** The default is the model that made the index. An index of images needs one. */
   readonly model?: string;
   readonly k: number | string;
+  /** The HTML file that receives a page with thumbnails of the results. */
   readonly gallery?: string;
   /** The location of the index's images. The default is where they were embedded. */
   readonly images?: string;
@@ -70,7 +71,7 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
   const threads = optionalInteger('--threads', flags.threads, 1);
   const index = maybeLayoutOf(flags.index) === null ? null : openIndex(flags.index);
   const { directory } = locateTensorflow();
-  // Queries are decoded as the index's images were.
+  // Queries are decoded by the same version of the rules as the index's images, which is 1 if the index names none.
   const readerVersion = index === null ? undefined : (index.about.data.readerVersion ?? 1);
   await using queries = await openImages(flags.query, 'auto', flags, readerVersion);
   queries.caveats.forEach((caveat) => dependencies.print(`${queries.name}: ${caveat}`));

@@ -17,6 +17,7 @@ export async function thumbnails(dataset: ImageDataset, items: Iterable<number>)
     const part = wanted.subarray(begin, begin + BATCH);
     const batch = await loader.load({ items: part, augment: null });
     for (const [position, item] of part.entries()) {
+      // The loader replaces a corrupt image with another one, which must not be shown in its place.
       if (batch.items[position] !== item) continue;
       const options = { pictures: [position], columns: 1, mostPixels: THUMBNAIL_PIXELS };
       const { jpeg } = await pictureSheet(batch.images, shape, options);

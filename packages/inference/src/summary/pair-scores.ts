@@ -12,6 +12,7 @@ export interface PairScores {
   readonly equalErrorRate: number;
   /** The points of the ROC curve, from the strictest threshold. */
   readonly roc: { readonly falseAccept: readonly number[]; readonly trueAccept: readonly number[] };
+  /** The true accept rate at each false accept rate, which is `resolvable` if there are enough negative pairs. */
   readonly tarAtFar: readonly { readonly far: number; readonly tar: number; readonly resolvable: boolean }[];
   /** The fraction of queries with a match among their nearest 1, 2, 3 … images. */
   readonly cmc: readonly number[];
@@ -19,6 +20,7 @@ export interface PairScores {
   readonly bins: { readonly positive: readonly number[]; readonly negative: readonly number[] };
   readonly numPositive: number;
   readonly numNegative: number;
+  /** Sentences that say how the metrics were computed. */
   readonly conventions: readonly string[];
 }
 

@@ -11,11 +11,13 @@ import type { Embedded } from '../embed/embed-items.ts';
 import { rowsAt } from '../embed/rows-at.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
 
+// This file prepares the thumbnails of a training report: a 2-D map of the embeddings, and example retrievals.
 // Shapes: N = embedded images, S = images of the map, D = dimension.
 
 /** A sprite sheet: equal tiles in row-major order, as one JPEG in base64. */
 export interface Sheet {
   readonly jpeg: string;
+  /** The side of a tile, in pixels. */
   readonly tile: number;
   readonly columns: number;
 }
@@ -25,6 +27,7 @@ export interface ImageMap {
   /** The class of each image, in the order of the tiles. */
   readonly classes: readonly string[];
   readonly sheet: Sheet;
+  /** `shares` are the fractions of the variance that the two axes explain. */
   readonly pca: { readonly x: readonly number[]; readonly y: readonly number[]; readonly shares: readonly number[] };
   readonly umap: { readonly x: readonly number[]; readonly y: readonly number[] };
 }
@@ -39,6 +42,7 @@ export interface Gallery {
 
 export interface GalleryRow {
   readonly name: string;
+  /** The cosine of the nearest match minus that of the nearest non-match. `name` is the query's class. */
   readonly margin: number;
   readonly neighbours: readonly { readonly name: string; readonly isRight: boolean; readonly cosine: number }[];
 }
@@ -47,6 +51,7 @@ export interface PictureSource {
   readonly embedded: Embedded;
   readonly dimension: number;
   readonly dataset: ImageDataset;
+  /** `evaluation` loads images by index, without augmentation. */
   readonly data: Pick<TrainingData, 'evaluation' | 'shape'>;
   readonly seed: number;
 }

@@ -32,6 +32,7 @@ export interface ModelSummary {
   readonly untrained: PairScores | null;
   /** The baseline of raw pixels minus their mean image, or null if they would not fit into memory. */
   readonly rawPixels: PairScores | null;
+  /** `map` has the PCA and UMAP projections, and `gallery` has the best and worst queries, both with thumbnails. */
   readonly map: ImageMap;
   readonly gallery: Gallery | null;
 }
@@ -46,7 +47,7 @@ export interface SummariseOptions {
 
 /** All pairs of this many images are compared in seconds. A larger set is sampled by classes. */
 const MAX_IMAGES = 12_000;
-/** The report embeds its images twice, so it takes fewer of large ones: about this many pixels, but at least `MIN_IMAGES`. */
+/** Images are embedded twice, so large ones are limited to about this many pixels, but to at least `MIN_IMAGES`. */
 const MAX_PIXELS = 2 ** 24;
 const MIN_IMAGES = 2_000;
 /** The report must not outlast a short training, so it takes this share of the images trained, but at least `MIN_IMAGES_IF_SHORT`. */
@@ -72,7 +73,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   const all = measuredItems(dataset);
   const shape = shapeOf(recipe);
   const maxImages = Math.min(MAX_IMAGES, Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))));
-  // A linear probe's epochs cost next to nothing, because its features are cached.
+  // A linear probe trains on cached outputs of a frozen backbone, so its epochs cost next to nothing.
   const numTrained = isProbe ? 0 : recipe.epochs * train.items.length;
   const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
   const items = itemsOfWholeClasses(dataset, all, Math.min(maxImages, affordable));

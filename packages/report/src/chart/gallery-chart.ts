@@ -4,6 +4,7 @@ import type { Palette } from '../palette.ts';
 import { at, CHART_WIDTH, type Drawing } from './picture.ts';
 import { tileOf } from './tiles.ts';
 
+/** These five are in SVG units: thumbnail side, row height, left margin, gap after the query, and column width. */
 const SIDE = 62;
 const ROW = SIDE + 34;
 const FIRST = 4;
@@ -11,9 +12,7 @@ const GAP = 30;
 const STEP = SIDE + 22;
 const MAX_LABEL_LENGTH = 12;
 
-/**
- * Draws queries and their neighbors, marked as correct or wrong. `firstTile` is the first query's tile in the sheet.
- */
+/** Draws queries with their right and wrong neighbors. Their thumbnails start at `firstTile` in the sprite sheet. */
 export function galleryChart(
   rows: readonly GalleryRow[],
   sheet: Sheet,

@@ -22,7 +22,7 @@ export interface LineChart {
   readonly x: AxisOptions;
   readonly y: AxisOptions;
   readonly lines: readonly Line[];
-  /** Vertical lines at the steps where the workers changed. */
+  /** Vertical lines at the training steps where workers joined or left. */
   readonly markers?: readonly { readonly step: number; readonly text: string }[];
   /** Horizontal reference lines, such as baselines. */
   readonly levels?: readonly { readonly y: number; readonly text: string; readonly colour: Colour }[];

@@ -10,7 +10,8 @@ const LABELS = {
 } as const;
 
 /**
- * Plots the paper's Fig. 4, mean s_p (solid) and s_n (dashed) over training, for class- and pair-level losses apart.
+ * Plots Fig. 4 of the Circle loss paper: the mean positive (s_p, solid) and negative (s_n, dashed) cosine over
+ * training. Losses that compare images with class weights get one plot, and those that compare pairs get another.
  */
 export function balancePictures(panels: readonly BalancePanel[]): readonly Picture[] {
   return panels.flatMap(({ level, runs }) => {

@@ -2,7 +2,10 @@ import { score } from '../numbers.ts';
 import { endOf } from './balance-pictures.ts';
 import type { BalancePanel, Sweep } from './figure-facts.ts';
 
-/** Checks the paper's claims against the trained runs, and returns a sentence for each claim that has runs. */
+/**
+ * Checks the Circle loss paper's claims against trained runs, and returns a sentence for each claim that has runs. A
+ * sweep has each loss's Recall@1 over the scale γ or the margin m, and a panel has the training curves of some losses.
+ */
 export function claims(sweeps: readonly Sweep[], panels: readonly BalancePanel[]): readonly string[] {
   return [...sweeps.flatMap(robustness), ...panels.flatMap(best), ...panels.flatMap(balance)];
 }
@@ -47,7 +50,7 @@ function best({ runs }: BalancePanel): string[] {
   ];
 }
 
-/** The paper claims that Circle loss ends with a higher s_p and a lower s_n. */
+/** The paper claims that Circle loss ends with a higher positive (s_p) and a lower negative (s_n) cosine. */
 function balance({ level, runs }: BalancePanel): string[] {
   const circle = runs.find(({ isCircle }) => isCircle);
   if (circle === undefined) return [];

@@ -7,7 +7,7 @@ import { figuresPage } from './figures-page.ts';
 import { gradientPicture } from './gradient-picture.ts';
 import { robustnessPictures } from './robustness-pictures.ts';
 
-/** Builds the page of `circlet figures`, which redraws the paper's figures, and each figure as a file. */
+/** Builds the HTML page of `circlet figures`, which redraws the Circle loss paper's figures, and an SVG of each. */
 export function composeFigures(
   facts: FigureFacts,
   options: Pick<ComposeOptions, 'styleSheet' | 'made'>,

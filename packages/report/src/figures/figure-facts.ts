@@ -1,19 +1,19 @@
 import type { Fact } from '../run-facts.ts';
 
-/** The data from which the paper's figures are redrawn. NaN marks a missing value. */
+/** The data from which the Circle loss paper's figures are redrawn. NaN marks a missing value. */
 export interface FigureFacts {
   /** The training setup as name and value pairs. It is empty if nothing was trained. */
   readonly facts: readonly Fact[];
   readonly gradients: GradientFacts;
-  /** The held-out Recall@1 over γ and over m, for the runs that exist so far. */
+  /** The held-out Recall@1 over the logit scale γ and over the margin m, for the runs that exist so far. */
   readonly robustness: readonly Sweep[];
-  /** The mean s_p and s_n over training, grouped by the level of the loss. */
+  /** The mean positive (s_p) and negative (s_n) cosine over training, for class-level and pair-level losses. */
   readonly balance: readonly BalancePanel[];
   /** The names of the planned runs that are not trained yet. */
   readonly missing: readonly string[];
 }
 
-/** The gradients of several losses over the plane of (s_n, s_p), and at a few marked points. */
+/** The gradients of several losses over the plane of (s_n, s_p), and at a few marked points (`states`). */
 export interface GradientFacts {
   readonly states: readonly { readonly name: string; readonly positive: number; readonly negative: number }[];
   readonly losses: readonly GradientLoss[];
@@ -35,6 +35,7 @@ export interface Sweep {
   readonly parameter: 'gamma' | 'margin';
   /** The first line is Circle loss. */
   readonly lines: readonly SweepLine[];
+  /** The baseline Recall@1 of raw pixels used as embeddings, or null if it is unknown. */
   readonly rawPixels: number | null;
 }
 

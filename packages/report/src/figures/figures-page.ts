@@ -9,15 +9,14 @@ import { claims } from './claims.ts';
 
 export interface FiguresPageOptions {
   readonly styleSheet: string;
+  /** The footer, which names the program and the time. */
   readonly made: string;
   readonly gradients: Picture;
   readonly robustness: readonly Picture[];
   readonly balance: readonly Picture[];
 }
 
-/**
- * Renders the self-contained page with the paper's figures from Circlet's runs, their tables and the claims' checks.
- */
+/** Renders a page that redraws the Circle loss paper's figures. s_p and s_n are the positive and negative cosine. */
 export function figuresPage(facts: FigureFacts, options: FiguresPageOptions): string {
   const { styleSheet, made, gradients, robustness, balance } = options;
   const checkedClaims = claims(facts.robustness, facts.balance);

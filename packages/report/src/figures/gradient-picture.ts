@@ -3,7 +3,10 @@ import type { Picture } from '../chart/picture.ts';
 import { figure } from '../numbers.ts';
 import type { GradientFacts } from './figure-facts.ts';
 
-/** Plots the paper's Fig. 2: the gradient of each loss with respect to s_p and s_n, over the plane of both. */
+/**
+ * Plots Fig. 2 of the Circle loss paper: heat maps of each loss's gradient with respect to the positive (s_p) and the
+ * negative (s_n) cosine. `states` are marked points. `recall` and `loss` are only names of the palette's colors.
+ */
 export function gradientPicture({ states, losses }: GradientFacts): Picture {
   const [state] = states;
   const descriptions = losses.map(({ name, atStates: { positive, negative } }) => {

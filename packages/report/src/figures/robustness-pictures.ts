@@ -9,7 +9,7 @@ const LABELS = {
   margin: { name: 'robustness-margin', title: 'Recall@1 over the margin m', label: 'm', scale: 'linear' },
 } as const;
 
-/** Plots the paper's Fig. 3: Recall@1 over the scale γ and over the margin m. A sweep without runs is left out. */
+/** Plots the Circle loss paper's Fig. 3: Recall@1 over the scale γ and the margin m. Empty sweeps are left out. */
 export function robustnessPictures(sweeps: readonly Sweep[]): readonly Picture[] {
   return sweeps.flatMap((sweep) => {
     const lines = sweep.lines.filter(({ points }) => points.length > 0);

@@ -1,6 +1,6 @@
 import { markup, type Markup } from '../markup.ts';
 
-/** Each sentence is keyed by the start of the `name: text` line that it explains, as report.json stores it. */
+/** A convention in report.json says how a metric was computed. This maps its start to the sentence shown for it. */
 const SENTENCES: readonly (readonly [start: string, sentence: string])[] = [
   [
     'similarity: cosine',
