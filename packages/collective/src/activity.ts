@@ -12,7 +12,7 @@ export interface CollectiveActivity {
   readonly sequence: number;
   /** The algorithm's current phase, such as `reduce-scatter`. */
   phase: string;
-  /** The step of the algorithm whose frames this rank is waiting for. */
+  /** The step of the algorithm whose messages (frames) this rank is waiting for. */
   step: number;
   /** The index of the first element of the chunk that this rank is waiting for. */
   chunk: number;
@@ -48,7 +48,7 @@ export interface Wait {
   readonly endMs: number;
 }
 
-/** Lists every field, because a spread would take 25 µs, which is more than the rest of a small collective op. */
+/** Starts the record of an op. It lists every field, as a spread takes 25 µs, more than the rest of a small op. */
 export function beginActivity(
   { name, lane, generation, sequence }: Pick<CollectiveActivity, 'name' | 'lane' | 'generation' | 'sequence'>,
   nowMs: number,

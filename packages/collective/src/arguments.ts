@@ -34,7 +34,11 @@ export function assertRoot(root: number, size: number): void {
   }
 }
 
-/** Checks that the ranks' leaves are contiguous from 0, and that this rank passes one sum for each of its subtrees. */
+/**
+ * Checks the arguments of a tree all-reduce, which adds micro-batch gradients (the leaves) along a fixed binary tree.
+ * Rank 0 must hold the first leaves, rank 1 the next ones, and so on, with at least one each and no gaps. This rank
+ * must pass one partial sum for each of the largest subtrees that consist only of its own leaves.
+ */
 export function assertLeaves(
   operation: string,
   leaves: readonly Leaves[],

@@ -1,7 +1,7 @@
 import { copyOf } from './frames.ts';
 import type { Reducer } from './reducer.ts';
 
-/** Converts finished values to and from their type on the wire. */
+/** Converts the values that ranks only copy, as in an all-gather, to and from the type in which they are sent. */
 export interface GatherCodec {
   readonly bytesPerElement: number;
   /**
@@ -12,12 +12,12 @@ export interface GatherCodec {
   /** Works like `roundAndEncode`, but returns a fresh copy. */
   roundAndEncodeCopy(values: Float32Array): Uint8Array;
   decodeInto(values: Float32Array, payload: Uint8Array): void;
-  /** Returns a payload's bytes in memory that outlives its frame: a view of the decoded values, or a pooled buffer. */
+  /** Returns a payload's bytes in memory that outlives its message: a view of `values`, or a pooled buffer. */
   keep(values: Float32Array, payload: Uint8Array): Uint8Array;
   release(buffers: readonly Uint8Array[]): void;
 }
 
-/** Also converts partial sums, which are always accumulated in float32. */
+/** Also converts the partial sums of an all-reduce, which are always accumulated in float32. */
 export interface Codec extends GatherCodec {
   /** Encodes values that this rank no longer needs, and overwrites them with the result. */
   encodeInPlace(values: Float32Array): Uint8Array;
@@ -96,7 +96,7 @@ export function bytesOf(values: Float32Array): Uint8Array {
 }
 
 /**
- * Reuses the buffers of outgoing frames. Fresh memory costs more in page faults than packing values into it does, and
+ * Reuses the buffers of outgoing messages. Fresh memory costs more in page faults than packing values into it does, and
  * makes V8 run a full collection every few dozen megabytes (docs/design-notes.md#shared-memory-and-frames). For each
  * power of two, the pool keeps as many buffers as were ever in use at once. A buffer that is never released is left to
  * the garbage collector.

@@ -27,8 +27,9 @@ export interface Edge {
 export interface Transport extends AsyncDisposable {
   readonly rank: number;
   readonly size: number;
+  /** The ring's connections. `bulk` carries gradient buckets, and `urgent` small ops that must not wait for them. */
   readonly lanes: Readonly<Record<'bulk' | 'urgent', Edge>>;
-  /** Returns the two-way connection to one of this rank's `directPeers`. */
+  /** Returns the two-way connection to a rank that the halving-doubling or two-level all-reduce pairs with this one. */
   direct(lane: 'bulk' | 'urgent', peer: number): Edge;
   /** Aborts when the group fails. Its reason is the error that was passed to `fail`, or that a neighbor reported. */
   readonly signal: AbortSignal;

@@ -76,7 +76,7 @@ export class CollectiveMismatchError extends CollectiveError {
   }
 }
 
-/** Authenticated or encrypted frames were lost or modified in transit. */
+/** Authenticated or encrypted messages between ranks (frames) were lost or modified in transit. */
 export class FramesLostError extends CollectiveError {
   readonly code = 'CIRCLET_COLLECTIVE_FRAMES_LOST';
   readonly peer: number;

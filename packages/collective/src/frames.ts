@@ -12,11 +12,12 @@ export interface RingContext {
   readonly size: number;
   /** This rank's number in the whole group, which frames and errors use. */
   readonly self: number;
-  /** Returns the two-way connection to one of this rank's `directPeers`. */
+  /** Returns the two-way connection to another rank, for algorithms that need more than the ring's neighbors. */
   readonly direct: (peer: number) => Edge;
   /** The number of the process group, which increases whenever workers join or leave. `sequence` numbers its ops. */
   readonly generation: number;
   readonly sequence: number;
+  /** The code of the op's kind, such as all-gather. Frames carry it and the op's `name`, to detect a mismatch. */
   readonly operation: number;
   readonly name: string;
   /** The number of elements in the whole buffer, over all ranks. */

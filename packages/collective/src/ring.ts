@@ -4,7 +4,7 @@ import { copyOf, expectFrame, type RingContext, Sender } from './frames.ts';
 import type { TensorList } from './tensor-list.ts';
 import { chunksOf, type Segment, wrap } from './segments.ts';
 
-/** The codes of the collective ops in frame headers. Sum and mean differ, so that ranks that disagree fail. */
+/** The codes of the ops in the headers of messages (frames). Sum and mean differ, so ranks that disagree fail. */
 export const OPERATION = {
   ALL_REDUCE_SUM: 1,
   ALL_REDUCE_MEAN: 2,
@@ -21,7 +21,7 @@ const EMPTY = new Uint8Array(0);
 const BYTES_COPIED_IN_A_HOP = 524_288;
 
 /**
- * The ring reduce-scatter (Patarasu & Yuan 2009), pipelined in chunks.
+ * The ring reduce-scatter (Patarasu & Yuan 2009) of the tensors `parts`, pipelined in chunks of one frame each.
  *
  * In step s, rank r sends the partial sum of segment r − s − 1, and adds what it receives to its own segment r − s − 2.
  * After size − 1 steps, rank r holds the full sum of segment r. Each chunk is forwarded as soon as it is summed, so all

@@ -28,6 +28,7 @@ export type CollectiveAlgorithm =
   Algorithm | 'shared-memory' | 'tree' | 'all-gather' | 'reduce-scatter' | 'broadcast' | 'barrier';
 
 export interface SchedulerOptions {
+  /** The number of the process group, which increases whenever workers join or leave. */
   readonly generation: number;
   /** A neighbor may send nothing for this long during a collective op. Undefined means no limit. */
   readonly silenceMs: number | undefined;
@@ -41,7 +42,7 @@ export interface QueuedOp {
   readonly options: CollectiveOptions;
   /** The lane to use if the options name none. It defaults to `bulk`. */
   readonly defaultLane?: 'urgent';
-  /** The op's code in frame headers, from `OPERATION`. */
+  /** The code of the op's kind (`OPERATION`), which the header of each message between ranks (frame) carries. */
   readonly operation: number;
   /** The number of elements in the whole buffer, over all ranks, and the size of each on the wire. */
   readonly total: number;

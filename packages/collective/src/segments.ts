@@ -27,7 +27,7 @@ export function segmentsOf(counts: readonly number[]): Segment[] {
   });
 }
 
-/** Cuts a segment into chunks of up to `chunkLength`. An empty one gives one empty chunk, as a step needs a frame. */
+/** Cuts a segment into chunks, one per message. An empty one gives one empty chunk, as the next rank awaits one. */
 export function chunksOf(segment: Segment, chunkLength: number): Segment[] {
   const chunks: Segment[] = [];
   for (let begin = segment.begin; begin < segment.end; begin += chunkLength) {

@@ -24,7 +24,7 @@ export function hostsOf(addresses: readonly string[]): Hosts {
   return [...ranksAt.values()];
 }
 
-/** Whether the two-level all-reduce differs from the ring, which needs several hosts and several ranks on one. */
+/** Whether reducing within hosts and then between them (two-level) differs from one ring over all ranks. */
 export function hasTwoLevels(hosts: Hosts): boolean {
   return hosts.length > 1 && hosts.some((ranks) => ranks.length > 1);
 }
@@ -41,7 +41,7 @@ export function ringsOf(
   return { local, across: reachesAcross ? hosts.map((ranks) => ranks[localRank] as number) : [] };
 }
 
-/** Returns the ranks with which any algorithm makes this rank exchange frames. The relation is symmetric. */
+/** Returns the ranks that the halving-doubling and two-level all-reduces connect this one to. It is symmetric. */
 export function directPeers(hosts: Hosts, rank: number): number[] {
   const size = hosts.reduce((sum, ranks) => sum + ranks.length, 0);
   const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, 0);

@@ -1,4 +1,6 @@
-/** The floats in 64 KiB. The reducer's memory has one such page for floats, and one for the terms added to them. */
+// This file assembles the WebAssembly SIMD kernels with which an all-reduce adds float32 values and rounds to bfloat16.
+
+/** The floats in 64 KiB. `REDUCER_MODULE` has one such page for floats, and one for the terms added to them. */
 export const PAGE_LENGTH = 16_384;
 
 /**

@@ -1,7 +1,7 @@
 import { type Reducer, scalarReducer } from './reducer.ts';
 import { FLOATS, PAGE_LENGTH, REDUCER_MODULE, type ReducerExports, TERMS, wasm } from './wasm-module.ts';
 
-/** Returns a reducer that copies values through WebAssembly memory page by page, or null if the runtime has no SIMD. */
+/** Returns an all-reduce's add and bfloat16 kernels, which work in WebAssembly page by page, or null without SIMD. */
 function wasmReducer(): Reducer | null {
   if (wasm?.validate(REDUCER_MODULE) !== true) return null;
   const { add, pack, unpack, addPacked, mem } = new wasm.Instance(new wasm.Module(REDUCER_MODULE))

@@ -4,7 +4,7 @@ import { type Scenario, stepOf } from './scenario.ts';
 /** The resource that limits a simulated training step. */
 export interface Bottleneck {
   readonly what: Part | 'computation';
-  /** The seconds that the step would lose if this resource were 10% slower. It is 0 for computation. */
+  /** How many seconds longer the step would take if this resource were 10% slower. It is 0 for computation. */
   readonly secondsPerTenth: number;
 }
 
@@ -14,7 +14,7 @@ export type Part =
 
 const SLOWDOWN = 1.1;
 
-/** Finds the resource whose slowdown by 10% delays the step most. Removing one would miss two that limit together. */
+/** Finds the resource whose slowdown by 10% delays the step most. A speed-up would miss two that limit together. */
 export function bottleneckOf(scenario: Scenario, stepSeconds: number, isEfficient: boolean): Bottleneck {
   if (isEfficient) return { what: 'computation', secondsPerTenth: 0 };
   const [worst] = slowedScenarios(scenario)

@@ -13,7 +13,7 @@ const MANY_LANES = 4;
 /** Gradient accumulation is suggested up to this factor, because it enlarges the global batch. */
 const MAX_ACCUMULATION = 16;
 
-/** Lists the changes that are possible in a scenario, each of one setting. */
+/** Lists the changes that might speed up a simulated training run (a scenario). Each changes one setting. */
 export function changesOf(scenario: Scenario, stepSeconds: number): readonly Change[] {
   const { profile, cluster, strategy } = scenario;
   const { numHosts, perHost } = hostsOf(cluster);

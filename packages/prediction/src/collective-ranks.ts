@@ -23,10 +23,11 @@ export interface CollectiveRanksOptions {
 
 /** The state of one rank's stream (lane), which runs collective ops one at a time, in the same order on all ranks. */
 interface LaneState {
+  /** The ops that this stream runs, in order. `position` is the index of the current one. */
   readonly line: readonly Collective[];
   position: number;
   isRunning: boolean;
-  /** The algorithm step and chunk that the rank expects next. It handles messages in that order. */
+  /** The algorithm step (move) and chunk that the rank expects next. It handles messages in that order. */
   move: number;
   chunk: number;
   /** The number of chunks of the current op that have been received and added. */

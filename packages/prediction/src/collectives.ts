@@ -22,8 +22,9 @@ export interface Collective {
 const GLOBAL_BATCH_OPS = /^(anchors|head)\/embeddings/;
 
 /**
- * Lists a step's collective ops in the order in which they start on their streams. With gradient accumulation, only the
- * last micro-batch all-reduces gradients, while ops that block the forward or backward pass occur in each.
+ * Lists a step's collective ops in the order in which they start on their streams. The profile is a measured step,
+ * whose ops are called exchanges. With gradient accumulation, only the last micro-batch all-reduces gradients or their
+ * low-rank PowerSGD factors (`isFactor`), while other ops that block the forward or backward pass occur in each.
  */
 export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: Strategy): readonly Collective[] {
   if (cluster.workers === 1) return [];

@@ -21,6 +21,7 @@ export interface ComputationOptions {
   readonly marks: readonly Mark[];
   /** The duration of the whole pass. */
   readonly computeSeconds: number;
+  /** The simulated time at which the pass starts. `slowness` returns the factor on a rank's compute time. */
   readonly beginSeconds: number;
   readonly slowness: (rank: number) => number;
   readonly events: EventQueue;

@@ -9,7 +9,7 @@ export abstract class PredictionError extends CircletError {
   abstract override readonly code: `CIRCLET_PREDICTION_${string}`;
 }
 
-/** A file is not a valid step profile. The message lists all its problems. */
+/** A file is not a valid step profile, the measured timing of a training step. The message lists all its problems. */
 export class ProfileInvalidError extends PredictionError {
   readonly code = 'CIRCLET_PREDICTION_PROFILE';
 

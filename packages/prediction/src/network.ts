@@ -9,6 +9,7 @@ export interface Message {
   readonly isLocal: boolean;
   /** The index of the sender's stream that carries it. */
   readonly lane: number;
+  /** Whether its op blocks the forward or backward pass, as SyncBatchNorm's does. */
   readonly isUrgent: boolean;
   readonly bytes: number;
   /** The op, the algorithm step and the chunk that the message belongs to. */
@@ -24,6 +25,7 @@ export interface Network {
 /** One of a rank's connections. It sends its messages in order, one at a time. */
 interface Stream {
   readonly waiting: Message[];
+  /** The time at which its current message has left. `willWake` says that an event is scheduled for that time. */
   freeAt: number;
   willWake: boolean;
 }

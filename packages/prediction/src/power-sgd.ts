@@ -1,6 +1,6 @@
 import type { Exchange, GradientMatrices, StepProfile } from './profile.ts';
 
-/** The rank that `predict` suggests. It is the default of the recipe key `collective.powerSGD.rank`. */
+/** The PowerSGD approximation rank that `predict` suggests. It is the default of `collective.powerSGD.rank`. */
 export const SUGGESTED_POWER_SGD_RANK = 7;
 
 /** Returns whether a collective op (exchange) carries PowerSGD's low-rank factors, which go once a step, in fp32. */
@@ -8,7 +8,7 @@ export function isFactor({ name }: Pick<Exchange, 'name'>): boolean {
   return name.startsWith('powersgd/');
 }
 
-/** Returns whether the profile was measured without PowerSGD, and lists the shapes that a prediction with it needs. */
+/** Returns whether a measured step (profile) ran without PowerSGD, and lists the gradient shapes to simulate it. */
 export function canCompress({ matrices, exchanges }: StepProfile): boolean {
   return matrices !== undefined && !exchanges.some(isFactor);
 }

@@ -26,7 +26,8 @@ export interface Help extends Change {
 const MIN_SPEEDUP = 1.01;
 
 /**
- * Predicts a step's time, efficiency and bottleneck on a cluster from a smaller run's profile. @throws ScenarioError
+ * Predicts a training step's time, efficiency and bottleneck on a cluster. It simulates the step from its timing in a
+ * smaller run (the profile). @throws ScenarioError
  */
 export function predict(scenario: Scenario): Prediction {
   const { profile, cluster, strategy } = scenario;

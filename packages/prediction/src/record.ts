@@ -25,7 +25,7 @@ const MAX_STEPS = 200;
 /** This factor turns the median absolute deviation into a standard deviation that outliers do not affect. */
 const DEVIATIONS_PER_MEDIAN_DISTANCE = 1.4826;
 
-/** Collects the steps of one rank for a profile. */
+/** Collects the steps of one rank for a profile, the typical step's timing from which larger runs are predicted. */
 export interface StepRecorder {
   add(step: MeasuredStep): void;
   /** Returns the profile, or null if there are too few steps or no collective ops. */
@@ -47,7 +47,7 @@ export function stepRecorder(): StepRecorder {
   let isCompressed = false;
   return {
     add(step) {
-      // A step changes its exchanges when PowerSGD starts. The profile is then of the new kind of step, once that has warmed up.
+      // A step's collective ops change when PowerSGD starts. The profile then covers only such steps, after a warm-up.
       if (step.exchanges.some(isFactor) !== isCompressed) [numSeen, isCompressed] = [0, !isCompressed];
       if (++numSeen <= WARM_UP_STEPS) return;
       if (numSeen === WARM_UP_STEPS + 1) steps.length = 0;
@@ -82,6 +82,7 @@ export function stepRecorder(): StepRecorder {
 interface ComputedStep {
   readonly dataSeconds: number;
   readonly computeSeconds: number;
+  /** The time from the end of the last collective op until the gradients are ready for the optimizer. */
   readonly settleSeconds: number;
   readonly applySeconds: number;
   readonly exchanges: readonly Exchange[];

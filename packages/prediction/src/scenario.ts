@@ -12,7 +12,9 @@ export interface Scenario {
   readonly spread: number;
 }
 
-/** From this efficiency on, computation counts as the only bottleneck. */
+/**
+ * From this scaling efficiency on (a worker's speed relative to training alone), computation is the only bottleneck.
+ */
 export const GOOD_EFFICIENCY = 0.95;
 
 /** Simulates a step with every rank as slow as the slowest is expected to be, because the all-reduce waits for it. */

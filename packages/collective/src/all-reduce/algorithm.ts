@@ -6,7 +6,7 @@ import type { TensorList } from '../tensor-list.ts';
 export const ALGORITHMS: readonly ['ring', 'halving-doubling', 'two-level'] = ['ring', 'halving-doubling', 'two-level'];
 export type Algorithm = (typeof ALGORITHMS)[number];
 
-/** Replaces `parts` by `factor` times their sum over all ranks. All ranks must pass the same codec and factor. */
+/** Replaces the tensors `parts` by `factor` times their sum over all ranks. `codec` and `factor` must match on all. */
 export type AllReduce = (
   context: RingContext,
   parts: TensorList,

@@ -10,15 +10,17 @@ import { localPhasesInFrames, localPhasesInMemory, twoLevelAllReduce } from './t
 
 interface AllReduceSetting {
   readonly hosts: Hosts;
-  /** The shared memory of this host's ranks, or null to send frames. Sums of float32 have the same bits either way. */
+  /** The shared memory of this host's ranks, or null to use sockets. Float32 sums have the same bits either way. */
   readonly memory: SharedMemory | null;
   readonly reducer: Reducer;
+  /** Whether each 32-bit word of the buffers holds two bfloat16 values instead of one float32. */
   readonly bf16Pairs: boolean;
 }
 
 /**
- * Returns the implementation of an all-reduce algorithm, and the name of the algorithm that actually runs. Two-level becomes the
- * ring if there is only one host, or only one rank on each.
+ * Returns the implementation of an all-reduce algorithm, and the name of the algorithm that actually runs. Two-level,
+ * which reduces within each host and then between hosts, becomes the ring if there is only one host, or only one rank
+ * on each. The ring of a single host runs in shared memory if there is any.
  */
 export function allReduceBy(
   algorithm: Algorithm,

@@ -4,18 +4,19 @@ import { allGatherPhase } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
-/** A window has this many chunks and at least this many wire bytes, which fills a 10 Gb/s link with 6 ms of delay. */
+/** A window has this many chunks but at least MIN_WINDOW_BYTES, which fill a 10 Gb/s link with 6 ms of delay. */
 const WINDOW_CHUNKS = 4;
 export const MIN_WINDOW_BYTES = 8_388_608;
 
 /**
  * The ring all-reduce: a reduce-scatter and then an all-gather. With N ranks it takes 2(N − 1) steps, in which each
  * rank sends 2(N − 1)/N of the buffer. It adds in the order of `ringReduceScatter`, and likewise sends from the
- * caller's memory.
+ * caller's memory. The tensors in `parts` end up as `factor` times their sum.
  *
- * One window of each segment passes through all steps before the next, and a rank sends a chunk for each one that it
- * receives. This keeps the link busy between the two phases, forwards values while they are in the cache, and keeps
- * frames from piling up at a slow rank.
+ * The buffer is split into one segment for each rank, a segment into windows, and a window into chunks, each of which
+ * is one message (frame). One window of each segment passes through all steps before the next, and a rank sends a chunk
+ * for each one that it receives. This keeps the link busy between the two phases, forwards values while they are in the
+ * cache, and keeps frames from piling up at a slow rank.
  */
 export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }) => {
   const { rank, size, chunkLength } = context;

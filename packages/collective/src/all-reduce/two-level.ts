@@ -9,15 +9,16 @@ import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
 
 /**
- * The two halves of an all-reduce within one host. `context` is the ring of its ranks, and `segments` has one entry for
- * each. Frames and shared memory both add in the ring's order, so their float32 sums have the same bits.
+ * The two halves of an all-reduce of the tensors `parts` within one host. `context` is the ring of its ranks, and
+ * `segments` has the range of elements that each of them sums. Socket messages (frames) and shared memory both add in
+ * the ring's order, so their float32 sums have the same bits.
  */
 export interface LocalPhases {
   reduceScatter(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
   allGather(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
 }
 
-/** Runs the phases in the shared memory of the host. */
+/** Runs the phases in the host's shared memory. With `bf16Pairs`, each 32-bit word holds two bfloat16 values. */
 export function localPhasesInMemory(memory: SharedMemory, bf16Pairs: boolean): LocalPhases {
   const neither = { reduceScatter: false, allGather: false, bf16Pairs, factor: 1 };
   return {

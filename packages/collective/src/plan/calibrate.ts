@@ -34,9 +34,10 @@ const SMALL_CHUNK_BYTES = 32_768;
 const SUMMED_LENGTH = 262_144;
 
 /**
- * Measures the group's network with its own collective ops, in a few tenths of a second. Barriers give the latency, and
- * ring all-reduces of growing size give the bandwidth. All-gathers in small frames and in one frame give the cost of a
- * frame. Each measurement takes the slowest rank's time, so all ranks return the same result.
+ * Measures the group's network with its own collective ops, in a few tenths of a second, so that the fastest all-reduce
+ * algorithm and chunk size (the plan) can be chosen. Barriers give the latency, and ring all-reduces of growing size
+ * give the bandwidth. All-gathers in many small messages (frames) and in one give the fixed cost of a frame. Each
+ * measurement takes the slowest rank's time, so all ranks return the same result.
  */
 export async function calibrate(dependencies: CalibrationDependencies): Promise<Calibration> {
   const { group, hosts, reducer, usePlan, useStreams, nowMs } = dependencies;

@@ -3,7 +3,7 @@ import { type Hosts, ringsOf } from '../topology.ts';
 
 /** A group's measurements of its network and CPUs. All ranks hold those of the slowest rank. */
 export interface Calibration {
-  /** α is the time that a small frame takes from one rank to the next. */
+  /** α is the time that a small message (frame) takes from one rank to the next. */
   readonly latencySeconds: number;
   /** β is the time per byte from a rank to its successor, while all ranks send. */
   readonly secondsPerByte: number;

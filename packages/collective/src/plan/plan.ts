@@ -7,7 +7,7 @@ import { type Calibration, predictSeconds } from './cost-model.ts';
 export interface PlanOverrides {
   /** The default, `auto`, lets the cost model choose. */
   readonly algorithm?: Algorithm | 'auto';
-  /** The maximum size of a frame's payload. */
+  /** The maximum payload of one message between ranks (a frame). Larger tensors are sent in chunks of this size. */
   readonly chunkBytes?: number | null;
   /** The number of parallel connections from a rank to its successor. */
   readonly streams?: number | null;
@@ -18,9 +18,9 @@ export interface Choice {
   readonly chunkBytes: number;
 }
 
-/** The algorithm and chunk size for each buffer size. All ranks derive the same plan from the same measurements. */
+/** The all-reduce algorithm and chunk size for each buffer size. All ranks derive it from the same measurements. */
 export interface CollectivePlan {
-  /** This is null if there was nothing to choose, so nothing was measured. */
+  /** The measured speed of the network. It is null if there was nothing to choose, so nothing was measured. */
   readonly calibration: Calibration | null;
   readonly hosts: Hosts;
   readonly streams: number;

@@ -1,4 +1,5 @@
-// The worker thread behind `SharedMemory`. It serves one `Channel` at a time, and answers each request in order.
+// This worker thread does the blocking work of an all-reduce in shared memory. It holds one `Channel` at a time, which
+// copies and adds this thread's share of the tensors, and it answers requests in order.
 import { parentPort } from 'node:worker_threads';
 import { Channel, type ChannelJob, type ChannelOptions } from './channel.ts';
 

@@ -7,7 +7,7 @@ import { type LibC, loadLibC } from './libc.ts';
 import { MAX_THREADS, openRegion, REGION_BYTES } from './region.ts';
 
 export interface ChannelOptions {
-  /** The regions of all ranks of this host, and this rank's index among them. */
+  /** The address of each local rank's block of shared memory (its region), and this rank's index among them. */
   readonly endpoints: readonly string[];
   readonly rank: number;
   /** The channel's number. It works with the channel of the same number on every other rank. */
@@ -24,8 +24,9 @@ export interface ChannelJob {
   readonly tensors: readonly (Segment & { readonly address: bigint })[];
   /** Rank r sums segment r. */
   readonly segments: readonly Segment[];
+  /** Whether each 32-bit word of the tensors holds two bfloat16 values instead of one float32. */
   readonly bf16Pairs: boolean;
-  /** Multiplies the sums. */
+  /** The sums are multiplied by this, which is 1 / world size for a mean. */
   readonly factor: number;
   /** Segments are cut into pieces of this many elements. Channel c takes the pieces c, c + numChannels, and so on. */
   readonly pieceLength: number;
@@ -37,7 +38,7 @@ export interface ChannelJob {
 /** This many rounds are in flight at once, and each has its own slots. */
 const DEPTH = 3;
 
-/** A region begins with its token, followed by each channel's barrier state. Each field has a cache line of its own. */
+/** A region begins with a random ID, followed by each channel's barrier state. Each field has its own cache line. */
 const BARRIER = { from: 128, bytes: 384, arrived: 0, isAsleep: 128, semaphore: 256 };
 /** The slots do not begin at a multiple of 4 KiB, where copies into large arrays can be slow (see FLOATS in wasm-module.ts). */
 const SLOTS_FROM = BARRIER.from + (MAX_THREADS + 1) * BARRIER.bytes;

@@ -35,7 +35,7 @@ export class SharedMemory implements AsyncDisposable {
   }
 
   /**
-   * Maps the regions of all ranks of this host. Returns null if a rank has none or it cannot be mapped.
+   * Maps the shared memory at `endpoints`, one for each local rank. Returns null if one is missing or out of reach.
    *
    * @param numThreads - The default is half of this rank's share of the CPUs.
    */
@@ -64,7 +64,7 @@ export class SharedMemory implements AsyncDisposable {
     op: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'>,
   ): Promise<void> {
     const { size, chunkLength, signal } = context;
-    // Each rank checks that its predecessor is in the same op. A rank that finds another never joins in, so no rank gets a wrong sum.
+    // Each rank checks that its predecessor is in the same op. On a mismatch it stays out, so no sum is wrong.
     await ringBarrier(context, 1);
     const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, this.numThreads));
     const pieceLength = Math.min(chunkLength, slotLength);

@@ -5,15 +5,15 @@ import { ringAllGather } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import { addUp, type Leaves, type SubtreeSum, subtreesOf } from './subtree.ts';
 
-/** This rank's input to a tree all-reduce. */
+/** This rank's input to an all-reduce that adds micro-batch gradients (the leaves) along a fixed binary tree. */
 export interface TreeInput {
   /** The leaves of every rank, in rank order. */
   readonly leaves: readonly Leaves[];
-  /** The equally long sums of this rank's `subtreesOf`, in order. All are overwritten, the last with the result. */
+  /** The equally long sums of this rank's largest whole subtrees. All are overwritten, the last with the result. */
   readonly localSums: readonly TensorList[];
 }
 
-/** One chunk of a subtree's sum, in this rank's buffer or in a received frame. Only the former may be added to. */
+/** One chunk of a subtree's sum, in this rank's buffer or in a received message. Only the former may be added to. */
 interface Piece {
   readonly values: Float32Array;
   readonly isLocal: boolean;

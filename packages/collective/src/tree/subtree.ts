@@ -1,4 +1,4 @@
-/** A node of the binary tree over the leaves 0 … V − 1, which covers the leaves begin … end − 1. */
+/** A node of the fixed binary tree along which micro-batch gradients (leaves) are added. It covers begin … end − 1. */
 export interface Subtree {
   readonly begin: number;
   readonly end: number;

@@ -1,13 +1,13 @@
 import { type CipherGCM, createCipheriv, createDecipheriv, type DecipherGCM, getCiphers } from 'node:crypto';
 import koffi from 'koffi';
 
-/** The AEADs that a sender may use: NIST SP 800-38D and RFC 7253. A frame names its cipher by its index here. */
+/** The ciphers (NIST SP 800-38D, RFC 7253) that encrypt and authenticate messages between ranks, named by index. */
 export const CIPHERS = ['aes-256-gcm', 'aes-256-ocb'] as const;
 export type Cipher = (typeof CIPHERS)[number];
 
 export const TAG_BYTES = 16;
 const BLOCK_BYTES = 16;
-/** From this size on, a payload is worth the trip to a pool thread. */
+/** From this size on, a payload is processed in Node's thread pool, which is then worth the handover. */
 export const POOLED_FROM_BYTES = 131_072;
 
 /** One message. Its text is the payload followed by the header. */

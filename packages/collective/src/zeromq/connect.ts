@@ -96,7 +96,8 @@ async function agree(group: Group, overrides: PlanOverrides, numThreads: number)
   const { rank, size } = group;
   const { algorithm = 'auto', chunkBytes, streams } = overrides;
   const number = algorithm === 'auto' ? -1 : ALGORITHMS.indexOf(algorithm);
-  // Version 0.1.0 sends 1 here for its different memory layout. With the count shifted, either side sees no shared memory in the other.
+  // The thread count is shifted, because version 0.1.0 sends 1 here and lays out its shared memory differently. Each
+  // version then concludes that the other has no shared memory.
   const settings = Int32Array.of(numThreads << 1, number, chunkBytes ?? 0, streams ?? 0);
   const counts = new Array<number>(size).fill(settings.length);
   const all = await group.allGather(settings, counts, { name: 'agreement', lane: 'urgent' });

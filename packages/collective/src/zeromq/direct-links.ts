@@ -13,13 +13,17 @@ import { type PushLane, pushLane } from './push-lane.ts';
 export interface DirectLinksOptions {
   readonly rank: number;
   readonly size: number;
+  /** The run's ID and the number of its current process group. Peers must have the same ones. */
   readonly job: string;
   readonly generation: number;
   readonly peers: readonly number[];
   readonly endpoints: readonly (readonly string[])[];
   readonly sends: PendingSends;
+  /** The first message on each connection (HELLO), which identifies this rank. */
   readonly hello: FrameHeader;
+  /** Authenticates or encrypts the messages (frames) of each connection. */
   readonly seals: GroupGuard;
+  /** Counts sent and received frames to detect withheld ones. It is null unless they are encrypted. */
   readonly liveness: Liveness | null;
   /** Called when the connection to a peer closes. */
   readonly onDisconnect: (peer: number) => void;
@@ -87,7 +91,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
           if (peers.every((other) => !waitingFor.has(`${lane} ${other}`))) resolve();
         },
         frame: (frame) => find(lane, frame.header.rank).inbox.put(frame),
-        // ABORT messages travel only around the ring.
+        // The ABORT message of a failed group travels only around the ring.
         aborted: () => undefined,
         failed(problem) {
           const error =

@@ -2,8 +2,10 @@ import { hkdfSync } from 'node:crypto';
 import { type AeadMessage, type AeadResult, type Cipher, CIPHERS, fastestCipher, runAead, TAG_BYTES } from './aead.ts';
 import { sendBuffers } from './frame-memory.ts';
 
-// An encrypted frame has two parts: the prefix, the encrypted header and the tag; then the encrypted payload. The prefix is
-// associated data. It holds the sender's rank (uint32), the header's length and the cipher's index (uint16), little-endian.
+// This file encrypts the messages between ranks (frames), each of which is a header and a chunk of a tensor. An
+// encrypted frame has two parts. The first holds a prefix, the encrypted header and the authentication tag, and the
+// second the encrypted payload. The prefix is authenticated but not encrypted. It holds the sender's rank (uint32), the
+// header's length and the cipher's index (uint16), little-endian.
 const PREFIX_BYTES = 8;
 
 /** A key encrypts this many frames, at most 64 GiB, which is far below the limits of both ciphers. */

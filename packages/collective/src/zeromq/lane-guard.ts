@@ -15,7 +15,7 @@ import {
 import { CollectiveArgumentError } from '../errors.ts';
 import { type DecryptFrame, frameDecryptor, frameEncryptor, type ProtectFrame } from './frame-cipher.ts';
 
-/** The authentication and encryption of a rank's connections. */
+/** The security of the sockets between ranks, whose messages (frames) are plain, authenticated or encrypted. */
 export interface LaneSecurity {
   readonly mode: SecurityMode;
   /** Called when an unauthorized peer or an invalid frame is rejected. */
@@ -27,7 +27,7 @@ export interface GroupIdentity {
   readonly job: string;
   readonly generation: number;
   readonly rank: number;
-  /** The public key of every rank, from index KEY_INDEX of its endpoints. */
+  /** The public key of every rank. Each publishes it in its endpoints, the list of its socket addresses. */
   readonly keys: readonly string[];
 }
 
@@ -44,7 +44,7 @@ export interface LaneGuard extends Disposable {
   readonly pullOptions: object;
   /** Returns the options of a socket that sends to the rank with this key. */
   pushOptions(peerKey: string): object;
-  /** The same options for the CURVE sockets that prove liveness. This is null unless the mode is `encrypted`. */
+  /** The same options for the ZeroMQ-encrypted (CURVE) heartbeat sockets. Null unless the mode is `encrypted`. */
   readonly curve: Pick<LaneGuard, 'pullOptions' | 'pushOptions'> | null;
   /** Admits only these ranks, whose connections wait until this call. Returns null if one lacks a required key. */
   admit(identity: GroupIdentity): GroupGuard | null;

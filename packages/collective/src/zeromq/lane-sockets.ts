@@ -21,7 +21,7 @@ export interface LaneSocket {
   readonly watch: ConnectionWatch;
 }
 
-/** A rank's receiving sockets. They are bound before it joins, because their addresses go into its Join message. */
+/** A rank's receiving sockets. They are bound before it joins a run, because it must announce their addresses. */
 export interface BoundLanes extends Disposable {
   /**
    * The list begins with the addresses of the ring's sockets and then of the direct links', each in the order of LANES. REGION_INDEX, KEY_INDEX,
@@ -36,7 +36,7 @@ export interface BoundLanes extends Disposable {
   readonly direct: Readonly<Record<Lane, LaneSocket>>;
   /** These sockets receive the bulk lane's additional parallel connections from the predecessor. */
   readonly streams: readonly LaneSocket[];
-  /** This socket receives the reports of liveness.ts. It is null unless the mode is `encrypted`. */
+  /** This socket receives the peers' proofs that they are alive. It is null unless the security mode is `encrypted`. */
   readonly liveness: Pull | null;
   /** Decides which peers may connect. */
   readonly guard: LaneGuard;
@@ -56,7 +56,7 @@ export const STREAMS_FROM: number = LIVENESS_INDEX + 1;
 export interface BindOptions {
   /** The network interface's address, for ranks on several hosts. Without it, only this host's ranks can connect. */
   readonly host?: string;
-  /** The size of the largest frame that is accepted. The default is 16 MiB. */
+  /** The size of the largest message from another rank that is accepted. The default is 16 MiB. */
   readonly maxFrameBytes?: number;
   /** Whether ranks of one host reduce through shared memory where they can. Default true. */
   readonly sharedMemory?: boolean;

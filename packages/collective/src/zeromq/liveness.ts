@@ -5,18 +5,19 @@ import { type Pull, Push } from 'zeromq';
 import { ConnectError } from '../errors.ts';
 import { HEARTBEAT_MS } from './lane-sockets.ts';
 
-// ZeroMQ's heartbeats on a data connection carry no tag, so an attacker on its path could answer them for a dead link. In the
-// mode `encrypted`, linked ranks therefore also have a CURVE connection, on which no data travels:
-// - ZeroMQ encrypts its heartbeats there, and answers them however busy the event loop is. That proves that the peer is alive.
-// - Each rank reports there how many frames it has sent on each data connection. That proves that none is being held back.
+// ZeroMQ's heartbeats on a data connection are not authenticated, so an attacker on its path could answer them for a
+// dead link. In the security mode `encrypted`, linked ranks therefore also have a connection with ZeroMQ's own
+// encryption (CURVE), on which no tensors travel:
+// - ZeroMQ encrypts its heartbeats there, and answers them however busy the event loop is. So the peer is alive.
+// - Each rank reports there how many messages (frames) it has sent on each data connection. So none is being withheld.
 
-/** Detects dead peers and withheld frames. `endpointIndex` is a data connection's index in the receiver's endpoints. */
+/** Detects dead peers and withheld frames. `endpointIndex` says which of the receiver's sockets a frame is for. */
 export interface Liveness extends Disposable {
   /** Resolves when all peers have accepted this rank's connection. */
   readonly connected: Promise<unknown>;
   /** Counts a frame that ZeroMQ has queued. */
   sent(peer: number, endpointIndex: number): void;
-  /** Counts a frame whose tag was right. */
+  /** Counts a frame that has arrived and proved authentic. */
   received(peer: number, endpointIndex: number): void;
 }
 

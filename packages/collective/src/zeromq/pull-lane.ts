@@ -7,7 +7,7 @@ import { type DecryptFrame, senderOf } from './frame-cipher.ts';
 import { freePayload } from './frame-memory.ts';
 import type { LaneGuard } from './lane-guard.ts';
 
-/** The ranks that are expected to send to a socket, and how to verify their frames. */
+/** The ranks that may send to a socket, their run (`job`) and world size, and how to verify their messages. */
 export interface Senders {
   readonly ranks: readonly number[];
   readonly job: string;
@@ -26,6 +26,7 @@ export interface PullListeners {
   /** One of the expected ranks has sent its HELLO. */
   greeted(rank: number): void;
   frame(frame: Frame): void;
+  /** The rank `origin` has failed the process group, which an ABORT message announces. */
   aborted(origin: number, reason: string): void;
   /** An unexpected peer has connected, or a message is malformed. Reading stops. */
   failed(error: Error | { readonly stranger: string }): void;

@@ -19,6 +19,7 @@ export interface PushLaneOptions {
   readonly peerTimeoutMs: number;
   /** The socket options that authenticate this end to the other. */
   readonly keys: object;
+  /** Adds an authentication tag to a frame or encrypts it, if the security mode asks for that. */
   readonly protect: ProtectFrame;
   /** Called for each frame that ZeroMQ has queued. */
   readonly onQueued: () => void;
@@ -48,7 +49,7 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued }: P
       // A ZeroMQ socket takes one pending send at a time; a second call would throw EBUSY.
       const sent = last.then(() => {
         const parts = protect(encodeFrame(header), payload);
-        // A small frame is queued without waiting, so that an ABORT leaves before the socket closes.
+        // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
         return parts instanceof Promise ? parts.then((ready) => socket.send(ready)) : socket.send(parts);
       });
       last = sent.then(onQueued, () => undefined);

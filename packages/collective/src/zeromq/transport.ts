@@ -14,6 +14,7 @@ import { readLane } from './pull-lane.ts';
 import { type PushLane, pushLane } from './push-lane.ts';
 
 export interface ZeromqTransportOptions {
+  /** The run's ID, which all ranks must share. */
   readonly job: string;
   /** The number of the process group, which increases whenever workers join or leave. */
   readonly generation: number;
@@ -26,7 +27,7 @@ export interface ZeromqTransportOptions {
   readonly connectTimeoutMs?: number;
 }
 
-/** A closing socket keeps trying to send an ABORT message for this long. */
+/** A closing socket keeps trying this long to send the ABORT message, which tells the next rank of a failure. */
 const ABORT_LINGER_MS = 500;
 
 const EMPTY = new Uint8Array(0);
@@ -49,9 +50,9 @@ interface RingConnection {
 const ABORT_GRACE_MS = { predecessor: 250, successor: 2_000 };
 
 export interface ZeromqTransport extends Transport {
-  /** The number of parallel connections that all ranks offer for the bulk lane. */
+  /** The number of parallel connections that all ranks offer for the bulk lane, which carries gradient buckets. */
   readonly maxStreams: number;
-  /** Sets how many of them are used. All ranks must call it between the same two frames. */
+  /** Sets how many of them are used. All ranks must call it between the same two messages (frames). */
   useStreams(count: number): void;
 }
 

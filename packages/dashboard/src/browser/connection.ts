@@ -1,6 +1,7 @@
 import type { FeedMessage } from '../feed/messages.ts';
 import { authorised } from './token.ts';
 
+/** The state of the dashboard's connection to the run's coordinator. `locked` means that it needs a valid token. */
 export type LinkState = 'connecting' | 'live' | 'lost' | 'locked';
 
 export interface ConnectionDependencies {
@@ -42,6 +43,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
       isLocked = response.status === 401;
       if (response.ok && response.body !== null) {
         for await (const data of eventData(response.body, resetSilenceTimer)) {
+          // A call of `reconnect` has replaced this connection.
           if (current !== controller) return;
           onMessage(JSON.parse(data) as FeedMessage);
           retryMs = FIRST_RETRY_MS;

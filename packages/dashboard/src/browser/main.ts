@@ -1,3 +1,5 @@
+// This is the dashboard's entry point in the browser. It receives a training run's state from the coordinator, the
+// process that supervises the workers, and redraws the panels that show the changed parts.
 import type { FeedMessage } from '../feed/messages.ts';
 import { pageColours } from './colours.ts';
 import { connect, type LinkState } from './connection.ts';
@@ -39,6 +41,7 @@ const load = async (path: string): Promise<Blob> => {
 const buttons = controls(token, announce);
 
 interface Panel {
+  /** The parts of the run's state whose change redraws this panel. */
   readonly parts: readonly Part[];
   readonly show: () => void;
 }
@@ -68,6 +71,7 @@ const changed = (parts: readonly Part[]): void => {
   panels.filter((one) => one.parts.some((part) => parts.includes(part))).forEach((one) => stale.add(one));
 };
 
+/** The start time of the coordinator that this page first connected to. */
 let sinceMs: number | null = null;
 const onMessage = (message: FeedMessage): void => {
   if (message.type === 'hello') {

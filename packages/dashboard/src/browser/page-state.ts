@@ -18,8 +18,10 @@ export type Part = keyof LiveState | 'steps' | 'events' | 'densities';
 /** The browser's copy of the run's state, which it builds from the coordinator's messages. */
 export interface PageState {
   readonly live: LiveState | null;
+  /** The loss and other values of each step, with neighboring steps merged in a long run. */
   readonly steps: ThinnedSeries<typeof STEP_COLUMNS>;
   readonly events: readonly RunEvent[];
+  /** Histograms of positive against negative similarities, from steps across the run. */
   readonly densities: readonly PairDensity[];
   /** Applies a message and returns the parts that have changed. */
   apply(message: FeedMessage): readonly Part[];

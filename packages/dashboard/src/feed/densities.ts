@@ -1,6 +1,6 @@
 import { MAX_DENSITIES, type PairDensity } from './messages.ts';
 
-/** Appends a frame of the similarity plot. At `MAX_DENSITIES` every second one goes, so the rest span the whole run. */
+/** Appends a step's similarity histogram (frame). At the limit every second one goes, so the rest span the run. */
 export function withDensity(frames: readonly PairDensity[], next: PairDensity): readonly PairDensity[] {
   // Frames of later steps are dropped, because they exist only if training restarted from a checkpoint.
   const before = frames.filter(({ step }) => step < next.step);

@@ -2,8 +2,9 @@ import type { ChangedRows } from './changed-rows.ts';
 import type { Row, SeriesData } from './thinned-series.ts';
 
 /**
- * The values that are recorded for each step, and how each is merged when a curve is thinned. `lossLeast` and
- * `lossMost` are the minimum and maximum loss of the merged steps.
+ * The values that the dashboard gets for each step, and how each is merged when a long curve combines neighboring steps
+ * (thinning). `lossLeast` and `lossMost` are the minimum and maximum loss of the merged steps. `meanPositive` and
+ * `meanNegative` are the mean similarities s_p and s_n of positive and negative pairs.
  */
 export const STEP_COLUMNS = {
   step: 'last',
@@ -38,6 +39,7 @@ export interface RunFacts {
   readonly engine: string;
   /** The global batch size. */
   readonly images: number;
+  /** The URL of the Prometheus metrics. */
   readonly metrics: string;
   /** The file with the token that the buttons need. It is empty if the readers' token serves for that too. */
   readonly tokenFile: string;
@@ -54,7 +56,7 @@ export interface Boundary {
 }
 
 export interface RunStatus {
-  /** A run is `waiting` for workers, or `preparing` while its process group forms. */
+  /** A run is `waiting` for workers, `preparing` while its process group forms, or `draining` before a resize. */
   readonly phase: 'waiting' | 'preparing' | 'training' | 'draining' | 'complete' | 'stopped' | 'failed';
   /** A status sentence for the user, which may be empty. */
   readonly text: string;
@@ -143,6 +145,7 @@ export const MAX_DENSITIES = 48;
 
 /** One bar in the timeline of a step. */
 export interface TimelineSpan {
+  /** `passes` is forward and backward together, `sum` the exposed all-reduce, and `apply` the optimizer step. */
   readonly kind: 'data' | 'forward' | 'backward' | 'passes' | 'sum' | 'apply' | 'bucket' | 'other';
   readonly name: string;
   /** Times count from the moment at which the first rank began the step. */
@@ -184,6 +187,7 @@ export interface LiveState {
   readonly edges: readonly EdgeFacts[];
   readonly markers: readonly Marker[];
   readonly scores: SeriesData<typeof SCORE_COLUMNS>;
+  /** The baseline Recall@1 of comparing images by their pixels, or null if it was not measured. */
   readonly rawPixels: number | null;
   readonly timeline: StepTimelineFacts | null;
   readonly gallery: GalleryFacts | null;

@@ -14,7 +14,7 @@ export function short(value: number): number {
   return exponent >= 0 ? Math.round(value * power) / power : Math.round(value / power) * power;
 }
 
-/** Yields the columns of a series with rounded values. The first column has the steps, which stay exact. */
+/** Yields the columns of a dashboard curve with rounded values. The first column has the steps, which stay exact. */
 export function* shortColumns<C extends Columns>(data: SeriesData<C>): Generator<[name: string, readonly number[]]> {
   const [steps, ...others] = Object.entries(data.columns as Record<string, readonly number[]>);
   if (steps !== undefined) yield steps;

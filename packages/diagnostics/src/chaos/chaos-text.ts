@@ -27,7 +27,11 @@ export function formatFault({ planned, step, result, ...recovery }: FaultOutcome
   }
 }
 
-/** Formats the result of a `circlet chaos` trial: the verdict first, and then the measurements. */
+/**
+ * Formats the result of `circlet chaos`, which injects faults into a training run: the verdict first, and then the
+ * measurements. `broken` describes each guarantee that the run violated. In the output, a generation is one process
+ * group, and the audit checks the ledger, the run's log of trained samples, for gaps and repeats.
+ */
 export function formatTrial(result: TrialResult, broken: readonly string[], style: Style): string {
   const { outcomes, audit, bits, growth, series, leftovers } = result;
   const recovered = outcomes.filter((outcome) => outcome.result.kind === 'recovered');

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { targetOf } from './processes.ts';
 
 /**
- * Shuts down one incoming connection from another rank, which both ends see as a broken link. It finds only Unix
- * sockets, which the ranks of a trial use because they share a host.
+ * Injects a network fault: it shuts down one incoming connection from another rank, which both ends see as a broken
+ * link. It finds only Unix sockets, which the ranks under test use because they share a host.
  *
  * @param draw - A random number that selects the connection.
  * @returns A description of the connection.
@@ -21,7 +21,7 @@ export async function dropLink(draw: number): Promise<string> {
   throw new Error('no other rank is connected to this one');
 }
 
-/** Lists the connections that this process has accepted on sockets named `@circlet-PID-…-LANE`. */
+/** Lists the connections accepted on this process's sockets `@circlet-PID-…-LANE`. LANE names the socket's use. */
 function acceptedLinks(): { readonly descriptor: number; readonly lane: string }[] {
   const CONNECTED = '03';
   const laneOf = new Map<string, string>();

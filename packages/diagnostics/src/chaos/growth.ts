@@ -3,9 +3,9 @@ import type { Vitals } from './vitals.ts';
 const MIB = 1_048_576;
 
 /**
- * The resources that are checked for leaks, each with the growth that is tolerated. Freed memory is not always returned
- * at once. Graphs that were compiled for another world size also keep unmapped views of their last group, 32 MiB for
- * each of its workers.
+ * The resources that are checked for leaks, each with the growth that is tolerated (`slack`). Freed memory is not
+ * always returned at once. A TensorFlow graph that was compiled for another world size also keeps views of its last
+ * process group's shared memory. They are unmapped, but count as 32 MiB for each worker.
  */
 const QUANTITIES = [
   { name: 'resident memory', key: 'residentBytes', unit: 'MiB', slack: 24 * MIB },

@@ -21,6 +21,7 @@ export interface FaultOutcome extends Recovery {
 
 export interface InjectionOptions {
   readonly run: LaunchedRun;
+  /** Gives access to the run's processes and disk, which the faults act on. */
   readonly scene: FaultTarget;
   readonly plan: readonly PlannedFault[];
   readonly workers: number;
@@ -32,7 +33,7 @@ export interface InjectionOptions {
 
 const NO_RECOVERY: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
 
-/** Injects each planned fault at its step, and returns the outcomes. It ends with the run at the latest. */
+/** Injects each planned fault into a training run at its step. Returns the outcomes, at the latest when it ends. */
 export async function injectFaults(options: InjectionOptions): Promise<FaultOutcome[]> {
   const { run, plan, scene, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
@@ -45,7 +46,7 @@ export async function injectFaults(options: InjectionOptions): Promise<FaultOutc
   for (const planned of plan) {
     const { step, fault, waitsForAll } = planned;
     if (waitsForAll) await Promise.all(outcomes);
-    // These faults need live links between the ranks, so the run first recovers from those that end its group.
+    // Corrupting a message or dropping a link needs connected ranks, so a broken process group must first form again.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
     if (needsLinks) await Promise.all(groupFaults);
     if (fault.kind === 'coordinator') await Promise.all(coordinatorFaults);

@@ -1,12 +1,15 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 
-/** This environment variable names the folder in which each process of a trial listens on a socket named by its PID. */
+/**
+ * `circlet chaos` preloads an agent into each process of the training run that it injects faults into. This environment
+ * variable names the folder in which each agent listens on a socket named by its PID.
+ */
 export const INSIDE_FOLDER = 'CIRCLET_CHAOS_FOLDER';
 
 export type InsideRequest =
   | { readonly kind: 'memory' }
-  /** Injects a fault with `corruptNextFrame` or `dropLink`. */
+  /** Corrupts a message to another rank, or drops a connection. The random number `draw` picks the bit or the link. */
   | { readonly kind: 'corrupt' | 'drop'; readonly draw: number };
 
 export type InsideAnswer =

@@ -13,7 +13,7 @@ export interface LaunchOptions {
   readonly args: readonly string[];
   /** The run's folder. */
   readonly runFolder: string;
-  /** The folder of the agents' sockets. A process belongs to this run if its environment contains this path. */
+  /** The folder of the sockets that take fault requests. Only this run's processes have it in their environment. */
   readonly inside: string;
   /** The TMPDIR of the run's processes. */
   readonly temporary: string;
@@ -28,12 +28,13 @@ export interface LaunchOptions {
 export interface LaunchedRun extends AsyncDisposable {
   /** The process ID of the current coordinator. */
   readonly pid: number;
+  /** The run's state, such as its step and its workers, as the log has shown it so far. */
   readonly view: RunView;
   /** Calls the listener with each event and the resulting view. The returned function removes the listener. */
   onEvent(listener: (event: RunEvent, view: RunView) => void): () => void;
   /** Waits until the condition holds. Resolves to false if the run ends first. */
   until(condition: (view: RunView) => boolean): Promise<boolean>;
-  /** Kills the coordinator and starts `take-over`. Returns null if the run has already ended. */
+  /** Kills the coordinator and starts a successor with `circlet take-over`. Returns null if the run has ended. */
   replaceCoordinator(): Replacement | null;
   readonly ended: Promise<RunEnd>;
 }

@@ -28,6 +28,7 @@ const FAULTS: readonly { readonly form: string; readonly make: (given: FaultArgu
 ];
 
 interface FaultArguments {
+  /** The index of the worker to hit, or `any`. A slowed worker runs for the fraction `share` of the time. */
   readonly victim: Victim;
   readonly share: number;
   readonly forMs: number;

@@ -7,7 +7,7 @@ import { sendSignal } from './processes.ts';
 
 /** The running training into which faults are injected. */
 export interface FaultTarget {
-  /** The folder of the agents' sockets (`inside.ts`). */
+  /** The folder of the sockets on which each process takes requests to corrupt a message or drop a connection. */
   readonly inside: string;
   /** The private tmpfs that holds the run, or null if none could be mounted. */
   readonly ownDisk: string | null;

@@ -1,7 +1,7 @@
 import { type Random, seededRandom } from './random.ts';
 import type { Entry, Fault, FaultKind, Schedule } from './schedule.ts';
 
-/** One fault of a chaos trial, with its step and its random choices made. */
+/** One fault that `circlet chaos` will inject into a training run. Its `victim` is the index of the worker it hits. */
 export interface PlannedFault {
   /** The fault is injected once this many steps have been applied. */
   readonly step: number;

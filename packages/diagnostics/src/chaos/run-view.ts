@@ -1,4 +1,4 @@
-/** The fields of a `launch --log-format=json` line that a chaos trial reads. */
+/** The fields that `circlet chaos` reads from a JSON log line of the coordinator, which supervises the workers. */
 export interface RunEvent {
   readonly event: string;
   readonly step?: number;
@@ -67,6 +67,7 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
     case 'generation abandoned':
       return { ...view, workers: 0, abandoned: view.abandoned + 1 };
     case 'generation drained':
+      // The process group ends after this step, for a planned resize, so no step is lost.
       return { ...view, workers: 0 };
     case 'step':
       return step < view.steps ? { ...view, repeated: view.repeated + 1 } : { ...view, steps: step + 1 };

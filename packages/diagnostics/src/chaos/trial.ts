@@ -11,6 +11,7 @@ import type { PlannedFault } from './plan-faults.ts';
 import { slotOf } from './processes.ts';
 import { countSeries, takeVitals, type Vitals } from './vitals.ts';
 
+/** The settings of a trial, in which `circlet chaos` injects faults into a training run. */
 export interface TrialOptions {
   /** The folder for all files of the trial. */
   readonly folder: string;
@@ -23,6 +24,7 @@ export interface TrialOptions {
   /** Whether to train a reference run without faults first, and compare the weights bit for bit. */
   readonly compares: boolean;
   readonly environment: Readonly<Record<string, string>>;
+  /** A run that has not recovered from a fault after this time counts as stuck. */
   readonly patienceMs: number;
   readonly progress: TrialProgress;
   /** Aborting this signal cancels the trial. */
@@ -49,17 +51,20 @@ export interface TrialResult {
   readonly stepsAbandoned: number;
   /** The number of steps that were repeated, because all workers that had applied them were lost. */
   readonly stepsRepeated: number;
+  /** The number of process groups that were formed. */
   readonly generations: number;
   readonly seconds: number;
   /** The run's error, or null if it finished. */
   readonly failure: string | null;
-  /** The audit of the trained samples, or null if the run left no ledger. */
+  /** The check that each planned sample was trained once, or null if the run left no log of its samples (ledger). */
   readonly audit: Audit | null;
   /** The comparison with the reference run, or null if there was none. */
   readonly bits: BitComparison | null;
+  /** The change of each process's memory, descriptors and threads, which shows leaks. */
   readonly growth: readonly Growth[];
   /** The number of series on the coordinator's /metrics page, at the start and at the end. */
   readonly series: { readonly first: number; readonly last: number };
+  /** The processes, sockets, shared memory and temporary files that outlived the run. */
   readonly leftovers: readonly string[];
 }
 

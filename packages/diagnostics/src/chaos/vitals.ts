@@ -27,7 +27,7 @@ export interface Vitals {
   readonly workerPipes?: number;
 }
 
-/** Samples the coordinator and every worker that is still alive. */
+/** Samples the coordinator and every live worker. Each reports its heap through a socket in the folder `inside`. */
 export async function takeVitals(
   inside: string,
   coordinator: number,
@@ -51,7 +51,7 @@ export async function takeVitals(
 /** Counts the series on a Prometheus page, whose number must not grow without bound. */
 export async function countSeries(address: string): Promise<number> {
   try {
-    // `fetch` is loaded on first use, which would take so long that a fast run passes its first faults.
+    // This avoids `fetch`, which loads on first use so slowly that a fast run would pass the steps of its first faults.
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
       get(address, { agent: false }, resolve).on('error', reject),
     );

@@ -5,7 +5,7 @@ import type { Gpu } from '@circlet/tensorflow/hardware';
 import type { GpuFacts } from './machine/gpu-facts.ts';
 import type { GpuTrial, TrialComparison } from './machine/gpu-trial.ts';
 
-/** Formats the GPU trial as one Markdown code block for a bug report. It names no host, path or UUID of its own accord. */
+/** Formats `circlet doctor`'s test of GPU against CPU training for a bug report. It adds no host, path or UUID. */
 export function formatGpuTrial(trial: GpuTrial, gpus: readonly Gpu[], facts: readonly GpuFacts[]): string {
   const { runtime, failure } = trial;
   const cuda = runtime?.cuda ? `, cuDNN ${runtime.cuda.cudnn}, driver's CUDA ${runtime.cuda.driverCuda}` : '';

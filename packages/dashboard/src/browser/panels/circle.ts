@@ -8,14 +8,14 @@ import { canvasIn } from './canvas.ts';
 import { withAlpha } from './curve.ts';
 
 const COLOR_STOPS = ['density-0', 'density-1', 'density-2', 'density-3', 'density-4'];
-/** One frame fades into the next over this time. */
+/** A frame is the histogram of one step, which a slider selects. It fades into the next over this time. */
 const FADE_MS = 450;
 /** These margins hold the axes. page.css repeats them. */
 const MARGIN = { left: 40, right: 12, top: 12, bottom: 38 };
 
 /**
- * Plots the density of a batch's (s_n, s_p) pairs over Circle loss's decision boundary. The loss pulls pairs toward s_n
- * = 0 and s_p = 1, and pairs inside the arc are already well separated.
+ * Plots the density of a batch's pairs of negative and positive similarity (s_n, s_p) over Circle loss's decision
+ * boundary. The loss pulls pairs toward (0, 1), and pairs inside the arc are already well separated.
  */
 export function circle(colours: Colours): { show(page: PageState): void; repaint(): void } {
   const picture = element('div', { class: 'square', role: 'img' });

@@ -3,6 +3,7 @@ import { isOver, type PageState } from '../page-state.ts';
 import { authorised, type PageToken } from '../token.ts';
 import type { WorkerFacts } from '../../feed/messages.ts';
 
+/** A dialog that confirms an action. Its button is labelled `yes`, and posts `body` to the URL `path`. */
 interface Confirmation {
   readonly title: string;
   readonly text: string;

@@ -16,8 +16,9 @@ export interface CurveOptions {
   readonly startsAtZero?: boolean;
   /** Draws a dot for each value, for curves with few points. */
   readonly hasPoints?: boolean;
-  /** Shades the range between the minimum and maximum of merged steps. */
+  /** A long run merges neighboring steps into one point. This shades the range from their minimum to their maximum. */
   readonly hasBand?: boolean;
+  /** The text to show while there are no values. */
   readonly empty: string;
   /** Announces the value to a screen reader when the cursor is moved with the keys. */
   readonly announce: (text: string) => void;
@@ -26,7 +27,7 @@ export interface CurveOptions {
 export interface CurveData {
   readonly steps: readonly number[];
   readonly values: readonly number[];
-  /** The minimum and maximum of the steps that each row merges. */
+  /** The minimum and maximum of the steps that each point merges. */
   readonly least?: readonly number[];
   readonly most?: readonly number[];
   readonly markers: readonly Marker[];

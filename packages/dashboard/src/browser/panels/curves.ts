@@ -4,7 +4,7 @@ import type { PageState } from '../page-state.ts';
 import { figure, score } from '../format.ts';
 import { type Curve, type CurveData, curve } from './curve.ts';
 
-/** Shows the loss, validation Recall@1, throughput and learning rate over steps. */
+/** Plots the loss, validation Recall@1, throughput and learning rate. `rawPixels` is Recall@1 without a network. */
 export function curves(
   colours: Colours,
   announce: (text: string) => void,
@@ -32,6 +32,7 @@ export function curves(
     const first = trained[0] ?? 0;
     const last = status.steps * 10 >= total ? total : (trained.at(-1) ?? 0);
     const column = { steps: trained, markers, span: [first, Math.max(first + 1, last)] as const };
+    // In a long run each point merges `stride` steps, whose lowest and highest loss are drawn as a band.
     const between = steps.stride > 1 ? { least: steps.column('lossLeast'), most: steps.column('lossMost') } : {};
     const level = rawPixels === null ? {} : { level: { value: rawPixels, name: 'raw pixels' } };
     const { step, recallAt1 } = scores.columns;

@@ -13,7 +13,7 @@ const PHASES: Readonly<Record<RunStatus['phase'], string>> = {
   failed: 'failed',
 };
 
-/** Shows the run's name, phase and progress, with its key figures such as the loss and the throughput. */
+/** Shows the run's name, phase, progress and key figures. `rawPixels` is the baseline Recall@1 without a network. */
 export function headline(): (page: PageState) => void {
   const tab = document.querySelector('title') as HTMLTitleElement;
   const name = byId('run-name');

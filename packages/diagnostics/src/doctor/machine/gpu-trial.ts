@@ -1,12 +1,13 @@
 import { type Gpu, gpuEnvironment, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { probeInGroup, type RuntimeFacts } from './worker-probe.ts';
 
-/** Holds what one rank has computed. JSON has no NaN, so a number that is not finite arrives as null. */
+/** One rank's results of a few short test trainings. JSON has no NaN, so a non-finite number arrives as null. */
 export interface TrainingProbe extends RuntimeFacts {
   readonly trials: readonly {
     readonly name: string;
     readonly precision: 'fp32' | 'bf16' | 'fp16';
     readonly losses: readonly (number | null)[];
+    /** How far each trained weight has moved. Only rank 0 reports it. */
     readonly update: readonly (number | null)[];
     readonly weightsHash: string;
   }[];
@@ -26,7 +27,7 @@ export interface TrialComparison {
 
 export interface GpuTrial {
   readonly passed: boolean;
-  /** This is null if no rank came to the end. */
+  /** The versions of TensorFlow and CUDA. This is null if no rank came to the end. */
   readonly runtime: RuntimeFacts | null;
   readonly comparisons: readonly TrialComparison[];
   /** This names the device that failed and gives its error. It is null if all of them trained. */

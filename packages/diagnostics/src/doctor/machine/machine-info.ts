@@ -21,6 +21,7 @@ export interface MachineInfo {
   /** The memory that a new process could allocate. */
   readonly availableBytes: number;
   readonly openFiles: number | null;
+  /** Circlet's cache folder, and the folder in which training runs are saved. */
   readonly cache: FolderInfo;
   readonly runs: FolderInfo;
   readonly zeromq: { readonly version: string; readonly hasCurve: boolean };

@@ -2,11 +2,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { POOL_THREADS, programPath } from '@circlet/common';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 
-/** The result of a probe, which is a test that the doctor runs in a worker process. */
+/** The result of a probe, which is a test that `circlet doctor` runs in a worker process. */
 export type Probed<T> =
   { readonly found: T } | { readonly failed: { readonly code: string; readonly message: string } };
 
-/** The probes' results mirror the types in apps/worker/src/probe, which this program does not import. */
+/** TensorFlow's version and how many GPUs it sees. These types mirror apps/worker/src/probe, which is not imported. */
 export interface RuntimeFacts {
   readonly version: string;
   readonly gpus: number;
@@ -14,6 +14,7 @@ export interface RuntimeFacts {
 }
 
 export interface TensorflowProbe extends RuntimeFacts {
+  /** The folder of TensorFlow's libraries. `seconds` is the time from loading them to the first matrix product. */
   readonly directory: string;
   readonly isBf16Native: boolean;
   readonly seconds: number;

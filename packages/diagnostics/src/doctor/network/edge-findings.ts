@@ -5,7 +5,7 @@ import type { Attempt, Edge, Obstacle } from './try-edge.ts';
 
 const reach = check('reachability');
 
-/** The reason why the connection from one host to another (an edge) failed. */
+/** Why the connection from one host to another (an edge) failed. The last two say which test messages were lost. */
 type Failure = Obstacle | 'small frames' | 'large frames';
 
 /**

@@ -12,11 +12,12 @@ import { type Obstacle, reasonOf, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
 
 export interface GuestOptions {
-  /** The address of the doctor on the first host. */
+  /** The address of the `circlet doctor` on the first host, which leads the checks. */
   readonly peer: string;
   /** This host's address for the others. The default is the local address of the route to the first host. */
   readonly host: string | undefined;
   readonly patienceMs: number;
+  /** This host's name, versions, devices and local findings, which the leader compares between hosts. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
 }
 

@@ -9,8 +9,9 @@ const TRY_MS = 30_000;
 /** A host in `circlet doctor`'s network checks, as the first host (the leader) sees it. The others are its guests. */
 export interface Host {
   readonly card: HostCard;
-  /** Returns the address at which the host `from` reaches this host's echo server. */
+  /** Returns the address at which the host `from` reaches this host's echo server, which answers test messages. */
   echoFor(from: Host): string;
+  /** Makes this host test its connection to an address. Resolves to null if this host stops answering. */
   try(address: string): Promise<Attempt | null>;
   /** The name by which this host reached the leader. It is empty for the leader itself. */
   readonly dialled: string;
@@ -18,8 +19,9 @@ export interface Host {
 
 export interface Guest extends Host {
   readonly id: string;
+  /** Delivers the guest's answer to the pending `try`. */
   tried(attempt: Attempt): void;
-  /** Records that the guest has acknowledged the findings. */
+  /** Records that the guest has acknowledged the findings, which resolves `heard`. */
   leave(): void;
   readonly heard: Promise<void>;
 }

@@ -18,6 +18,7 @@ export interface LeadOptions {
   /** The number of hosts, including this one. */
   readonly numHosts: number;
   readonly patienceMs: number;
+  /** This host's name, versions, devices and local findings, which are compared between hosts. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
   readonly say: (text: string) => void;
 }

@@ -4,8 +4,8 @@ import type { OwnAddress } from './address.ts';
 import type { Attempt } from './try-edge.ts';
 
 /**
- * Raise this when an older doctor would misread a message. It is separate from the control protocol, so that doctors of
- * different releases can compare their versions.
+ * Raise this when an older `circlet doctor` would misread a message. It is separate from the version of the protocol
+ * that training uses, so that doctors of different releases can compare their versions.
  */
 const PROTOCOL_VERSION = 1;
 
@@ -29,7 +29,7 @@ export interface HostCard extends OwnAddress {
 
 /** The messages of `circlet doctor`'s network checks, between the first host (the leader) and the others (guests). */
 export type DoctorMessage =
-  /** A guest introduces itself, with its echo port and the name by which it reached the first host. */
+  /** A guest introduces itself, with its port for connection tests and the name by which it reached the first host. */
   | { readonly kind: 'hello'; readonly card: HostCard; readonly echoPort: number; readonly dialled: string }
   /** The leader asks a guest to test its connection to an address. */
   | { readonly kind: 'try'; readonly address: string }

@@ -5,7 +5,7 @@ import { MAX_ECHO_BYTES, MAX_GUEST_BYTES } from '../limits.ts';
 import { ASK, DATA } from './echo.ts';
 import { within } from './within.ts';
 
-/** The result of testing the connection to another host's echo server. */
+/** The result of testing the connection to another host's echo server, which answers each message with its time. */
 export type Attempt =
   | { readonly outcome: 'unreachable'; readonly why: Obstacle }
   /** The connection opened, but messages were lost: all of them, or only the large ones. */
@@ -68,6 +68,7 @@ async function measure(socket: Dealer): Promise<Attempt> {
     await socket.send([kind, '', payload]);
     return receiveTime(socket);
   };
+  // In a clock reading, `workerMs` is this host's time, and `coordinatorMs` the other host's at the same moment.
   let best = { uncertaintyMs: Infinity, workerMs: 0, coordinatorMs: 0 };
   const first = performance.now();
   for (let question = 0; question < NUM_QUESTIONS && performance.now() - first < ASK_MS; question++) {
