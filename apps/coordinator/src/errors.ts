@@ -15,7 +15,7 @@ export class RendezvousError extends CircletError {
   }
 }
 
-/** The failover state was written by another release of Circlet. */
+/** The state that a coordinator saved for its successor (failover) was written by another release of Circlet. */
 export class StateVersionError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_STATE_VERSION';
 
@@ -49,7 +49,7 @@ export class SupersededError extends CircletError {
   }
 }
 
-/** `train` cannot divide the data so that both sides have positive and negative pairs. */
+/** `circlet train` cannot split the data so that the training and held-out sets have positive and negative pairs. */
 export class NothingToLearnError extends CircletError {
   readonly code = 'CIRCLET_DATA_TOO_FEW_CLASSES';
 

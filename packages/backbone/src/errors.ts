@@ -28,7 +28,7 @@ export class BackboneInputError extends BackboneError {
   }
 }
 
-/** The forward pass needs a tensor that its context does not hold. */
+/** The forward pass needs a parameter, buffer or dropout seed that its caller did not pass in the `context`. */
 export class BackboneTensorMissingError extends BackboneError {
   readonly code = 'CIRCLET_BACKBONE_TENSOR_MISSING';
   readonly tensorName: string;

@@ -1,7 +1,11 @@
 import { type Reducer, scalarReducer } from './reducer.ts';
 import { FLOATS, PAGE_LENGTH, REDUCER_MODULE, type ReducerExports, TERMS, wasm } from './wasm-module.ts';
 
-/** Returns an all-reduce's add and bfloat16 kernels, which work in WebAssembly page by page, or null without SIMD. */
+/**
+ * Returns an all-reduce's add and bfloat16 kernels in WebAssembly, or null without SIMD. Arrays are copied, a page at a
+ * time, into two buffers of the module. `add` adds `terms` to `floats`, `pack` rounds `floats` to bfloat16 in
+ * `packedTerms`, and `unpack` converts back. Each kernel takes the size of the float32 values in bytes.
+ */
 function wasmReducer(): Reducer | null {
   if (wasm?.validate(REDUCER_MODULE) !== true) return null;
   const { add, pack, unpack, addPacked, mem } = new wasm.Instance(new wasm.Module(REDUCER_MODULE))

@@ -6,14 +6,15 @@ import { countScore, emptyHistogram, HISTOGRAM_TIES, rocOfHistograms } from './s
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
 
 // A probe is a query image, its mates are the other probes of its class, and distractors are images of other classes.
+// `ahead_MS` counts the distractors that outrank the mate, for M (probe, mate) pairs and S gallery sizes.
 
 export interface DistractorOptions {
   readonly probes: LabelledEmbeddings;
   /** How many distractors outrank each mate, and the histogram of their scores, from `countDistractors`. */
   readonly counts: DistractorCounts;
-  /** The false accept rates to report. Default: 1e-6, as in the challenge. */
+  /** The false accept rates (FAR) at which to report the true accept rate (TAR). Default: 1e-6, as in MegaFace. */
   readonly fars?: readonly number[];
-  /** How to read a rate between two points of the curve. Default: `at-most`. */
+  /** How to read the ROC curve between its points. The default, `at-most`, never exceeds the requested FAR. */
   readonly rule?: FarRule;
   /** The values of K for rank-K identification rates. Default: 1 and 10. */
   readonly ks?: readonly number[];
@@ -30,6 +31,7 @@ export interface DistractorScores {
   readonly numDistractors: number;
   /** The number of ordered (probe, mate) pairs. */
   readonly numSearches: number;
+  /** The number of (probe, distractor) pairs, which are the negatives of the verification. */
   readonly numImpostor: number;
   readonly numZeroEmbeddings: number;
   /** Sentences by topic that say how the metrics were computed. They are printed with the results. */

@@ -14,6 +14,6 @@ export async function putInitialWeights(
   const file = await readWeights(isHubUrl(source) ? await new HubModel(source, { log }).fetchWeights() : source);
   const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed);
   trainer.loadWeights(matched.tensors);
-  // Batch norms that an exporter folded away (`numMerged`) load as a mere shift, which training would undo.
+  // `numMerged` counts batch norms that an ONNX export folded away. They load as biases, unfit for fine-tuning.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));
 }

@@ -7,10 +7,10 @@ export const LEDGER_FORMAT = 1;
 /** A range that includes `begin` and excludes `end`. */
 export type Range = [begin: number, end: number];
 
-/** Determines the global order of the training samples, and how much of it is trained. A position is an index in it. */
+/** The settings that fix the order of all training samples, across epochs. A position is an index in that order. */
 export interface PositionPlan {
   readonly seed: number;
-  /** P classes with K images each can come from different `cameras`, and visit `everyImage` once an epoch. */
+  /** P×K draws P classes of K images. `cameras` varies their cameras, and `everyImage` visits each once an epoch. */
   readonly sampler:
     | 'shuffled'
     | 'class-balanced'
@@ -32,7 +32,7 @@ export interface PositionPlan {
   readonly totalSteps: number;
 }
 
-/** The value of a global batch that was NaN or infinite. */
+/** Names what was NaN or infinite in a skipped batch. */
 export type NotFinite = 'loss' | 'gradient';
 
 /** Returns which of the loss and the gradient made a batch be skipped. */

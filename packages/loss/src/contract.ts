@@ -2,6 +2,7 @@ import type { Scalar, Tensor1D, Tensor2D, Tensor3D } from '@tensorflow/tfjs-core
 
 // The types that all losses share. s_p and s_n are an anchor's similarities to its own class and to other classes.
 // Shapes: B = anchors in the batch, D = embedding dimension, C = classes, M = rows of the cross-batch memory.
+// A pair-level loss compares samples with each other, and a class-level loss compares them with class weights.
 
 /** Scalar statistics of the batch. They have no gradient. */
 export interface LossStatistics {
@@ -29,8 +30,8 @@ export interface LossResult {
   readonly valid_B: Tensor1D;
   readonly statistics: LossStatistics;
   /**
-   * A sample for plots, without gradient. [0] holds the similarities of the first R anchors to K partners or classes, and [1]
-   * marks each as positive (1), negative (−1) or neither (0).
+   * Similarities for plots, without gradient, of shape [2, R, K]. [0] holds those of the first R anchors to K other
+   * samples or classes, and [1] marks each as positive (1), negative (−1) or neither (0).
    */
   readonly sample_2RK: Tensor3D;
 }
@@ -39,12 +40,12 @@ export interface LossResult {
 export type Labels = Tensor1D | ArrayLike<number>;
 
 /**
- * The losses' call signatures are declared as methods, whose parameters TypeScript compares in both directions. A loss of the
- * caller's that takes only tensors therefore fits these types, and wrappers such as `classHead` give it only tensors.
+ * The losses' call signatures. They are declared as methods, whose parameters TypeScript checks loosely, so a user's
+ * loss that accepts only tensor labels fits too. That is safe, because wrappers such as `classHead` pass only tensors.
  */
 interface Signatures {
   pair(this: void, embeddings_BD: Tensor2D, labels_B: Labels): LossResult;
-  /** @param memory Further partners that are never anchors: from past batches (`remember`), or from other ranks. */
+  /** @param memory More samples to compare the anchors with, from past batches or from other ranks. */
   memory(this: void, embeddings_BD: Tensor2D, labels_B: Labels, memory?: EmbeddingMemory): LossResult;
   /**
    * The logits come from `classLogits`. Labels are class indices, and a sample whose label is outside 0 … C − 1 is
@@ -86,7 +87,7 @@ export interface ClassLevelLoss extends LogitsCall {
   readonly weightsPerClass: number;
 }
 
-/** The position of one rank's classes in a sharded head. */
+/** Says which classes one rank holds when the class weights are split over the ranks, as in Partial FC. */
 export interface ClassShard {
   /** The class of this rank's first column of logits. */
   readonly firstClass: number;

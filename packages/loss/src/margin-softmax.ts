@@ -9,14 +9,15 @@ import { logSumExp, softplus } from './log-sum-exp.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss } from './shardable-loss.ts';
 
-// Shapes: B = batch size, C = classes in these logits. A sharded head splits the classes over ranks, as in Partial FC.
+// Shapes: B = batch size, C = classes in these logits, M = C · sub-centers per class, W = ranks. A sharded head splits
+// the classes over ranks, as in Partial FC.
 
 export interface MarginSoftmaxDefinition {
   readonly name: string;
   readonly logits: 'cosine' | 'inner';
-  /** The functions `positive` and `negative`, which apply scale and margin to the target's and the other logits. */
+  /** The functions `positive` and `negative` apply scale and margin to the target's logit and to the others. */
   readonly exponents: Exponents;
-  /** Label smoothing, as in CrossEntropyLoss. It is valid only with the exponents −s and s. */
+  /** Label smoothing, as in CrossEntropyLoss. It is valid only for plain softmax, without scale or margin. */
   readonly labelSmoothing?: number;
   /** Whether the softmax's denominator includes the target class. Proxy-NCA leaves it out. Default: true. */
   readonly includesTarget?: boolean;
@@ -51,7 +52,8 @@ function evaluate(
   const positive_B = exponents.positive(target_B!);
   const negative_BC = exponents.negative(logits_BC);
 
-  // This must have no gradient at all: a sharded head sends it through the same all-gather as the terms of the loss.
+  // This marks the classes that the target beats by the margin, for the statistic `pastBoundary`. It must have no
+  // gradient at all, because a sharded head sends it through the same all-gather as the terms of the loss.
   const separated_BC = noGrad([negative_BC, positive_B], () =>
     tf.cast(tf.less(negative_BC, tf.expandDims(tf.neg(positive_B), 1)), 'float32'),
   );

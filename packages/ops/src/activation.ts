@@ -3,6 +3,9 @@ import { fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
+// Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
+// backend has a faster kernel of that name. `fusible` marks ops that the XLA compiler may fuse.
+
 /**
  * PReLU: max(x, 0) + α · min(x, 0), with one α for each channel (He et al. 2015).
  *

@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
-/** Returns Σ x² over all elements, the squared norm. TensorFlow's kernel computes it in one pass. */
+/** Returns Σ x², the squared norm. TensorFlow has a one-pass kernel, and other backends run `composed` below. */
 export function sumOfSquares(x: tf.Tensor): tf.Scalar {
   return runKernel(SUM_OF_SQUARES, { x })[0] as tf.Scalar;
 }

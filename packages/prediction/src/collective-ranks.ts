@@ -14,7 +14,9 @@ export interface CollectiveRanksOptions {
   readonly cluster: Cluster;
   /** The number of simulated ranks: all of them, or those of one host that represents every host. */
   readonly numRanks: number;
+  /** The number of ranks on each host. */
   readonly perHost: number;
+  /** The number of streams (lanes) on each rank, which run collective ops independently, like CUDA streams. */
   readonly numLanes: number;
   readonly events: EventQueue;
   readonly onBegin: (rank: number, collective: Collective) => void;
@@ -49,6 +51,7 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     early: [],
   }));
   const isReady = new Uint8Array(numRanks * collectives.length);
+  // A rank adds one chunk at a time. This holds the simulated time at which each rank can add the next.
   const adderFreeAt = new Float64Array(numRanks);
   const totals = collectives.map(({ chunks }) => chunks.reduce((sum, count) => sum + count, 0));
   const { send } = network({ cluster, numRanks, numLanes, perHost, events, onArrival });

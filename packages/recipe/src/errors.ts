@@ -4,7 +4,7 @@ import { MAX_RECIPE_PROBLEMS } from './limits.ts';
 /** Each problem is cut to this length, because it may quote the user's text. */
 const MAX_CHARACTERS = 400;
 
-/** The base class of this package's errors. */
+/** The base class of the errors about recipes, which are training configurations. */
 export abstract class RecipeError extends CircletError {
   abstract override readonly code: `CIRCLET_RECIPE_${string}`;
 }

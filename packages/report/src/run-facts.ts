@@ -22,7 +22,7 @@ export interface RunFacts {
   readonly scores: Scores | null;
   /** The same metrics for the baseline that uses raw pixels as embeddings. */
   readonly rawPixels: Scores | null;
-  /** The untouched initial weights on the same images, if the run evaluated them. */
+  /** The same metrics for the pretrained weights before any training, if the run evaluated them. */
   readonly pretrained?: Scores | null;
   /** The calibrated cosine similarity from which two images count as the same. */
   readonly threshold?: Threshold | null;
@@ -57,6 +57,7 @@ export interface Curves {
   readonly validations: Readonly<Record<'step' | 'recallAt1' | 'recallAt8' | 'mapAtR', readonly number[]>>;
 }
 
+/** `lossLeast` and `lossMost` are the extremes within a row. `meanPositive` and `meanNegative` are mean cosines. */
 export type StepColumn =
   | 'step'
   | 'loss'
@@ -90,6 +91,7 @@ export interface WorkFacts {
   readonly phases: readonly { readonly phase: string; readonly seconds: number }[];
 }
 
+/** The run's events, such as workers joining or failing. `counts` says how often each kind occurred. */
 export interface ClusterHistory {
   readonly counts: readonly Fact[];
   readonly events: readonly HistoryEvent[];

@@ -20,6 +20,7 @@ import type { HeldState, PendingStep, Trainer, TrainingBatch } from './trainer.t
 
 /** A step whose gradients are computed, and which is not yet applied or discarded. */
 interface Pending extends PendingStep {
+  /** The gradients and the step's other results that stay on the device. */
   readonly tensors: StepGradients['tensors'];
   /** With Partial FC, the rows of the class weights that this step sampled. */
   readonly headRows: StepGradients['headRows'];
@@ -36,7 +37,9 @@ interface Pending extends PendingStep {
  */
 export function createTrainer(options: TrainerOptions): Trainer {
   const { group, recipe, totalSteps, stepsPerEpoch } = options;
+  // The engine compiles and runs graphs. Views let it treat the parts of a flat buffer as separate parameters.
   const engine = withViews(options.engine);
+  // The plan holds what follows from the recipe (training config) and the world size, such as this rank's classes.
   let plan = planTraining(options, group ?? options.place ?? null);
   assertRateFactorsNameLayers(recipe.optimizer, plan.model);
   const variables = createVariables(engine, plan.model, recipe);
@@ -51,10 +54,11 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
   const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
   const replicated = variables.all().filter(({ name }) => !isSharded(name));
+  // Ranks compare hashes of the replicated variables, one slice at a time, to detect that their copies have diverged.
   const replica = replicaHashes(engine, replicated, options.numReplicaSlices);
   const scaling = lossScaling(variables.scaling[LOSS_SCALING]);
   const compression = compressionState(engine, recipe.seed);
-  // A frozen backbone's gradients are not applied, so they must not enter the error buffers.
+  // PowerSGD starts after the backbone is unfrozen, or unapplied gradients would enter its error-feedback buffers.
   const firstCompressedStep = Math.max(
     recipe.collective.powerSGD?.startStep ?? defaultStartStep(totalSteps),
     recipe.freezeBackbone.steps,
@@ -68,12 +72,13 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const gradientStepFor = (active: TrainingPlan): GradientStep =>
     active === plan ? gradients() : (uncompressed ??= gradientStep(store, active, programsOf(active), currentGroup));
 
+  /** Takes a snapshot of the wanted variables, which `readHeld` later copies to the host. */
   const hold = (isWanted: (name: string) => boolean = () => true): HeldState => {
     const wanted = variables.all().filter(({ name }) => isWanted(name));
     return holdVariables(wanted, plan.head, step);
   };
 
-  /** Runs a linear probe's frozen backbone on the micro-batches that hold pixels and not cached features. */
+  /** Gives a linear probe its input. It runs the frozen backbone on pixels. A Float32Array already holds features. */
   const withFeatures = async (microBatches: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
     const batches: TrainingBatch[] = [];
     for (const { images, ...rest } of microBatches) {
@@ -132,6 +137,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
         throw error;
       }
     },
+    // `commitFlags` are this rank's requests, such as to stop or save, which are all-reduced with the gradients.
     async gradients(microBatches, signal, commitFlags): Promise<Pending> {
       const batches = plan.model.network.probe === undefined ? microBatches : await withFeatures(microBatches);
       const active = activePlan(plan);

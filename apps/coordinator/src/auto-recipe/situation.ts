@@ -3,7 +3,7 @@ import type { ModelRecipe } from '@circlet/recipe';
 import type { PretrainedSections } from '../pretrained/pretrained-model.ts';
 import type { SplitChoice } from './choose-split.ts';
 
-/** The data, pretrained model, hardware and flags from which `circlet train` chooses a recipe. */
+/** The data, pretrained model, hardware and flags from which `circlet train` chooses a recipe (training config). */
 export interface Situation {
   readonly split: SplitChoice;
   /** The typical size of the images. */
@@ -25,6 +25,6 @@ export interface Situation {
   };
 }
 
-/** `probe` trains a linear layer and `fine-tune` the whole network. `quick` does the latter for as long as a CPU's time budget allows. */
+/** `probe` trains a linear layer and `fine-tune` the whole network. `quick` fine-tunes within a CPU time budget. */
 export const MODES = ['probe', 'quick', 'fine-tune'] as const;
 export type Mode = (typeof MODES)[number];

@@ -1,6 +1,6 @@
 import { expandHomeInArgument } from '@circlet/common';
 
-/** The names that other trainers give a flag. One applies only in a command that has the flag and lacks the other name. */
+/** Maps each flag to the aliases that other trainers use. A command's own flag of the same name wins over an alias. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   lr: ['learning-rate', 'base-lr'],
   'batch-size': ['batch', 'bs', 'batchsize', 'global-batch-size'],

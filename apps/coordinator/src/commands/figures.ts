@@ -166,7 +166,7 @@ function completeRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts> {
   return new Map(complete.map(({ name }) => [name, readRun(join(out, name))]));
 }
 
-/** Returns the plotted values as JSON, with null for unknown ones. The gradient maps have their own file. */
+/** Returns the plotted values as JSON (null if unknown). Of the gradient maps, it has only the marked points. */
 function numbersOf({ gradients, ...facts }: FigureFacts): string {
   const { states, losses } = gradients;
   const atStates = losses.map(({ name, atStates: at }) => ({ name, ...at }));

@@ -11,7 +11,7 @@ export interface Predecessor {
   readonly kept: KeptKeys | null;
 }
 
-/** Reads them from a run folder. `circlet` is this release. @throws UsageError, StateVersionError, StateDamagedError */
+/** Reads a run folder. `circlet` is Circlet's version. @throws UsageError, StateVersionError, StateDamagedError */
 export function readPredecessor(folder: string, circlet: string): Predecessor {
   const { incarnation, state } = readState(folder, circlet);
   const isPlain = state.job.access.mode === 'plain';

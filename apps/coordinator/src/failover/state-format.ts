@@ -4,10 +4,10 @@ import { StateDamagedError, StateVersionError } from '../errors.ts';
 import { tryParseJson } from '../run-folder/json-file.ts';
 import type { DurableState } from './durable-state.ts';
 
-/** The version of the header line. The state itself may change with every release, which the header names. */
+/** The header's version. The state, with which a new coordinator takes over a run, may change with every release. */
 const STATE_FORMAT = 1;
 
-/** Encodes the state as two lines of JSON: a header with the state's SHA-256, and the state. */
+/** Encodes two lines of JSON: a header with Circlet's version (`circlet`) and the state's SHA-256, and the state. */
 export function encodeState(state: DurableState, circlet: string): Buffer {
   const body = Buffer.from(JSON.stringify(state, encodeNotFinite));
   const header = JSON.stringify({ format: STATE_FORMAT, circlet, bytes: body.length, sha256: sha256(body) });

@@ -3,18 +3,18 @@ import { EXIT } from '@circlet/common';
 import type { Caller } from '../caller.ts';
 import { onStopRequests, type StopHandlers } from '../processes/stop-requests.ts';
 
-/** The requests to stop a job, from signals to this task (a process that a launcher started) and from the others. */
+/** Collects requests to stop a job, from signals to this task (a process that Slurm, say, started) or other tasks. */
 export interface TaskStop extends Disposable {
   /** Aborted, with the reason, by the first request. */
   readonly signal: AbortSignal;
   request(reason: string): void;
   /** Ends the task now, as a second Ctrl-C does. */
   force(): void;
-  /** Hands the requests to a running coordinator, including one that came earlier. Returns a function that takes them back. */
+  /** Forwards requests to this task's coordinator, even one made earlier. Returns a function that unsubscribes. */
   subscribe(handlers: StopHandlers): () => void;
 }
 
-/** Listens for this task's stop signals and for the library caller's abort. */
+/** Listens for stop signals, and for the abort signal of `caller`, a program that uses Circlet as a library. */
 export function watchForStop(caller?: Caller): TaskStop {
   const controller = new AbortController();
   let subscriber: StopHandlers | null = null;

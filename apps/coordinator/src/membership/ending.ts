@@ -11,7 +11,10 @@ import {
   send,
 } from './state.ts';
 
-/** Ends the run, and sends the reason to every unfinished worker except `culprit`. */
+// These pure functions of the coordinator's state machine end a run. A `Decision` holds the next state, and the effects
+// to carry out, such as messages to workers. A generation is the process group of one fixed set of workers.
+
+/** Ends the run, and sends the reason to every unfinished worker except `culprit`, the one that caused the end. */
 export function end(state: MembershipState, outcome: Outcome, reason: string, culprit?: string): Decision {
   const others = state.members.filter((member) => member.id !== culprit && member.finished === null);
   return {
@@ -42,7 +45,7 @@ export function onStop(state: MembershipState, reason: string): Decision {
   const stopping = { ...state, stopping: true, cause: reason };
   return {
     state: stopping,
-    // The members of a process group (generation) that is still forming get the request when it starts.
+    // The members of a generation that is still forming get the request when it starts.
     effects: [...(isTraining(state) ? stopMessages(stopping) : []), log('stopping after this step', { reason })],
   };
 }
@@ -51,7 +54,7 @@ export function stopMessages({ members, cause }: MembershipState): Effect[] {
   return members.filter(isInGeneration).map(({ id }) => send(id, 'stop', { reason: cause }));
 }
 
-/** Ends the run once every member of the generation (the current process group) has reported that it has finished. */
+/** Ends the run once every member of the current generation has reported that it has finished. */
 export function concludeIfFinished(state: MembershipState): Decision {
   const ends = state.members.flatMap(({ finished }) => (finished === null ? [] : [finished]));
   const isTraining = state.members.some(isInGeneration);
@@ -61,6 +64,7 @@ export function concludeIfFinished(state: MembershipState): Decision {
   // Each rank lists the corrupt images of its own micro-batches, and two ranks may list the same image.
   const skippedImages = [...new Set(ends.flatMap((end) => end.skippedImages))].sort();
   const finished = { ...writer, skippedImages };
+  // `givenUp` is a fatal error that was held back until the remaining workers had saved a checkpoint.
   const { givenUp } = state;
   if (givenUp !== null && !finished.complete) return fail(state, givenUp.code, givenUp.message);
   return end(state, { kind: finished.complete ? 'complete' : 'stopped', finished }, 'the run is complete');

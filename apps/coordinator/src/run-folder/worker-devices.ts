@@ -16,13 +16,13 @@ export interface WorkerDevice {
   readonly decoders: number;
   /** The NUMA node that the worker bound itself to, or null. */
   readonly numaNode: number | null;
-  /** Present when no worker of this kind trained beyond this step. */
+  /** The step at which the last worker with this device model and precision left. It is absent while one trains. */
   readonly untilStep?: number | undefined;
 }
 
 /**
- * Lists the devices of the process group (generation) that has just begun. An earlier worker stays in the list when no
- * present one is of its kind, so that the list covers every kind of device that contributed to the weights.
+ * Lists the devices of the process group (generation) that has just begun. A worker that has left stays in the list if
+ * no present one has its kind (device model and precision), so the list covers all that contributed to the weights.
  */
 export function workerDevices(state: MembershipState, earlier: readonly WorkerDevice[]): WorkerDevice[] {
   const ranks = state.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);

@@ -13,8 +13,8 @@ export interface ScrapeTargets {
   /** Records the address of a worker's metrics. */
   register(id: string, metricsAddress: string): void;
   /**
-   * @param origin - The coordinator's page, as the reader addressed it. A worker whose own port the reader cannot reach is listed
-   *   at {@link RELAY_PATH} there.
+   * @param origin - The URL at which Prometheus reached the coordinator. A worker that listens only on a loopback
+   *   address that Prometheus cannot reach is listed at {@link RELAY_PATH} of this URL instead.
    */
   list(members: MembershipState['members'], origin?: URL): TargetGroup[];
   /** Resolves with the next metrics that a worker sends, or with null if it sends none in time. */
@@ -71,7 +71,7 @@ function targetOf(url: URL, host: string, labels: TargetGroup['labels'] = {}): T
   };
 }
 
-/** Serves `/sd`. */
+/** Serves `/sd`, the list of targets for Prometheus's service discovery. */
 export function targetsRoute(targets: (origin: URL | undefined) => readonly TargetGroup[]): PageHandler {
   return (request, response) => {
     const address = `http${'encrypted' in request.socket ? 's' : ''}://${request.headers.host ?? ''}`;

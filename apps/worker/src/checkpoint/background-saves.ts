@@ -9,8 +9,8 @@ export interface BackgroundSaves {
    */
   mayBegin(step: number, isRequired: boolean): Promise<boolean>;
   /**
-   * Waits until the previous checkpoint is in the run folder. The last checkpoint of a run may start then, because an
-   * upload to object storage can take longer than the grace period of a preemption.
+   * Waits until the previous checkpoint is on the local disk, but not for its upload to object storage. The run's last
+   * checkpoint waits only for this, because an upload can take longer than the grace period of a preemption.
    */
   untilOnDisk(): Promise<void>;
   /**
@@ -34,7 +34,7 @@ export interface BackgroundSavesDependencies {
   readonly onMissed: (step: number, hasFailed: boolean, reason: string) => void;
 }
 
-/** A second lets a small network save as often as its recipe says, and costs a large one little. */
+/** The usual `patienceMs`. A small network finishes its write in this time, and a large one loses little by waiting. */
 export const PATIENCE_MS = 1_000;
 /** After a failure, periodic checkpoints pause this long. The pause doubles with each failure in a row. */
 const FIRST_RETRY_MS = 5_000;

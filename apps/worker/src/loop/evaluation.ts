@@ -23,7 +23,7 @@ interface HeldOutOptions extends Required<EmbeddingOptions> {
 }
 
 export interface HeldOutScores extends RetrievalScores {
-  /** Calibrates a threshold on the embeddings that were scored. It takes up to a second or two, so validations do not call it. */
+  /** Calibrates the cosine from which two images count as the same. It takes up to 2 s, so validations skip it. */
   readonly calibrate: (hasTrainedClasses: boolean) => Threshold | null;
 }
 
@@ -81,7 +81,7 @@ export function skipEvaluation(onSkipped: (error: Error) => void): (error: unkno
   };
 }
 
-/** Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if they exceed the memory. */
+/** Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if they do not fit in RAM. */
 export async function evaluateRawPixels(data: TrainingData, unseen: ImageDataset): Promise<RetrievalScores | null> {
   const { height, width, channels } = data.shape;
   const numValues = height * width * channels;

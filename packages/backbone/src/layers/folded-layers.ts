@@ -15,13 +15,15 @@ import {
 } from './layers.ts';
 
 // Shapes: B = images, H × W = map, C = channels, I, O = input and output channels, F = flat features, D = embedding.
+// `table` registers a network's tensors by name. `table.fold` declares one that is precomputed for evaluation, and
+// lists the tensors that it replaces. `context.folded` is true in a forward pass that is given those folded tensors.
 //
 // In evaluation a batch norm is y = x · scale + shift, so it can be folded exactly into the weights before it. It can
 // be folded into the weights after it too, unless they pad: the padding would have to be `shift` instead of 0. The
 // first batch norm of an IResNet block therefore stays, and all others are folded.
 
 export interface ConvBatchNormOptions extends ConvolutionOptions {
-  /** The parameter name of the slopes of a PReLU before the convolution, to mirror it (see `convBatchNorm`). */
+  /** The parameter name of the slopes of a PReLU before the convolution, to speed it up (see `convBatchNorm`). */
   readonly precedingPRelu?: string;
   /** The same for a PReLU after the batch norm. */
   readonly followingPRelu?: string;
@@ -30,9 +32,9 @@ export interface ConvBatchNormOptions extends ConvolutionOptions {
 /**
  * Builds a convolution and a batch norm, which evaluation folds into one convolution with a bias.
  *
- * Folding can also mirror a PReLU between two such layers: channels whose slope is above 1 are negated before it and
- * again after it. PReLU(x) is then max(x, slope · x) on every channel, which takes two passes over memory instead of
- * four.
+ * Folding can also speed up a PReLU between two such layers. Their weights negate the channels whose slope is above 1,
+ * before the PReLU and again after it. The PReLU is then max(x, slope · x) on every channel, which takes two passes
+ * over memory instead of four.
  */
 export function convBatchNorm(
   table: NetworkTable,

@@ -17,20 +17,21 @@ export interface CalibrationDependencies {
   readonly nowMs: () => number;
 }
 
-/** Each measurement takes the fastest of this many trials, because a busy CPU only ever makes one slower. */
+/** A measurement takes the fastest of NUM_TRIALS trials (NUM_HOPS for latency), because a busy CPU only adds time. */
 const NUM_HOPS = 12;
 const NUM_TRIALS = 5;
 
 /** An all-reduce must last this long, or buffers and a rate limiter's burst hide the link's bandwidth. */
 const MIN_TRIAL_SECONDS = 0.06;
-/** The size of each rank's segment in the first trial. */
+/** The size of each rank's segment (1 / world size of the buffer) in the first all-reduce. */
 const FIRST_BYTES = 524_288;
-/** The size of the all-gather that measures the cost of a frame. */
+/** The size of the all-gather that measures the fixed cost of one message between ranks (a frame). */
 const FRAMED_BYTES = 262_144;
 /** The largest buffer that a trial allocates on each rank. */
 const MAX_BUFFER_BYTES = 32 * 1_048_576;
 const SMALL_CHUNK_BYTES = 32_768;
 
+/** The number of floats in the local addition that measures the cost of summing. */
 const SUMMED_LENGTH = 262_144;
 
 /**
@@ -56,6 +57,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   const gather = (): Promise<unknown> =>
     group.allGather(new Uint8Array(FRAMED_BYTES), new Array<number>(size).fill(FRAMED_BYTES), options);
 
+  // A barrier takes size − 1 hops around the ring. `bulk` is the queue (lane) that also carries the gradients.
   const latencySeconds = (await fastestOf(NUM_HOPS, () => group.barrier({ ...options, lane: 'bulk' }))) / (size - 1);
 
   const [fewest = 1, ...more] = dependencies.streams;
@@ -97,6 +99,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
 
   const rates = { secondsPerByte, secondsPerFrame, secondsPerSummedByte, localSecondsPerByte: 0 };
   const measured: Calibration = { latencySeconds, ...rates, streams };
+  // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
   const buffer = new Float32Array(bytes / 4);

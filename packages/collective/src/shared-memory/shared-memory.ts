@@ -9,15 +9,16 @@ import type { ChannelReply, ChannelRequest } from './channel-thread.ts';
 import { type ChannelJob, maxSlotLength } from './channel.ts';
 import { MAX_THREADS } from './region.ts';
 
-/** Pieces of 512 KiB take longer to copy than a barrier takes, and are still in a cache when another rank reads them. */
+/** Ops move pieces of 512 KiB, which take longer to copy than a barrier, and stay cached until another rank reads. */
 const PIECE_LENGTH = 131_072;
 
 /** Threads of closed groups wait here for the next group, because starting one takes tens of milliseconds. */
 const idleThreads: ChannelThread[] = [];
 
 /**
- * Runs collective ops between the ranks of one host through shared memory. Worker threads do all copying, adding and waiting
- * (channel.ts), so the event loop stays free. Rank r sums segment r in the order r + 1, r + 2, …, r, as the ring does.
+ * Runs collective ops between the ranks of one host through shared memory. Worker threads (channels) do all copying,
+ * adding and waiting, so the event loop stays free. The tensors are cut into one segment for each rank. Rank r sums
+ * segment r over the ranks in the order r + 1, r + 2, …, r, as a ring all-reduce does.
  *
  * The threads use the caller's tensors by address. An op therefore settles only after all threads have stopped, even if it fails.
  * Each thread has its own mappings and releases them itself, so no other thread can unmap what it is reading.
@@ -56,7 +57,10 @@ export class SharedMemory implements AsyncDisposable {
     }
   }
 
-  /** Runs one op in place. `context` is the ring of this host's ranks, and `segments` has one entry for each of them. */
+  /**
+   * Runs one op in place on the concatenation of `parts`. `context` describes the ring of this host's ranks. With
+   * `bf16Pairs`, each 32-bit word holds two bfloat16 values. The sums are multiplied by `factor`, as for a mean.
+   */
   async run(
     context: RingContext,
     parts: TensorList,
@@ -66,6 +70,7 @@ export class SharedMemory implements AsyncDisposable {
     const { size, chunkLength, signal } = context;
     // Each rank checks that its predecessor is in the same op. On a mismatch it stays out, so no sum is wrong.
     await ringBarrier(context, 1);
+    // A slot is the space in shared memory through which one piece passes.
     const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, this.numThreads));
     const pieceLength = Math.min(chunkLength, slotLength);
     const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
@@ -88,7 +93,7 @@ export class SharedMemory implements AsyncDisposable {
     }
   }
 
-  /** Sends a request to the first `count` threads. If one fails, this cancels the others and rejects after they have stopped. */
+  /** Returns the ms that each of `count` threads waited for peers. If one fails, it stops the others, then rejects. */
   async #requestAll(count: number, requestOf: (index: number) => ChannelRequest): Promise<number[]> {
     const replies = this.#threads.slice(0, count).map((thread, index) => thread.request(requestOf(index)));
     try {

@@ -48,7 +48,7 @@ export interface Listing<File extends FoundFile> {
   readonly systemFolders?: readonly string[];
   /** This records the files that were skipped while listing. The index adds to it. */
   readonly skipLog: SkipLog;
-  /** These are warnings for the user, which the data set passes on. */
+  /** These are warnings that qualify the data set's metrics. Its `notes` only describe it. */
   readonly caveats?: readonly string[];
   locate(this: void, file: File): ImageLocation;
 }
@@ -99,6 +99,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
   checkEmptyFolders(listing, images, readerVersion, options.allowEmptyClasses === true || hasParts);
 
   const classes = [...byClass.keys()].sort();
+  // A data set calls its cameras `sources`.
   const sources = [...cameras].filter((camera) => camera !== undefined).sort();
   const sourceIndexOf = new Map<string | undefined, number>(sources.map((source, index) => [source, index]));
   const files: File[] = [];
@@ -134,7 +135,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
   });
 }
 
-/** Returns why a file is not read as an image, or null if it is. */
+/** Returns why a file is not read as an image, or null if it is. `litter` means a hidden or system file. */
 export function reasonToSkip(path: string, version: ReaderVersion): SkipReason | null {
   if (isSystemFile(path, version)) return 'litter';
   if (isImageName(path, version)) return null;

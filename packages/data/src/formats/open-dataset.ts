@@ -115,6 +115,7 @@ const BENCHMARK_KINDS: readonly DatasetKind[] = [
   'megaface',
 ];
 
+/** `viewer` applies the EXIF orientation. `reference` (benchmarks) and `version-1` (older runs' rules) ignore it. */
 function decodingOf(kind: DatasetKind, readerVersion: ReaderVersion): Decoding {
   if (readerVersion === 1) return 'version-1';
   return BENCHMARK_KINDS.includes(kind) ? 'reference' : 'viewer';
@@ -125,7 +126,7 @@ function withDecoding(dataset: ImageDataset, decoding: Decoding): ImageDataset {
   return { ...dataset, locate: (itemIndex) => ({ ...dataset.locate(itemIndex), decoding }) };
 }
 
-/** Searches a folder for tables and splits unless the user chose a kind or layout. The explicit kind `folder` means class folders. */
+/** Detects label tables and splits, unless the user chose a layout, or the kind `folder` (one folder per class). */
 async function openAnyFolder(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
   const { kind = 'auto', readerVersion, allowLooseImages = false, columns = {}, imageRoot } = options;
   const listing = await listFolder(source, options);

@@ -3,6 +3,8 @@ import type { TrialResult } from './trial.ts';
 /**
  * Returns a sentence for each guarantee that a run broke while `circlet chaos` injected faults into it. An empty list
  * means that it passed. The ledger is the run's log of trained samples, which the audit checks for gaps and repeats.
+ * `bits` is the bitwise comparison with a run without faults. `growth` and `series` show leaks: the first in each
+ * process's memory, descriptors and threads, and the second in the number of Prometheus time series.
  */
 export function brokenPromises({ outcomes, failure, audit, bits, growth, series, leftovers }: TrialResult): string[] {
   const unreached = outcomes.filter(({ result }) => result.kind === 'not reached').length;

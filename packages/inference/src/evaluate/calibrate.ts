@@ -9,8 +9,8 @@ import { type Embedded, labelled } from '../embed/embed-items.ts';
 import { maybeCamerasOf } from './measured-items.ts';
 
 /**
- * Calibrates the cosine similarity from which two images count as the same. With query and gallery splits, a same-class
- * pair counts only across cameras, and only if its class has a query, which Market-1501's background lacks.
+ * Calibrates the cosine similarity from which two images count as the same. With query and gallery splits (`part`), a
+ * same-class pair needs two cameras and a class that has a query. That excludes Market-1501's background images.
  *
  * @param hasTrainedClasses - Whether the model was trained on some of these classes, which adds a warning.
  * @returns Null unless there are both same-class and different-class pairs.

@@ -30,7 +30,7 @@ const BELOW = 24;
 /** A heat map has this many shades, and each shade is one SVG path. */
 const NUM_LEVELS = 12;
 
-/** Draws a grid of heat maps, with one column for each loss. */
+/** Draws a grid of heat maps as SVG, with one column for each loss. `at` formats coordinates, and `figure` values. */
 export function fieldChart({ columns, rowTitles, axes, marks }: FieldChart, palette: Palette): Drawing {
   const side = (CHART_WIDTH - LEFT - GAP * columns.length) / columns.length;
   const numRows = Math.max(...columns.map(({ fields }) => fields.length));

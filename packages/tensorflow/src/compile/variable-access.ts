@@ -32,7 +32,7 @@ export class VariableAccess {
   readonly #definition: ProgramDefinition;
   /** The op that reads each variable. A part has the entry of its variable. */
   readonly #reads = new Map<string, { readonly variable: string; readonly node: GraphNode }>();
-  /** The reads that the body has used, by variable. */
+  /** The reads that the traced function has used, by variable. */
   readonly #usedReads = new Map<string, Set<GraphNode>>();
   readonly #pending: PendingUpdate[] = [];
   readonly #changed = new Set<string>();
@@ -42,7 +42,7 @@ export class VariableAccess {
     this.#backend = backend;
     this.#definition = definition;
     const { graph } = trace;
-    // Mixed precision casts these weights to 16 bits in one op, which saves kernel launches on a GPU.
+    // Under mixed precision, one op casts all `castTogether` weights to 16 bits, which saves GPU kernel launches.
     const toCast = new Set(definition.castTogether);
     for (const [variable, { spec }] of Object.entries(definition.variables)) {
       const resource = graph.placeholder(`variable_${variable}`, [], DT.RESOURCE);
@@ -91,6 +91,7 @@ export class VariableAccess {
     return tracked;
   }
 
+  /** Reads only some rows of a variable, like `index_select`. `add1` adds a graph op that has one output. */
   rowsOf(variable: string, rows: tf.Tensor1D): GraphNode {
     const { graph } = this.#trace;
     const spec = this.#definition.variables[variable]?.spec;
@@ -121,7 +122,7 @@ export class VariableAccess {
     const resources = [update.variable, update.accumulator].map((name) => this.#resource(name));
     const operands = [update.learningRate, update.gradient, update.momentum].map((tensor) => this.#node(tensor));
     const attributes = [typeAttribute('T', DT.FLOAT), boolAttribute('use_nesterov', update.nesterov)];
-    // ResourceApplyKerasMomentum scales the accumulator by the learning rate, unlike PyTorch when the rate changes.
+    // This op matches PyTorch's SGD. ResourceApplyKerasMomentum would differ once the learning rate changes.
     this.#add('ResourceApplyMomentum', [update.variable, update.accumulator], [...resources, ...operands], attributes);
   }
 

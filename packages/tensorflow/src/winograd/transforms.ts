@@ -6,8 +6,8 @@ import { type Matrix, type MinimalFiltering, transposed } from './cook-toom.ts';
  * map into overlapping tiles. Each handles one axis, and is applied to the height and then to the width. XLA compiles
  * each into one pass over memory. A cell is one position along that axis.
  *
- * Shapes: M = outputs of a tile (`tile`), N = M + 2 = its inputs, T = tiles along the axis, X (`outer`) and L (`lines`)
- * = the flattened axes before it, Y (`inner`) = the flattened axes after it.
+ * Shapes: M = outputs of a tile (`tile`), N = M + 2 = its inputs, T = tiles along the axis, K = 3 or N. The axes before
+ * it are flattened into X (`outer`) and L (`lines`), with N placed between them, and those after it into Y (`inner`).
  */
 
 /** Returns Σ_k matrix[:, k] · parts[k], laid out along an axis on which each part has size 1. */

@@ -13,7 +13,7 @@ export interface AnchorShard {
   readonly rowCounts: readonly number[];
 }
 
-/** A loss over the global batch. It is equal on all ranks, except for the sample of similarities. */
+/** A loss over the global batch. It is equal on all ranks, except for `sample_2RK`, some similarities for plots. */
 export type BatchResult = Pick<LossResult, 'loss' | 'statistics' | 'sample_2RK'>;
 
 /** From this many pairs in a step, dividing them among the ranks saves more time than the extra all-reduce costs. */
@@ -61,6 +61,7 @@ function splitLocalAndRemote<X extends tf.Tensor>(rows: X, { rank, rowCounts }: 
 }
 
 function averageOverRanks({ loss, statistics, sample_2RK }: LossResult, { rank, rowCounts }: AnchorShard): BatchResult {
+  // `pastBoundary` is the fraction of negative pairs that already satisfy the loss's margin.
   const { meanPositive, meanNegative, pastBoundary, validAnchors, zeroVectors } = statistics;
   const weighted = [loss, meanPositive, meanNegative, pastBoundary].map((mean) => tf.mul(mean, validAnchors));
   const row = stackWithGradientOfFirst([...weighted, validAnchors, zeroVectors]);

@@ -21,7 +21,7 @@ interface Progress {
 }
 
 const BATCH_SIZE = 64;
-/** Rows get the length that random rows of this std have, so that the logits' scale and the effective learning rate stay the same. */
+/** The std of a random head. Rows get the norm of its rows, to keep the logits' scale and effective learning rate. */
 const RANDOM_STD = 0.01;
 
 /**
@@ -44,6 +44,7 @@ export async function initializeHeadFromEmbeddings(
   const [numRows, dimension] = head.shape as [number, number];
   // If the class weights are sharded over the ranks, `part` says which rows this rank holds.
   const { firstRow = 0, rowsPerClass = numRows / numClasses } = head.part ?? {};
+  // Shapes: R = this rank's rows of the head, N = gathered images, B = batch size, D = embedding dimension.
   const sums_RD = new Float32Array(numRows * dimension);
   const numSeen = new Int32Array(numClasses);
 

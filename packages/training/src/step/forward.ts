@@ -9,6 +9,7 @@ import type { TrainingPlan } from '../plan/training-plan.ts';
 
 /** The results of a forward pass in training mode. */
 export interface TrainingForward {
+  /** The `embeddings`, and the `features` before a final batch norm (BNNeck). Without one they are equal. */
   readonly outputs: Readonly<Record<LossInput, tf.Tensor2D>>;
   /** The batch norms' means and variances, concatenated in the buffers' order and summed over the micro-batches. */
   readonly batchStatistics: tf.Tensor1D;
@@ -23,7 +24,7 @@ export function normalise(images_BHWC: tf.Tensor, { mean, deviation }: DataRecip
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
-/** Returns the spec of a training graph's input `images`. A linear probe takes the backbone's features instead. */
+/** Describes a training graph's input of `runSize` images. A linear probe takes the backbone's features instead. */
 export function imagesSpec({ model: { network }, runSize }: TrainingPlan): TensorSpec {
   return network.probe === undefined
     ? { shape: [runSize, ...network.inputShape], dtype: 'uint8' }

@@ -2,7 +2,7 @@ import type * as tf from '@tensorflow/tfjs-core';
 import { UnsupportedOpError } from '../errors.ts';
 import type { Constant, GraphOp, GraphValue, Padding } from './graph.ts';
 
-/** Maps tfjs tensors to the graph values that they stand for while a forward pass is traced. */
+/** Maps tfjs tensors to the values of an exported graph (such as ONNX) while a forward pass on one image is traced. */
 export interface Recorder {
   /** Returns a placeholder tensor for a graph value. Their shapes may differ by axes of size 1. */
   tensorOf(value: GraphValue, shape: readonly number[]): tf.TensorInfo;

@@ -4,7 +4,11 @@ import { inputOf, type KernelTable, node, type Recording } from './kernel-record
 
 // Shapes are those of one image: T = tokens, D = features. Tokens are rows [T, D], which in a batch of B images are [B · T, D].
 
-/** Records the ops of a Vision Transformer. LayerNorm and GELU take the forms that ONNX Runtime recognises and fuses. */
+/**
+ * Defines how the ops of a Vision Transformer are traced into a graph for export. `kernel` registers an op's handler,
+ * `value` and `constant` read its inputs, and `computed` returns its result. A reshape's `sides` omit the first axis.
+ * LayerNorm and GELU take the forms that ONNX Runtime recognises and fuses.
+ */
 export function transformerKernels({ kernel, computed, number }: KernelTable): void {
   kernel('CircletLinear', ({ value, constant, inputs }) => {
     const x = value('x');

@@ -4,7 +4,7 @@ import { accumulateTimings, emptyTimings, type TimingReport, type RankTimings } 
 /** A straggler (a slow rank, host or link that all ranks wait for) that has been reported to the user. */
 export interface AnnouncedStraggler {
   readonly straggler: Straggler;
-  /** The first step of the round in which it was first seen. */
+  /** The first step of the round (a window of a few steps over which ranks are compared) that first showed it. */
   readonly firstStep: number;
 }
 
@@ -21,7 +21,7 @@ export interface DetectorState {
 
 export interface DetectorUpdate {
   readonly state: DetectorState;
-  /** The straggler that has just been announced or has recovered, or null. */
+  /** The straggler that was just announced or has recovered, or null. `before` is the one announced until now. */
   readonly change:
     | {
         readonly kind: 'began';
@@ -42,7 +42,7 @@ export interface Member {
 /** A round is judged when every rank has reported at least this many steps and seconds. */
 const ROUND_STEPS = 5;
 const ROUND_SECONDS = 3;
-/** A straggler is announced after this many consecutive rounds, and withdrawn after that many without it. */
+/** A straggler is announced after ENTER_ROUNDS rounds in a row, and withdrawn after LEAVE_ROUNDS without it. */
 const ENTER_ROUNDS = 3;
 const LEAVE_ROUNDS = 4;
 
@@ -75,6 +75,7 @@ export function addTimings(
 function judgeRound(state: DetectorState, round: readonly RankTimings[]): DetectorUpdate {
   const { announced } = state;
   const step = Math.max(...round.map(({ lastStep }) => lastStep));
+  // A rank becomes a straggler at a slowdown of ENTER_RATIO, and remains one down to the lower STAY_RATIO.
   const found = findStraggler(round, announced === null ? ENTER_RATIO : STAY_RATIO);
   if (announced !== null && found !== null && isSame(found, announced.straggler)) {
     return { state: { ...state, suspect: null, missed: 0 }, change: null };

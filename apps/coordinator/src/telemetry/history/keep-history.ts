@@ -12,8 +12,9 @@ import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from './limits.ts';
 
 /** Records a run's training curves in history.json for its report. They are thinned to a bounded size. */
 export interface HistoryKeeper {
+  /** Takes a worker's message, and records it if it reports a step or an evaluation. */
   message(message: ControlMessage): void;
-  /** Takes a change of the set of workers. A newly started process group sets the clock and the world size. */
+  /** Takes a change of the set of workers. When a new process group begins to train, its world size is recorded. */
   changed(before: MembershipState, after: MembershipState): void;
   /** A copy of the current curves. */
   readonly curves: Pick<RunHistory, 'steps' | 'validations'>;
@@ -23,7 +24,7 @@ export interface HistoryKeeper {
 
 export interface HistoryOptions {
   readonly folder: string;
-  /** The previous coordinator's membership after a failover, or null. */
+  /** The previous coordinator's record of the workers, if this one took over after its crash, or null. */
   readonly before: MembershipState | null;
   /** Whether the run resumes in its own folder, whose curves are then continued. */
   readonly isReopened?: boolean;
@@ -41,6 +42,7 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const before = membership === null && !isReopened ? null : earlierHistory(folder, warn);
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, before?.steps);
   const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, before?.validations);
+  // `work` sums the run's images, time and FLOPs. Its `limitPerWorker` is a worker's mean peak FLOP/s.
   let work = before?.work ?? NO_WORK;
   let seconds = steps.column('seconds').at(-1) ?? 0;
   let startMs = membership === null ? null : nowMs() - 1000 * seconds;

@@ -2,9 +2,9 @@ import { type ClockReading, clockReading } from '@circlet/protocol';
 import type { ControlLink } from '../../control/control-link.ts';
 import { type StepTimeline, stepTimeline } from '../step-timeline.ts';
 
-/** A reading pairs this worker's clock with the coordinator's. Each request adds one, and this many are kept. */
+/** A reading measures this clock's offset to the coordinator's, to align the workers' timelines. This many are kept. */
 const MAX_READINGS = 32;
-/** A reading whose offset differs by more than this is of a new coordinator. Clocks drift only 0.3 s an hour. */
+/** An offset that jumps by more than this means that the coordinator was replaced. Clocks drift only 0.3 s an hour. */
 const OTHER_CLOCK_MS = 1_000;
 
 /** Returns a profiler timeline that sends only the steps that the dashboard requests, without their collective ops. */

@@ -9,7 +9,7 @@ import {
   type PickleValue,
 } from './values.ts';
 
-/** This is a numpy array whose data has not been read from the pickle. */
+/** This is a numpy array in a pickle. `data` only locates its bytes, and `build` is its `__setstate__`. */
 export class PickledArray implements PickleObject {
   readonly kind = 'object';
   type: PickledType | null = null;
@@ -103,7 +103,7 @@ const encode: PickleFunction = {
   },
 };
 
-/** These functions rebuild the arrays of numpy 1 and 2, and the bytes that Python 3 writes with protocol 2. */
+/** Maps the Python globals that a pickle of numpy 1 or 2 arrays calls to JavaScript stand-ins, so no Python runs. */
 export const NUMPY_NAMES: PickleNames = new Map<string, PickleFunction>([
   ['numpy.ndarray', ndarray],
   ['numpy.dtype', dtype],

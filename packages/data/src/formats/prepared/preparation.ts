@@ -223,6 +223,7 @@ async function unfinishedPreparation(folder: string, dataset: ImageDataset, sett
           images: numImages,
           classes: dataset.classes.length,
           sources: dataset.sources,
+          // A verification pair takes 12 bytes: two image indices and whether they match.
           pairs: (pairs?.length ?? 0) / 12,
           broken: numBroken,
           duplicates: numDuplicates,
@@ -247,6 +248,7 @@ async function unfinishedPreparation(folder: string, dataset: ImageDataset, sett
   };
 }
 
+/** Copies the list files that a benchmark's evaluation protocol needs besides the images. */
 async function copyLists({ lists }: ImageDataset, folder: string): Promise<PreparedList[]> {
   const kept: PreparedList[] = [];
   for (const { name, path } of lists) {
