@@ -20,9 +20,9 @@ export interface CompareResult {
   readonly similarity: number;
   /** The threshold that decided. */
   readonly threshold: number | null;
-  /** The fraction of different held-out pairs that this threshold accepts. It is null for a threshold that was not calibrated. */
+  /** The fraction of held-out pairs of different classes that the threshold accepts, or null if it is uncalibrated. */
   readonly falseAcceptRate: number | null;
-  /** The fraction of same held-out pairs that this threshold rejects. It is null for a threshold that was not calibrated. */
+  /** The fraction of held-out pairs of the same class that the threshold rejects, or null if it is uncalibrated. */
   readonly falseRejectRate: number | null;
   /** The reasons to distrust the error rates, or how to calibrate a missing threshold. */
   readonly warnings: readonly string[];

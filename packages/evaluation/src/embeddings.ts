@@ -16,6 +16,7 @@ export interface UnitEmbeddings {
   readonly values: Float32Array;
   readonly count: number;
   readonly dimension: number;
+  /** The number of embeddings that were all zeros. */
   readonly numZero: number;
 }
 

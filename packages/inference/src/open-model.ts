@@ -100,7 +100,7 @@ function shapesOf(tensors: ReadonlyMap<string, { readonly shape: readonly number
   return [...tensors].map(([name, { shape }]) => ({ name, shape }));
 }
 
-/** A path in a message is cut to this length, because it may come from an index's metadata. */
+/** A path in a message is cut to this length, because it may come from the untrusted metadata of a search index. */
 const MAX_PATH_CHARACTERS = 500;
 
 /** Returns the model file that a path names, directly or as a run's folder. */

@@ -5,9 +5,9 @@ import type { PositionPlan } from './record.ts';
 type DatasetInfo = Pick<PositionPlan, 'dataFingerprint' | 'numImages' | 'stepsPerEpoch'>;
 
 /**
- * Returns the settings that fix a run's order of samples and its length. `circlet audit` compares them with the log of
- * trained samples, to prove that each was trained exactly once. Every `unseenEvery`-th class, folder or image
- * (`unseenBy`) is held out for evaluation. A position is an index in the order of samples.
+ * Returns the settings that fix a run's order of samples and its length. A position is an index in that order. `circlet
+ * audit` compares this plan with the log of trained samples, to prove that each was trained exactly once. One in every
+ * `unseenEvery` is held out for evaluation, and `unseenBy` says of what: classes, folders or images.
  */
 export function planOf(recipe: Recipe, { dataFingerprint, numImages, stepsPerEpoch }: DatasetInfo): PositionPlan {
   return {

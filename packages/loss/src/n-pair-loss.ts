@@ -8,7 +8,8 @@ import { pairLoss } from './pair-loss.ts';
 import { masksOf, pairMasks, type PairMasks, pairTallies, upperTriangle } from './pairs.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = samples of the batch. Rows are anchors, columns positives.
+// Shapes: B = samples of the batch, D = embedding dimension, R = the samples compared with, which here are the same B.
+// Rows are anchors, and columns positives. `nonzero_B` marks the embeddings that are not all zeros.
 
 export interface NPairOptions {
   /** The weight λ of the norm penalty ¼ (‖f‖² + ‖f⁺‖²). Default: 0.002, as in TensorFlow's npairs_loss. */

@@ -7,9 +7,9 @@ import { PAIR_REDUCTIONS, pairLevel, type PairReduction } from './circle-loss.ts
 export interface UnifiedOptions {
   /** The scale γ. Default: 80. */
   readonly gamma?: number;
-  /** The margin m by which s_p should exceed s_n. Default: 0.35. */
+  /** The margin m by which a positive pair's cosine s_p should exceed a negative pair's s_n. Default: 0.35. */
   readonly margin?: number;
-  /** How the pairs are reduced to one loss. Default: `anchor-mean`. */
+  /** How the pairs are reduced to one loss. Default: `anchor-mean`, the mean of each anchor's loss. */
   readonly reduction?: PairReduction;
   /** The miner that selects pairs from the batch. Default: all pairs. */
   readonly mining?: PairMining;

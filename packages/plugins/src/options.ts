@@ -69,6 +69,7 @@ function typeName(value: unknown): string {
 
 function isPlainData(value: unknown): boolean {
   try {
+    // JSON turns −0 into 0, which the strict comparison would reject.
     return value === 0 || isDeepStrictEqual(JSON.parse(JSON.stringify(value)), value);
   } catch {
     return false;

@@ -16,6 +16,7 @@ const SLOWDOWN = 1.1;
 
 /** Finds the resource whose slowdown by 10% delays the step most. A speed-up would miss two that limit together. */
 export function bottleneckOf(scenario: Scenario, stepSeconds: number, isEfficient: boolean): Bottleneck {
+  // A step that already scales well over the workers counts as limited by computation.
   if (isEfficient) return { what: 'computation', secondsPerTenth: 0 };
   const [worst] = slowedScenarios(scenario)
     .map(([what, worse]): Bottleneck => ({ what, secondsPerTenth: stepOf(worse).stepSeconds - stepSeconds }))
@@ -39,6 +40,7 @@ function slowedScenarios(scenario: Scenario): readonly (readonly [Part, Scenario
         ] as const)),
     ...(perHost === 1 ? [] : ([['memory between workers', withCluster({ localLink: slower(localLink) })]] as const)),
     ['addition', withCluster({ addBytesPerSecond: cluster.addBytesPerSecond / SLOWDOWN })],
+    // `spread` is the relative standard deviation of a rank's compute time. More of it makes the slowest rank slower.
     ['slowest worker', { ...scenario, spread: spread * SLOWDOWN }],
   ];
 }

@@ -25,8 +25,9 @@ export function gradientMatrices(shapes: readonly (readonly number[])[]): Gradie
 }
 
 /**
- * Returns the exchanges that the profile's step would have with PowerSGD. The buckets lose their matrices, and two all-reduces of
- * factors follow the backward pass: P, and then Q together with P. The time that compressing takes is not modelled.
+ * Predicts the collective ops of the profile's step with PowerSGD, which approximates a gradient matrix by two factors
+ * P and Q of the given `rank`. The gradient buckets lose their matrices, and two all-reduces follow the backward pass:
+ * P, and then Q together with P. An `urgent` op blocks the computation. The time to compress is not modelled.
  */
 export function compressedExchanges(profile: StepProfile, rank: number): readonly Exchange[] {
   const { exchanges, matrices = [], computeSeconds: readySeconds } = profile;

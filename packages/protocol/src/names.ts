@@ -1,6 +1,6 @@
 // Workers send these names, which become metric labels. The lists are fixed, because each value makes a time series.
 
-/** The phases into which a step's time is divided. */
+/** The phases of a step's time. `apply` is the optimizer step, and `replica audit` compares the ranks' weights. */
 export const STEP_PHASES = [
   'waiting for data',
   'gradients',
@@ -15,8 +15,8 @@ export type StepPhase = (typeof STEP_PHASES)[number];
 export const SCORE_NAMES = ['recallAt1', 'recallAt2', 'recallAt4', 'recallAt8', 'map', 'mapAtR', 'rPrecision'] as const;
 
 /**
- * An evaluation lists its conventions, which are notes of the form `name: value`. It has one of this name if some of
- * its classes were also trained, so that its scores are not held-out scores.
+ * Each evaluation comes with notes of the form `name: value` on how it was scored (`conventions`). A note with this
+ * name warns that some evaluated classes were also trained, so the scores are not those of held-out classes.
  */
 export const TRAINED_CLASSES = 'trainedClasses';
 
@@ -24,7 +24,7 @@ export function hasTrainedClasses(conventions: readonly string[]): boolean {
   return conventions.some((line) => line.startsWith(`${TRAINED_CLASSES}:`));
 }
 
-/** The final evaluation has a convention of this name if its images helped to choose the weights. */
+/** A note with this name warns that the final evaluation's images also helped to choose the best weights. */
 export const SELECTION = 'selection';
 
 /** Workers report the similarities of pairs at these quantiles. */

@@ -1,4 +1,5 @@
-// The thread behind `CachedFolder.readSync`. It reads a range, posts the answer, and wakes the thread that is blocked on `done`.
+// This worker thread makes reads from S3 synchronous for `CachedFolder.readSync`. It downloads a byte range of a file,
+// posts the bytes or the error, and wakes the calling thread, which is blocked on the shared flag `done`.
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { type RangePlan, rangeReader } from './range-reader.ts';
 import { s3Folder } from './s3-folder.ts';

@@ -9,9 +9,9 @@ const FINE_TUNING_EPOCHS = 10;
 const MIN_FINE_TUNING_STEPS = 200;
 /** A quick run lowers the resolution until this many images can be trained, and trains at least half as many. */
 const QUICK_IMAGES = 2400;
-/** The report embeds this many held-out images of a short run. */
+/** The run's closing report embeds up to this many held-out images again, for its plots. */
 const NUM_REPORTED = 512;
-/** A backward pass costs two forward passes. */
+/** Training on an image costs as much as three forward passes, because the backward pass costs two. */
 const PASSES_TO_TRAIN = 3;
 
 interface Workload {
@@ -34,7 +34,8 @@ export interface Length {
 
 /**
  * Chooses the number of training steps and the input resolution together, because on a CPU they share one time budget.
- * `situation.fixed` holds the user's flags, and the mode `quick` fine-tunes only for as long as that budget allows.
+ * The mode `probe` trains a linear layer on a frozen backbone, `fine-tune` trains the whole network, and `quick`
+ * fine-tunes only for as long as the budget allows. `situation.fixed` holds the values that the user set with flags.
  */
 export function chooseLength(situation: Situation, workload: Workload): Length {
   const { split, pretrained, imageSize, numGpus, fixed } = situation;

@@ -56,7 +56,7 @@ export const command: Command<InspectFlags> = {
   run: inspect,
 };
 
-/** @throws UsageError, and DataError for whatever is wrong with the data */
+/** Runs `circlet inspect`. A contact sheet is a grid of sample images. @throws UsageError, DataError */
 async function inspect(flags: InspectFlags, [source = flags.data]: readonly string[]): Promise<number> {
   if (source === undefined) throw new UsageError('Name the data set to inspect, as in: circlet inspect photos');
   const kind = oneOf('--kind', flags.kind, DATA_KINDS);
@@ -86,8 +86,8 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
 }
 
 /**
- * Splits the data as training would: by each image's predefined split (`part`), or else by holding out every n-th
- * class. It also counts the evaluated classes that are trained too.
+ * Splits the data as training would: by each image's predefined split (`part`), or else by holding out every n-th class
+ * (`unseen`). `trainedClasses` counts the classes that occur in both the training and the evaluation images.
  */
 function splitsOf(dataset: ImageDataset, every: number): { splitOf: SplitOf; trainedClasses: number } {
   const parts = new Set(dataset.items.map(({ part }) => part));

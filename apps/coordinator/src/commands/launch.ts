@@ -15,7 +15,7 @@ import { LAUNCH_DEFAULTS, type LaunchFlags } from '../operations/coordinate.ts';
 import { launch } from '../operations/launch.ts';
 import { MAX_WORKERS } from '../settings/parse-values.ts';
 
-/** The heading of the flags that `serve` lacks. */
+/** The help heading of the multi-node flags. It is exported so that `circlet serve` can leave these flags out. */
 export const MULTI_NODE = 'Multi-node (docs/multi-node.md)';
 
 /** Workers that waited longer than a week would hold their memory and devices as if for ever. */
@@ -23,7 +23,7 @@ const MAX_WAIT_SECONDS = 7 * 24 * 3600;
 /** A join token must expire, at the latest after a year. */
 const MAX_TOKEN_MINUTES = 366 * 24 * 60;
 
-/** The recipe's schema parses and checks a value that overrides one of its keys. */
+/** Passes a flag's value on unchecked, because the schema of the recipe (the training config) validates it later. */
 const recipeValue = (_flag: string, value: unknown): number | string =>
   typeof value === 'number' ? value : String(value);
 

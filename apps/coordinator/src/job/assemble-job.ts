@@ -23,9 +23,10 @@ import { openRunDirectory } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
 /**
- * Opens the run folder and connects the parts of a job, such as `membership`, which decides which workers train, and
- * the ledger, which logs the trained samples. A `predecessor` is a killed coordinator whose run this one takes over.
- * The function is synchronous, so no message finds a part missing.
+ * Opens the run folder and connects the parts of a job, which is the coordinator's side of one training run.
+ * `membership` decides which workers train, the ledger logs the trained samples, and `live` feeds the dashboard.
+ * `failover` saves the state from which a new coordinator (the next `incarnation`) can replace a killed one (its
+ * `predecessor`). The function is synchronous, so no message finds a part missing.
  */
 export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
   const { options, reporter, predecessor, incarnation, resumed, metrics, warn, timeMs } = context;
@@ -61,7 +62,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
       resumedRun: options.resumedRun,
       local: options.local,
       access: options.access,
-      // An origin omits the port that was asked for if it is 80, or 443 with TLS.
+      // `URL.port` is empty for a default port (80, or 443 with TLS), so the configured port is used then.
       pagePort: Number(new URL(origin).port) || options.metrics.port,
     },
     workers: () => context.job?.workers ?? { started: predecessor?.state.processes ?? [] },
@@ -74,6 +75,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
       observer.event(event, fields);
       health.event(event, fields);
     },
+    // `record` flushes the ledger to disk, and `account` adds steps that a worker trained but never reported.
     record: () => ledger.record(),
     account: (standing) => ledger.account(standing),
     restart(slot) {
@@ -100,6 +102,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints): Job {
   const health = healthMonitor({
     // This clock stops while the coordinator is suspended, so no worker is blamed for that.
     ...{ reporter, metrics, directory, state, nowMs: timeMs },
+    // A flight record logs a worker's last operations. `late` is the rank that blocks the others, or null.
     requestFlightRecord: (id) => control.send(id, 'flightWanted', {}),
     onPermanentHang: (reason, late) =>
       membership.dispatch({ kind: 'standstill', generation: state().generation, late, reason, nowMs: timeMs() }),

@@ -15,13 +15,13 @@ import type {
 /** The complete, validated settings of one training job. */
 export interface JobOptions {
   readonly recipe: Recipe;
-  /** Whether the hardware of the workers that join decides the precision. `recipe` says fp32 until then. */
+  /** Whether the precision is undecided until workers join and report their hardware. `recipe` says fp32 meanwhile. */
   readonly isPrecisionOpen?: boolean;
   /** If this is set, a bf16 recipe without `collective.bf16Buckets` all-reduces in bf16 buckets of this size. */
   readonly bf16BucketMegabytes?: number | undefined;
   /** The value of `--device`. Default: auto. */
   readonly device?: DeviceChoice;
-  /** Whether the workers shard the class weights (head) if there are many. Until then `recipe` says replicated. */
+  /** Whether the workers decide later to shard the class weights (head). `recipe` says replicated meanwhile. */
   readonly isHeadOpen?: boolean;
   /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
   readonly plugins?: readonly string[] | undefined;
@@ -83,6 +83,7 @@ export interface TaskGroup {
   startWorkers(options: WorkerProcessesOptions, handlers: WorkerProcessesHandlers, run: GroupRun): WorkerProcesses;
 }
 
+/** The facts about the run that a `TaskGroup` needs to start its workers. */
 export interface GroupRun {
   /** The recipe's threads for each worker, or null for a share of each task's cores. */
   readonly threads: number | null;

@@ -31,7 +31,7 @@ export interface JobContext {
   readonly reporter: Reporter;
   /** The dead coordinator that this one replaces, or null for a new run. */
   readonly predecessor: Predecessor | null;
-  /** Counts the coordinators of this run, from 1. */
+  /** This coordinator's number within the run. It starts at 1, and rises each time a dead coordinator is replaced. */
   readonly incarnation: number;
   /** The folder and ledger (the log of trained samples) of the run that is resumed, or null. */
   readonly resumed: RunLedgerOptions['resumed'];
@@ -69,6 +69,7 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly directory: RunDirectory;
   /** Null unless the run is kept in object storage. */
   readonly mirror: RunMirror | null;
+  /** `failover` saves the coordinator's state to this file, so that a successor can take over the run. */
   readonly stateFile: StateFile;
   readonly failover: FailoverWriter;
   readonly membership: MembershipDriver;

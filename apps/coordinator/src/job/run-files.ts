@@ -10,11 +10,12 @@ import { KEYS_FILE, STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-folder/run-directory.ts';
 
-// These functions open a job's run folder, write its settings there and remove its failover files.
+// These functions manage a run's folder. Its failover files hold the state and the connection keys with which a new
+// coordinator can replace a killed one. Each coordinator of a run has a number, its `incarnation`.
 
 /**
- * Returns the run folder: a new one, that of an earlier attempt that is continued in place (`reopens`), or that of a
- * killed coordinator (`predecessor`), which this one claims as its successor.
+ * Returns the run folder. It is a new one, unless an earlier attempt is continued in place (`reopens`) or this
+ * coordinator takes over the folder of a killed one (`predecessor`).
  * @throws UsageError
  */
 export function openRunDirectory(

@@ -28,7 +28,7 @@ function savedStepOf(folder: string): number {
   return Math.max(finishedReport(folder) === null ? -1 : 0, ...steps);
 }
 
-/** Returns how far this node's copies of the run, and of the run that it resumes, have trained. @throws StorageUsageError */
+/** Returns the last saved step of this node's copy of --run-dir and of --resume, or -1. @throws StorageUsageError */
 export function stepsOnThisNode({ resume, runDir, runs }: RunFlags): { savedStep: number; resumeStep: number } {
   const savedStep = runDir === undefined ? -1 : savedStepOf(workingFolder(runs, runDir));
   try {
@@ -114,7 +114,7 @@ function finishedReport(folder: string): EarlierAttempt['finished'] {
 /**
  * Compares the recipe of a restarted command with that of the earlier attempt, and tells whether nothing is left to do.
  *
- * @param written - The recipe with every `auto` still open. What `auto` means depends on the nodes.
+ * @param written - The same recipe before its `auto` values were resolved, whose results depend on the nodes.
  * @throws UsageError when the recipes differ in more than their length, or the new one ends before the checkpoint.
  */
 export function isAlreadyDone(
@@ -150,7 +150,7 @@ export function isAlreadyDone(
   throw new UsageError(`${folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }
 
-/** Detects a live coordinator that holds no lock on its folder, because no launcher started it. @throws UsageError */
+/** Refuses a run whose coordinator still listens. Only a launcher's job locks its folder. @throws UsageError */
 async function assertNotRunning(folder: string): Promise<void> {
   let address: string;
   try {

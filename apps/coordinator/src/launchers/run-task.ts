@@ -56,7 +56,7 @@ export async function runTask(
   const fromEnvironment = takeSecret(process.env);
   if (task.size === 1) {
     const { code } = await runCoordinator(coordinate, stop, null);
-    // Without --run-dir, a restart would not resume a single task's run, and stopping it is an ordinary end.
+    // A single task without --run-dir would not resume after a restart, so it exits as finished, not as preempted.
     return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
   }
   const timeoutMs = 1000 * flags.rendezvousTimeout;
@@ -67,7 +67,8 @@ export async function runTask(
   const { host, port } = task;
   let leader: Leader = { rank: 0, host };
   for (;;) {
-    // A restarted task asks task 0 for the leader. A leader on the same node has taken over the port, and answers itself.
+    // A restarted task always connects to task 0 first, so task 0 redirects it to a leader on another node. A leader on
+    // task 0's own node has taken over the port, and needs no redirect.
     using _redirect =
       task.rank === 0 && leader.isOnOtherNode === true
         ? await redirectLatecomers(task, leader, secret.read() as string)
@@ -132,6 +133,7 @@ async function runCoordinator(
   return { code: isPreempted ? EXIT.PREEMPTED : code, ...ending };
 }
 
+/** Without CIRCLET_SECRET, the tasks authenticate each other by a secret that task 0 writes to a shared folder. */
 function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
   if (security === 'plain') return fixedSecret('--security=plain');
   const isFolder = runDir !== undefined && !runDir.includes('://');

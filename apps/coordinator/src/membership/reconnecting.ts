@@ -18,9 +18,10 @@ import {
 import { peerTimeoutMs } from './timeouts.ts';
 
 /**
- * Continues from the state of a dead coordinator. That state was saved before any of its messages were sent, so some
- * may be missing. All members count as away until they reconnect. They then resend their unacknowledged messages, and
- * get the current orders again. `alive` lists the slots (the fixed indices of local workers) whose processes still run.
+ * Continues from the saved state of a dead coordinator. Like all handlers here, it returns the next state and the
+ * effects to perform. The state was saved before its messages were sent, so workers may have missed some. All members
+ * (workers) count as disconnected (`isAway`) until they reconnect. They then resend their unacknowledged messages, and
+ * get the current orders again. `alive` lists the slots (fixed indices of local workers) whose processes still run.
  */
 export function onTakenOver(state: MembershipState, alive: readonly number[], nowMs: number): Decision {
   const { settings, hasTrained } = state;
@@ -61,7 +62,7 @@ export function onReconnected(
   }
   const back = { ...member, isAway: false, connectionMs: nowMs };
   const updated = withMember(state, back);
-  // The `account` effect takes a worker's progress report, but reads only `batches` and `refused` (skipped batches).
+  // `account` adds this progress report to the ledger. It reads only `batches` and `refused` (non-finite batches).
   const standing = {
     generation,
     batches,
@@ -87,7 +88,10 @@ export function onReconnected(
   return andThen(welcomed, (next) => formIfPossible(next, nowMs));
 }
 
-/** Repeats the orders that still apply to a member. The worker ignores those that it has already received. */
+/**
+ * Repeats the orders that still apply to a member, which ignores duplicates. `prepare` forms a process group, `commit`
+ * starts its training, `drain` ends it after this step, and `abandon` at once. `recorded` confirms a ledger flush.
+ */
 function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
   const { id, rank, finished } = member;
   const { generation, phase, prepared, recorded, stopping, cause: reason } = state;

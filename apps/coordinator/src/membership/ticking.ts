@@ -17,13 +17,13 @@ import {
 } from './state.ts';
 import { isEvaluating } from './timeouts.ts';
 
-/** The time to leave an abandoned generation. A step is discarded at once, but an evaluation or a save must finish. */
+/** A worker has this long to leave a failed process group. A step ends at once, but an evaluation or save finishes. */
 const ABANDON_MS = 30_000;
 
 /**
  * Handles all that depends on time: heartbeat timeouts, restarts, admitting new workers and waiting for more. A
- * generation is one process group, a `Loss` says why a worker counts as dead, and a slot is a local worker's fixed
- * index.
+ * generation is one process group, which is drained (ended after its current step) to admit workers. A slot is a local
+ * worker's fixed index. A `Loss` is no training loss: it says why a worker counts as dead.
  */
 export function onTick(state: MembershipState, nowMs: number): Decision {
   for (const member of state.members) {
@@ -83,7 +83,7 @@ function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
     return { state: waited, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
   }
   if (canReshard(state, numHere)) return andThen(reshard(state, numHere), (next) => formIfPossible(next, nowMs));
-  // A sharded head cannot be saved without the lost worker's class weights.
+  // With a sharded head (`isFixed`), no checkpoint can be saved, because the lost worker's class weights are missing.
   const canSave = !settings.isFixed && candidatesOf(state, nowMs).some(({ standing }) => standing.hasState);
   // The remaining workers are saving, or are about to.
   if (state.stopping && (canSave || state.phase !== 'forming')) return { state: waited, effects: [] };

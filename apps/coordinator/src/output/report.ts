@@ -24,9 +24,9 @@ export interface Report {
   readonly loss: number | null;
   /** The metrics on held-out images. It is null if there are none or the run was stopped. */
   readonly scores: Readonly<Record<string, number>> | null;
-  /** The untouched initial weights on the same images. It is present if `validation.keepPretrained` had them evaluated. */
+  /** The metrics of the initial weights on the same images, if `validation.keepPretrained` had them evaluated. */
   readonly pretrained?: Readonly<Record<string, number>> | null;
-  /** The same retrieval with the images' own pixels, which needs no learning. */
+  /** The metrics of a baseline without learning, which uses each image's pixels as its embedding. */
   readonly rawPixels: Readonly<Record<string, number>> | null;
   /** The similarity from which two images count as the same, with its error rates. Null without held-out pairs. */
   readonly threshold: Threshold | null;

@@ -40,7 +40,7 @@ export interface WorkerProcessesOptions {
   readonly numWorkers: number;
   /** The slot of the first worker. Default: 0. */
   readonly firstSlot?: number;
-  /** Whether the workers ignore signals and end with this process. Default: they wait for a coordinator's successor. */
+  /** Whether the workers ignore signals and exit with this process. By default they outlive it, for a failover. */
   readonly isSupervised?: boolean;
   readonly coordinatorAddress: string;
   readonly threads: number;
@@ -55,7 +55,7 @@ export interface WorkerProcessesOptions {
   readonly joinToken: () => string | null;
   /** How long a worker tries to reconnect to its coordinator. */
   readonly patienceMs: number;
-  /** How long a worker waits for a silent peer. Without it, a worker must reconnect once it has learnt the value. */
+  /** A worker waits this long for a silent peer. If unset, it learns the value on joining and must then reconnect. */
   readonly peerTimeoutMs?: number;
   readonly tree: ProcessTree;
   /** After a failover, the previous coordinator's workers. They are monitored, and no new ones are started. */
@@ -81,8 +81,8 @@ const OOM_KILL_HINT =
   `If this worker was one of them, ${LESS_MEMORY}`;
 
 /**
- * glibc gives each thread a heap of its own, whose free memory no other thread can use, and a CPU worker's tensors come from all its
- * threads. Fewer heaps lower its peak memory; one for every few threads keeps them from waiting for each other's locks.
+ * A CPU worker gets one glibc heap (arena) for this many threads. By default each thread has its own, whose free memory
+ * no other can use. Fewer arenas lower the peak memory, but with too few the threads wait for each other's locks.
  */
 const THREADS_PER_ARENA = 4;
 

@@ -40,8 +40,9 @@ export interface CheckpointDependencies {
   readonly recipe: Recipe;
   readonly train: ImageDataset;
   readonly sampler: PlannedSampler;
-  /** The properties of this host that affect a deterministic run's bits. The list is empty for other runs. */
+  /** The host's properties that affect floating-point rounding. The list is empty unless the run is deterministic. */
   readonly arithmetic: readonly string[];
+  /** The training loop's state: the number of batches drawn (`position`) and the best validation so far. */
   readonly progress: Progress;
   readonly group: Group;
   /** This signal is aborted when the generation (the current set of workers) ends, because one joins or leaves. */

@@ -51,10 +51,11 @@ const STEP_TIMING_MS = 1_000;
 
 /**
  * Trains in one generation after another, until training has finished or the coordinator dismisses this worker. A
- * generation is one fixed set of workers, like a rendezvous round of torchelastic. `state-machine.ts` makes the
- * decisions, and this function connects them to the real trainer, sockets and checkpoints.
+ * generation is one fixed set of workers, like a rendezvous round of torchelastic. `runMembership` decides when one
+ * begins and ends, and this function connects it to the trainer, the sockets and the checkpoints.
  *
- * @throws Why the control connection ended, or any failure but a collective op's, which ends only the generation.
+ * @param link - The control connection to the coordinator, whose reply to this worker's join is `welcome`.
+ * @throws The reason why `link` ended, or any other failure. A failed collective op ends only its generation.
  */
 export async function participate(
   worker: BuiltWorker,
@@ -67,6 +68,7 @@ export async function participate(
   const security = { mode, onStranger: rejections.onStranger };
   const rankState = initialRankState();
   const nowMs = (): number => performance.now();
+  // This logs the worker's last operations to diagnose hangs, like PyTorch's NCCL flight recorder.
   const flight = flightRecord(nowMs);
   // A worker that waits for the coordinator's disk or network is not hung.
   const sendFileRequest = fileRequests(link, () => flight.markProgress());
@@ -107,6 +109,7 @@ export async function participate(
     };
   }
 
+  /** Sets up the generation that `record` describes. In `train`, `wishes` returns the requests to stop or save. */
   function begin(record: ControlBodies['prepare'], signal: AbortSignal): GenerationWork {
     const { rank, members, generation } = record;
     flight.begin(generation);

@@ -21,8 +21,8 @@ import { judgeReplicas, type ReplicaVerdict } from './replica-verdict.ts';
  */
 export interface ReplicaCheck {
   /**
-   * Compares the complete replicas, and overwrites a minority's with the majority's. Every rank must call it at the same step. It
-   * returns once all replicas are equal, or when another rank is quarantined.
+   * Compares the complete replicas, and overwrites a minority's with the majority's (heals it). Every rank must call it
+   * at the same step. It returns once all are equal, or when another rank is quarantined (removed from the run).
    *
    * @param newcomers - The ranks that have no replica yet and are not compared. Default: none.
    * @throws ReplicaUnsoundError on a rank that has diverged for the second time
@@ -34,7 +34,7 @@ export interface ReplicaCheck {
 export interface ReplicaCheckDependencies {
   readonly trainer: Trainer;
   readonly group: Group;
-  /** This state outlives the process group, because a resize does not mend faulty memory. */
+  /** The step at which this rank was last healed. It outlives the process group, as faulty memory does. */
   readonly rankState: Pick<RankState, 'healedAt'>;
   /** The model of this worker's GPU, or '' if it trains on the CPU. */
   readonly gpuName: string;
@@ -50,6 +50,7 @@ export interface ReplicaEvidence {
   readonly format: 1;
   readonly step: number;
   readonly generation: number;
+  /** `heal` if a minority is overwritten, `set aside` if it is quarantined, or `undecided` without a majority. */
   readonly verdict: string;
   /** The ranks that are healed (overwritten with the majority's replica) or quarantined (removed from the run). */
   readonly ranks: readonly number[];

@@ -6,7 +6,7 @@ import { allReduceCheck, buildNetwork, createTrainer, planShards, type Trainer }
 import { probeGroup, type Rendezvous } from './group.ts';
 import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
 
-/** `circlet doctor` gives the same settings to the workers on the GPUs and to the reference worker on the CPU. */
+/** `circlet doctor` runs short trainings (trials) with these settings on the GPUs, and on a CPU as the reference. */
 export interface TrialSettings {
   /** The global batch has this many micro-batches, one for each GPU. */
   readonly numMicroBatches: number;
@@ -78,7 +78,7 @@ function trialsOf({ mixedPrecision, isReference }: TrialSettings): Record<string
 }
 
 /**
- * Trains a tiny network on seeded images with the other probes, through the real trainer and process group.
+ * Trains a tiny network on seeded images with the other test processes, through the real trainer and process group.
  *
  * @throws AllReduceCheckError, and whatever keeps TensorFlow from starting or from running a step
  */
@@ -94,7 +94,8 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
     const recipe = applyOverrides(parseRecipe(RECIPE), { ...overrides, 'batch.global': global });
     trials.push({ name, ...(await train(engine, group, recipe)) });
   }
-  // TF32's rounding error is too small to show in the trainings above. In this product it turns the result 1 into 0.
+  // TF32's rounding error is too small to show in the trainings above, so a special matrix product tests for it. Its
+  // result is 1 in float32 and 0 in TF32, and is reported as both the loss and the update of one more trial.
   const bits = [await float32BitInProduct(engine, false), await float32BitInProduct(engine, !settings.isReference)];
   trials.push({ name: 'matrix products without TF32', precision: 'fp32', losses: bits, update: bits, weightsHash: '' });
   await group.barrier({ name: 'end' });

@@ -45,7 +45,7 @@ export function fromLayersModel(model: LayersModelLike): Network {
 
   const run = ({ inputs, outputs }: TfjsModel, given: readonly tf.Tensor[], context: ForwardContext): tf.Tensor[] => {
     const known = new Map(inputs.map((symbolic, index) => [symbolic, given[index] as tf.Tensor]));
-    // The outputs of one call share their list of inputs.
+    // A layer call with several outputs must run only once. Its outputs share one `inputs` array, which is the key.
     const calls = new Map<SymbolicValue['inputs'], { layer: TfjsLayer; results: readonly tf.Tensor[] }>();
     const valueOf = (symbolic: SymbolicValue): tf.Tensor => {
       const value = known.get(symbolic);
@@ -69,7 +69,7 @@ export function fromLayersModel(model: LayersModelLike): Network {
   const [, height, width, channels] = input.shape;
   return {
     name: 'layers-model',
-    // A side that the model leaves open is 0.
+    // An image dimension that the model does not fix is given as 0.
     inputShape: [height ?? 0, width ?? 0, channels ?? 0],
     embeddingDimension: output.shape[1] as number,
     parameters: table.parameters,

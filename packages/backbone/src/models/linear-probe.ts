@@ -10,8 +10,9 @@ export const PROBE_PREFIX = 'probe.';
 const ZERO = { kind: 'constant', value: 0 } as const;
 
 /**
- * Freezes a backbone and adds one trainable linear layer to its normalised embeddings: x + x·W + b. W and b start at 0, so the
- * untrained probe gives the backbone's own similarities, and weight decay pulls it back towards them.
+ * Freezes a backbone and adds one trainable linear layer to its normalised embeddings: x + x·W + b. W and b start at 0,
+ * so the untrained probe gives the backbone's own similarities, and weight decay pulls it back towards them. `folded`
+ * lists the tensors that evaluation reads. Shapes: B = batch size, D = embedding dimension, HWC = image.
  */
 export function withLinearProbe(backbone: Network): Network {
   const dimension = backbone.embeddingDimension;

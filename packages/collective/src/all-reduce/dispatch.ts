@@ -9,18 +9,21 @@ import { ringAllReduce } from './ring.ts';
 import { localPhasesInFrames, localPhasesInMemory, twoLevelAllReduce } from './two-level.ts';
 
 interface AllReduceSetting {
+  /** The ranks of each host. */
   readonly hosts: Hosts;
   /** The shared memory of this host's ranks, or null to use sockets. Float32 sums have the same bits either way. */
   readonly memory: SharedMemory | null;
+  /** Adds two buffers elementwise. */
   readonly reducer: Reducer;
   /** Whether each 32-bit word of the buffers holds two bfloat16 values instead of one float32. */
   readonly bf16Pairs: boolean;
 }
 
 /**
- * Returns the implementation of an all-reduce algorithm, and the name of the algorithm that actually runs. Two-level,
- * which reduces within each host and then between hosts, becomes the ring if there is only one host, or only one rank
- * on each. The ring of a single host runs in shared memory if there is any.
+ * Returns the implementation of an all-reduce algorithm, and the name of the algorithm that actually runs. Two-level
+ * reduces within each host, in shared memory or by socket messages (frames), and then between hosts. It becomes the
+ * ring if there is only one host, or only one rank on each. The ring of a single host runs in shared memory if there is
+ * any. `reduce` sums the tensors `parts` as one buffer, and multiplies by `factor` (1 / world size for a mean).
  */
 export function allReduceBy(
   algorithm: Algorithm,

@@ -7,7 +7,10 @@ const KIB = 1024;
 /** The buffer sizes that the table shows. */
 const SHOWN_BYTES = [1, 16, 256, 1024, 4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024].map((kib) => kib * KIB);
 
-/** Describes the measurements and the chosen algorithms in one line, for a log. */
+/**
+ * Describes a plan, which picks the all-reduce algorithm by buffer size, in one line for a log. `calibration` holds the
+ * measured network speed, and `streams` counts the parallel connections from a rank to the next.
+ */
 export function describePlan({ calibration, hosts, streams, rules }: CollectivePlan): string {
   const numRanks = hosts.reduce((sum, ranks) => sum + ranks.length, 0);
   const where = `${numRanks} ranks on ${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`;

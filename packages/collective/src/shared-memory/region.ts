@@ -18,7 +18,7 @@ export interface Region extends Disposable {
 export const REGION_BYTES: number = 32 * 1_048_576;
 const TOKEN_BYTES = 16;
 
-/** A region has room for this many threads of its rank. */
+/** At most this many threads of a rank can work on an all-reduce in shared memory, as each needs room in the region. */
 export const MAX_THREADS = 4;
 
 /** Creates this rank's region. Returns null if the system has no memfd. */

@@ -41,7 +41,7 @@ export interface RunFacts {
   readonly images: number;
   /** The URL of the Prometheus metrics. */
   readonly metrics: string;
-  /** The file with the token that the buttons need. It is empty if the readers' token serves for that too. */
+  /** The file with the token that authorizes the page's buttons. It is empty if the token for viewing does that too. */
   readonly tokenFile: string;
 }
 
@@ -99,7 +99,7 @@ export interface EdgeFacts {
   readonly bytesPerSecond: number | null;
   /** The fraction of time in which the link had data in flight, or 0 where that is unknown, as within a host. */
   readonly busy: number;
-  /** The fraction of samples in which the receiver was waiting for this link. */
+  /** The fraction of periodic checks at which the receiving rank was waiting for this link. */
   readonly waiting: number;
   /** Whether this link is the bottleneck of the all-reduce. */
   readonly isSlow: boolean;
@@ -140,12 +140,12 @@ export interface PairDensity {
   readonly bins: number;
   readonly least: number;
 }
-/** The similarity plot keeps at most this many frames. */
+/** The page keeps at most this many of these histograms, each of another step. */
 export const MAX_DENSITIES = 48;
 
 /** One bar in the timeline of a step. */
 export interface TimelineSpan {
-  /** `passes` is forward and backward together, `sum` the exposed all-reduce, and `apply` the optimizer step. */
+  /** `passes` is forward plus backward, `sum` the all-reduce that outlasts them, and `apply` the optimizer step. */
   readonly kind: 'data' | 'forward' | 'backward' | 'passes' | 'sum' | 'apply' | 'bucket' | 'other';
   readonly name: string;
   /** Times count from the moment at which the first rank began the step. */
@@ -168,7 +168,7 @@ export interface StepTimelineFacts {
 /** Held-out queries with their nearest neighbors, whose thumbnails are in one image file. */
 export interface GalleryFacts {
   readonly step: number;
-  /** The URL of that file. Each of its rows has `columns` tiles: a query and its neighbors. */
+  /** The URL of that file. Each of its rows has `columns` thumbnails, `tile` pixels wide: a query and its neighbors. */
   readonly sheet: string;
   readonly tile: number;
   readonly columns: number;

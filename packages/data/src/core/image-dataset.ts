@@ -98,7 +98,7 @@ export interface ImageDataset extends Dataset {
   locate(itemIndex: number): ImageLocation;
   /** This counts the files that were skipped while indexing, by reason. */
   readonly ignored: Readonly<Record<IgnoredReason, number>>;
-  /** This lists the skipped files in more detail, with examples. `caveats` has a line for each entry. */
+  /** This lists the skipped files in more detail, with examples. Each entry also adds a warning to `caveats`. */
   readonly skipped?: readonly SkippedFiles[];
   /** For folders, archives and tables, this describes where the labels came from. */
   readonly layout?: string;
@@ -147,8 +147,8 @@ export function imageDataset(fields: DatasetFields): ImageDataset {
 const HASH_CHUNK_LENGTH = 2 ** 14;
 
 /**
- * Hashes the classes and the items' names and sizes, in order. Two workers with the same fingerprint get the same image
- * for the same index. File contents are not read, so the cost depends only on the number of images.
+ * Hashes the classes and each item's class, camera (`sourceIndex`), split (`part`), size and name, in order. Equal
+ * fingerprints mean the same image at each index. No file is read, so the cost depends only on the number of images.
  */
 export function fingerprintOf(classes: readonly string[], items: Items, sizeOf: (itemIndex: number) => number): string {
   const hash = createHash('sha256');

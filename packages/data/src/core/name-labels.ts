@@ -68,10 +68,10 @@ function compile(option: string, pattern: string | RegExp): RegExp {
 }
 
 /**
- * Returns a warning if a camera pattern left some images without a camera.
+ * Returns a warning if the pattern that reads cameras from file names left images without one (no `sourceIndex`).
  *
- * @param pattern - Text comes from the user. Code may apply a RegExp to any folder, so that only gets a warning.
- * @throws DataOptionsError if a pattern given as text matches no image
+ * @param pattern - A string is the user's flag and must match. A RegExp comes from code that tries it on any folder.
+ * @throws DataOptionsError if a pattern given as a string matches no image
  */
 export function checkCameraPattern(pattern: string | RegExp | undefined, items: Iterable<Item>): string[] {
   if (pattern === undefined) return [];

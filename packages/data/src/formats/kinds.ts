@@ -97,7 +97,7 @@ export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSI
   for (const [kind, names] of MARKER_FILES) {
     const present = names.filter((name) => existsSync(join(path, name)));
     if (present.length < 2 && present.every((name) => AMBIGUOUS_MARKERS.includes(name))) continue;
-    // Queries and a gallery can be evaluated without training images.
+    // Queries and a gallery can be evaluated without training images. Version 1 of the reading rules rejects that.
     if (version > 1 && present.join() === 'query,bounding_box_test') continue;
     const missing = names.filter((name) => !present.includes(name)).join(' and ');
     throw new DataKindError(path, `of kind ${kind} by its ${present.join(' and ')}, but has no ${missing}`);

@@ -27,7 +27,7 @@ const MAX_OPEN_FILES = 64;
 export interface ImageReader extends Disposable {
   /**
    * Decodes an image and resizes it to `shape`.
-   * @param chooseCrop Its box is stretched to `shape`, in place of the reader's own `fit` and `cropFraction`.
+   * @param chooseCrop Picks a box that is stretched to `shape`, as in RandomResizedCrop. It replaces the usual resize.
    * @throws Error if the image is corrupt or cannot be read
    */
   read(location: ImageLocation, shape: ImageShape, chooseCrop?: ChooseCrop): Promise<Uint8Array>;
@@ -130,7 +130,7 @@ async function inflateEntry(stored: Buffer, bytes: number): Promise<Buffer> {
   }
 }
 
-/** The directory gave offset, sizes and checksum; only the length of the local header has to be looked up (APPNOTE 4.3.7). */
+/** Reads a zip entry. Its data follows a local header, whose length varies (zip specification, APPNOTE 4.3.7). */
 async function readEntry(archive: number, entry: Extract<ImageLocation, { readonly kind: 'zip' }>): Promise<Buffer> {
   assertImageSize(Math.max(entry.bytes, entry.compressedBytes));
   const header = readExactly(archive, entry.headerOffset, localHeaderBytes);

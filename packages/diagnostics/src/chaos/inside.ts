@@ -6,8 +6,9 @@ import { corruptNextFrame } from './corrupt-frame.ts';
 import { dropLink } from './drop-link.ts';
 import { INSIDE_FOLDER, type InsideAnswer, type InsideRequest } from './inside-messages.ts';
 
-// `circlet chaos` preloads this agent into the processes of its run, through NODE_OPTIONS. It injects the faults and
-// takes the measurements that are impossible from outside. It changes nothing until it gets a request.
+// `circlet chaos` tests a run by injecting faults, and preloads this agent into its processes through NODE_OPTIONS. On
+// request, the agent measures memory, corrupts a message between ranks (a frame) or drops a connection, which is
+// impossible from outside. A request's `draw` is a random number that selects what is hit.
 
 const folder = process.env[INSIDE_FOLDER];
 const isCircletProcess = /[/\\](coordinator|worker)[/\\]dist[/\\]main\.js$/.test(process.argv[1] ?? '');

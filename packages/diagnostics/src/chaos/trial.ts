@@ -43,11 +43,11 @@ export interface TrialProgress {
   vitals(vitals: readonly Vitals[]): void;
 }
 
-/** All measurements of a trial. `brokenPromises` decides from them whether it passed. */
+/** All measurements of a trial, from which the caller decides whether it passed. */
 export interface TrialResult {
   readonly outcomes: readonly FaultOutcome[];
   readonly steps: number;
-  /** The number of steps that were discarded in progress, one for each abandoned process group. */
+  /** The number of steps that were discarded midway, one for each process group that broke up. */
   readonly stepsAbandoned: number;
   /** The number of steps that were repeated, because all workers that had applied them were lost. */
   readonly stepsRepeated: number;
@@ -78,6 +78,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const undisturbed = compares ? await trainUndisturbed(options) : null;
   if (stop.aborted) return null;
   const before = snapshotHost();
+  // Each process of the run takes fault requests on a socket in this folder. Its `Vitals` are its resource usage.
   const inside = join(folder, 'inside');
   const temporary = join(folder, 'tmp');
   const runFolder = join(ownDisk ?? folder, DISTURBED);

@@ -3,14 +3,14 @@ import type { LabelledEmbeddings } from '../embeddings.ts';
 import { chooseThreshold, type ScoredPair } from './choose-threshold.ts';
 import { forEachSampledPair } from './sample-pairs.ts';
 
-// A threshold is the cosine similarity from which two images count as the same class. A "same pair" has one class.
+// A threshold is the cosine from which two images count as one class. In a "same pair", both really are of one class.
 const NUM_FOLDS = 10;
 /** Below these numbers the error rates come with a warning. */
 const MIN_PAIRS = 100;
 const MIN_CLASSES = 10;
 
 export interface CalibrationOptions extends LabelledEmbeddings {
-  /** Tells whether two rows of one class count as a pair. Re-identification leaves out those of one camera. By default all count. */
+  /** Whether two embeddings of one class count as a pair. Re-ID excludes pairs from one camera. Default: all count. */
   readonly isSamePairValid?: (first: number, second: number) => boolean;
 }
 

@@ -10,12 +10,13 @@ import type {
 } from '@circlet/evaluation';
 import type { Embedded } from '../embed/embed-items.ts';
 
-/** The result for one part of MegaFace's distractors (images of other people). Only all parts together have metrics. */
+/** The result of one process's share of MegaFace's distractors (images of other people). Metrics need all shares. */
 export interface CountedPart {
   readonly protocol: 'megaface-part';
   readonly numProbes: number;
   /** The number of distractors in this part, without corrupt images. */
   readonly numDistractors: number;
+  /** Notes, by name, on how the scores are computed. */
   readonly conventions: Readonly<Record<string, string>>;
 }
 
@@ -39,7 +40,7 @@ export type AnyScores =
   | IdentificationScores
   | TemplateVerificationScores;
 
-/** Scores that may have further fields. */
+/** Scores with any further fields, which the printed result may show. */
 export type Printable<S> = S & Readonly<Record<string, unknown>>;
 
 /** The images that a protocol needs embedded, and the function that scores them. */
@@ -48,9 +49,9 @@ export interface Scoring<S = AnyScores> {
   readonly items: Int32Array;
   /** The number of further images that `score` embeds itself. The default is 0. */
   readonly numFurther?: number;
-  /** The source of pairs for calibrating a similarity threshold, if any: the labels, or listed rows of `items`. */
+  /** The pairs for calibrating a similarity threshold: `labels` forms them by class, or a list indexes `items`. */
   readonly calibration?: 'labels' | DatasetPairs;
-  /** Computes the metrics. It may add `curve`, and `numBrokenElsewhere` for the corrupt images of other processes. */
+  /** Computes the metrics. It may add a ROC `curve`, and `numBrokenElsewhere` (other processes' corrupt images). */
   score(input: ProtocolInput): Promise<Printable<S>>;
 }
 

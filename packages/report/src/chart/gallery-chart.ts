@@ -12,7 +12,7 @@ const GAP = 30;
 const STEP = SIDE + 22;
 const MAX_LABEL_LENGTH = 12;
 
-/** Draws queries with their right and wrong neighbors. Their thumbnails start at `firstTile` in the sprite sheet. */
+/** Draws a row for each query and its neighbors. `sheet` is an image of all thumbnails, used from `firstTile` on. */
 export function galleryChart(
   rows: readonly GalleryRow[],
   sheet: Sheet,

@@ -57,6 +57,7 @@ function outermost(points: readonly Point[], isFurther: (a: number, b: number) =
   return groupByPixelColumn(points).map((column) => column[argExtreme(column, (a, b) => isFurther(b, a))] as Point);
 }
 
+/** Returns the index of the point whose y is greatest in the order that `isLess` defines. */
 function argExtreme(column: readonly Point[], isLess: (a: number, b: number) => boolean): number {
   return column.reduce((best, point, index) => (isLess((column[best] as Point).y, point.y) ? index : best), 0);
 }

@@ -11,6 +11,7 @@ export interface FiguresPageOptions {
   readonly styleSheet: string;
   /** The footer, which names the program and the time. */
   readonly made: string;
+  /** These are the paper's Fig. 2 (gradients), Fig. 3 (Recall@1 over γ and m) and Fig. 4 (s_p and s_n over steps). */
   readonly gradients: Picture;
   readonly robustness: readonly Picture[];
   readonly balance: readonly Picture[];
@@ -44,6 +45,7 @@ function section(label: string, pictures: readonly Picture[]): Markup | null {
   )}</section>`;
 }
 
+/** Tabulates each loss's gradients at a few marked points (`states`) of the (s_n, s_p) plane. */
 function atStates({ states, losses }: GradientFacts): Markup {
   const rows = states.flatMap(({ name, positive, negative }, index) => {
     const state = `${name}: s_n ${figure(negative)}, s_p ${figure(positive)}`;

@@ -10,14 +10,14 @@ export interface FillOptions {
   readonly isStopped: () => boolean;
 }
 
-/** A split, and those of its items whose features are computed ahead of time. */
+/** A data split (`images`), and the indices (`items`) of the images whose features are computed ahead of time. */
 interface FillRequest {
   readonly images: ImageDataset;
   readonly loader: Pick<Loader, 'load'>;
   readonly items: Int32Array;
 }
 
-/** Holds the features of a linear probe's frozen backbone, in one cache for each data split, across resizes. */
+/** Caches a frozen backbone's features for a linear probe, for each data split. They survive a change of workers. */
 export interface FeatureCaches {
   get(images: ImageDataset): FeatureCache | undefined;
   /** Creates the missing caches and fills them. From now on, all caches compute their features with `extract`. */

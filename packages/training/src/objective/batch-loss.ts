@@ -11,9 +11,9 @@ import { headOfParts, type Objective, pairObjective, shareOfRanks, sumOfObjectiv
 /** The inputs of the losses over the global batch, besides the embeddings. */
 export interface BatchLossInputs {
   readonly labels_B: tf.Tensor1D;
-  /** This rank's class weights, or null if the head is not sharded. */
+  /** This rank's class weights, or null unless they are sharded over the ranks. */
   readonly head_RD: tf.Tensor2D | null;
-  /** The cross-batch memory, if the recipe has one. */
+  /** The cross-batch memory (a queue of past embeddings for pair losses), if the recipe has one. */
   readonly memory: EmbeddingMemory | undefined;
 }
 
@@ -21,8 +21,8 @@ export interface BatchLossInputs {
  * Computes the losses that need the global batch: pair-level ones, and class-level ones if the head (the class weights)
  * is sharded over the ranks. Every rank gets the same value, and the full gradient of the embeddings.
  *
- * @param gathered The all-gathered network outputs [B, D], one for each of `batchLossInputs`.
- * @param numRanks The number of ranks that compute this. The statistics are divided by it, as they are all-reduced.
+ * @param gathered The all-gathered outputs [B, D] that the losses take: embeddings, or the features before the neck.
+ * @param numRanks The number of ranks that compute this. Logged statistics are divided by it, as they are summed later.
  */
 export function batchObjective(
   plan: TrainingPlan,

@@ -12,7 +12,7 @@ const EMBEDDINGS = 'memory/embeddings';
 /** This variable has shape [M], and is float32 like all variables. */
 const LABELS = 'memory/labels';
 
-/** Returns the memory's variables. Checkpoints, resizes and replica checks treat them like any other variable. */
+/** Returns the names and shapes of the queue's tensors, which are saved and synchronized like the model's variables. */
 export function memorySpecs(
   { size }: MemoryRecipe,
   dimension: number,
@@ -38,7 +38,7 @@ export const BATCH_LABELS = 'batchLabels';
 
 type Values = Readonly<Record<string, DeviceTensor | HostArray>>;
 
-/** Pushes a step's global batch into the memory. Steps of the memory's warm-up push nothing. */
+/** Pushes a step's global batch into the queue. The first `warmupSteps` steps push nothing. */
 export interface MemoryStep extends Disposable {
   run(values: Values, step: number): Promise<void>;
 }
@@ -58,6 +58,7 @@ export function memoryStep(
   const program = engine.compile({
     name: 'remember',
     precision: 'fp32',
+    // `ports` enables collective ops, which this graph does not need.
     ports: false,
     inputs: {
       [BATCH_EMBEDDINGS]: { shape: [global, plan.model.network.embeddingDimension], dtype: 'float32' },

@@ -17,7 +17,7 @@ export interface WeightedLoss<L> {
   readonly remembers: boolean;
   /** Whether the loss is a mean of independent per-anchor losses, so that ranks can divide the anchors among them. */
   readonly isPerAnchor: boolean;
-  /** The loss is applied to the `first` of `of` equally long pieces of the embedding, or with null to the whole. */
+  /** If set, the embedding is cut into `parts.of` equal pieces, and the loss takes the first `parts.first`. */
   readonly parts: EmbeddingParts | null;
 }
 
@@ -58,6 +58,6 @@ function buildLoss(recipe: LossRecipe): PairLevelLoss | ShardableLoss {
   const definition = find();
   const options = Object.fromEntries(Object.entries(recipe).filter(([key]) => key in (definition.options ?? {})));
   const built = definition.build({ options }) as PairLevelLoss | ShardableLoss | (() => unknown);
-  // A plain formula, unlike a loss of @circlet/loss, has no `kind` and needs the adapter for plugins.
+  // A definition may return a bare loss function, which has no `kind`. It is wrapped like a plugin's loss.
   return 'kind' in built ? built : pluginLoss({ kind: recipe.kind, options }, find);
 }

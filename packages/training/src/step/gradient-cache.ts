@@ -14,7 +14,7 @@ import { gradientName, headRowsInput, overShards, parameterInStep, SIMILARITIES 
 import { groupCollectives } from './group-collectives.ts';
 import { concatenatedFloats, readAndDispose } from './host-arrays.ts';
 
-/** The results of the losses over the global batch. All but the head's gradient have the same bits on all ranks. */
+/** The results of the losses over the global batch. They are equal on all ranks, except for each rank's gradients. */
 export interface CachedGradients {
   readonly loss: number;
   readonly statistics: Float32Array;
@@ -22,11 +22,11 @@ export interface CachedGradients {
   readonly similarities: DeviceTensor;
   /** The loss's gradient for this rank's embeddings, in micro-batch order. */
   readonly localGradients: Float32Array;
-  /** With a sharded head: the gradient of this rank's rows, which the caller disposes, and the full squared norm. */
+  /** If the class weights (head) are sharded: this rank's gradient, which the caller disposes, and the total norm². */
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
   /** The [B, D] embeddings of the global batch. */
   readonly embeddings: Float32Array;
-  /** The timings of the collective ops inside the loss's graph, which it has if the ranks divide the loss's work. */
+  /** The timings of the collective ops (ports) in the loss's graph. It has some if the ranks divide the loss's work. */
   readonly ports: readonly PortTimes[];
 }
 
@@ -34,7 +34,7 @@ export interface CachedGradients {
 export interface CacheInputs {
   /** The labels of the global batch. */
   readonly labels: Int32Array;
-  /** With Partial FC, this holds the head's rows that were sampled for this step. */
+  /** With Partial FC, this holds the indices of the class weights that were sampled for this step. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
   /** Returns the dropout seeds of this rank's micro-batch number `run`. */
   readonly dropoutSeeds: (run: number) => Int32Array;
@@ -151,6 +151,7 @@ export function compileBatchLoss(
     variables: { ...(sharded ? { [HEAD]: parameters[HEAD] as Variable } : {}), ...memory },
     body: (scope) => {
       let statistics: tf.Tensor1D = tf.zeros([NUM_STATISTICS]);
+      // For plots, this holds the similarities of R anchors to K partners, and each pair's mark as positive or not.
       let sample_2RK: tf.Tensor3D = tf.zeros([2, 0, 0]);
       const [input] = batchLossInputs(plan) as [LossInput];
       const memory = memoryIn(plan, scope.variables);

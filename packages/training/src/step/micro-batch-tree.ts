@@ -16,11 +16,11 @@ type Values = readonly Float32Array[];
 
 /**
  * Sums gradients along a fixed binary tree whose leaves are the micro-batches (shards) of the global batch, so that the
- * bits do not depend on the world size. A rank first adds up the subtrees that it holds, which keeps about log₂ of its
- * micro-batches in memory. The all-reduce then completes the tree.
+ * bits do not depend on the world size. A rank holds `numRuns` consecutive leaves. It first adds up their subtrees,
+ * which keeps about log₂ `numRuns` partial sums in memory. The all-reduce then completes the tree.
  *
- * TensorFlow performs none of these additions, because it flushes denormal numbers to zero, and the world size would
- * decide which ones.
+ * TensorFlow performs none of these additions, because it flushes denormal numbers to zero. Which sums it flushed would
+ * depend on the world size.
  */
 export function microBatchTree(
   { localShards, ranks, numShards, numRuns }: TrainingPlan,

@@ -68,7 +68,7 @@ export type GraphOp =
 /** These have the same name and meaning in tfjs, TensorFlow and ONNX. */
 export const UNARY_OPS = ['Abs', 'Elu', 'Erf', 'Exp', 'Log', 'Neg', 'Softplus', 'Sqrt', 'Tanh'] as const;
 
-/** The operands have the same rank, or one is a single number or a constant with one number for each channel or for each feature of each token. */
+/** The operands have the same rank, or one is broadcast: a scalar, or a constant per channel or per token feature. */
 export type Elementwise = 'add' | 'subtract' | 'multiply' | 'divide' | 'maximum' | 'minimum' | 'power';
 
 export type Sides = readonly [height: number, width: number];

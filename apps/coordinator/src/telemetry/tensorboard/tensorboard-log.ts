@@ -7,12 +7,12 @@ import { stepRate } from '../../output/step-rate.ts';
 import { EVENT_FILE_NAME, TENSORBOARD_FOLDER } from '../../run-folder/file-names.ts';
 import { readRecords, restartRecord, scalarsRecord, type StoredRecord, versionRecord } from './event-file.ts';
 
-/** A new file begins after this size, so that a mirror uploads little at each checkpoint and a resume rewrites little. */
+/** A new file begins after this size, so that a checkpoint uploads little to S3 and a resume rewrites little. */
 const FILE_BYTES = 8 * 2 ** 20;
 /** After a failed write, such as on a full disk, nothing is written for this long. */
 const RETRY_MS = 60_000;
 
-/** Writes a run's scalars for TensorBoard. The steps of each tag only ever rise, whichever reader is used. A failure is only a warning. */
+/** Writes a run's scalars for TensorBoard. The steps of each tag only rise. A failed write is only a warning. */
 export interface TensorboardLog {
   message(message: ControlMessage): void;
   finish(report: Pick<Report, 'steps' | 'scores' | 'threshold'>): void;
@@ -30,7 +30,7 @@ type Scalars = Readonly<Record<string, number>>;
 
 export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOptions): TensorboardLog {
   const folder = join(run, TENSORBOARD_FOLDER);
-  /** The last step of each group of tags. */
+  /** The last written step of each group. A group is the prefix of a tag: `train`, `validation` or `final`. */
   let lastSteps = new Map<string, number>();
   let file: { readonly path: string; numBytes: number } | null = null;
   let failedAtMs: number | null = null;
@@ -93,8 +93,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
           negative_similarity: body.meanNegative,
         });
       } else if (kind === 'evaluation' && (body.what === 'validation' || body.what === 'unseen')) {
-        // Only the final evaluation has a threshold. It may be of other images or earlier weights than the validations,
-        // so `finish` writes it under its own tags.
+        // `unseen` means the held-out images. Only the final evaluation has a similarity threshold. It may use other
+        // images or earlier weights than the validations, so `finish` writes it under its own tags.
         if (body.threshold !== undefined) return;
         write('validation', body.step, Object.fromEntries(body.scores.map(({ name, value }) => [name, value])));
       }

@@ -15,10 +15,11 @@ import { type WalkedRecord, walkRecords } from './walk.ts';
 
 /**
  * Opens images in MXNet's RecordIO: one .rec file, or a folder of them, such as InsightFace's `train.rec`, `train.idx`
- * and `property`. Classes come from the labels of the image records. InsightFace's records without an image give each
- * class's range of keys. Those ranges are floats and wrong beyond 2^24, so they only serve as a check.
+ * and `property`. A key is a record's number in the .idx file, or without that file its byte offset. Classes come from
+ * the labels of the image records. InsightFace's records without an image give each class's range of keys. Those ranges
+ * are floats and wrong beyond 2^24, so they only serve as a check.
  *
- * The index takes 26 bytes of memory for each image.
+ * The index takes 26 bytes of memory for each image, in growable typed arrays (`column`).
  *
  * @throws DataMissingError, DataUnreadableError, FormatError, NoImagesError, OutsideLinkError
  */

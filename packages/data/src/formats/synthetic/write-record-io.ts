@@ -1,4 +1,7 @@
-/** Encodes RecordIO as dmlc-core does. A record is split into chunks wherever it contains the magic number at a multiple of four. */
+/**
+ * Encodes records in MXNet's RecordIO format, as dmlc-core does. A record is split into chunks wherever it contains the
+ * magic number 0xced7230a at a multiple of four. A chunk's flag is 0 (whole), 1 (first), 2 (middle) or 3 (last).
+ */
 export function recordIo(records: readonly Uint8Array[]): { file: Buffer; offsets: number[] } {
   const offsets: number[] = [];
   const chunks: Buffer[] = [];
@@ -39,7 +42,7 @@ export function imageRecord(labels: readonly number[], key: number, image: Uint8
   return Buffer.concat([header, image]);
 }
 
-/** Encodes a training set as InsightFace does: the images by class, then a record for each class, and record 0 last. */
+/** Encodes InsightFace's layout: the images, a record with each class's key range, and record 0, which lists those. */
 export function insightFace(classes: readonly (readonly Uint8Array[])[]): { rec: Buffer; idx: string } {
   const images = classes.flatMap((classImages, label) => classImages.map((image) => ({ image, label })));
   const records = images.map(({ image, label }, i) => imageRecord([label], i + 1, image));

@@ -24,9 +24,9 @@ export type HeaderScore = (cells: readonly string[]) => number;
 const MAX_TITLE_ROWS = 50;
 
 /**
- * Opens a CSV, TSV, JSON Lines or Parquet file.
+ * Opens a CSV, TSV, JSON Lines or Parquet file. For CSV and TSV, it picks the best-scoring delimiter and header row.
  *
- * @param defaultHeader - Returns the column names for a text table that starts with this row of data, or null if it is not data.
+ * @param defaultHeader - Makes up column names for a file without a header, from a row of data. Else it returns null.
  * @throws DataTableError, DataMissingError, DataUnreadableError, FormatError
  */
 export async function openTableFile(
@@ -47,7 +47,7 @@ export async function openTableFile(
       const header = names ?? cells;
       // A header in the file beats a default one, and a row of several cells beats a single cell.
       const score = 2 * scoreHeader(header) + (names === null && cells.length > 1 ? 1 : 0);
-      // A default header wins only if no header was found, or if the best one is incomplete and not above this row.
+      // Made-up names win only if no header was found, or the best one lacks a column (score < 4) and is not above.
       const isBetter = names === null || best.score < 1 || (best.lastHeaderRow >= row && best.score < 4);
       if (score > best.score && isBetter)
         best = { score, delimiter, header, lastHeaderRow: row - Number(names !== null) };

@@ -8,6 +8,7 @@ const TRY_MS = 30_000;
 
 /** A host in `circlet doctor`'s network checks, as the first host (the leader) sees it. The others are its guests. */
 export interface Host {
+  /** The host's description of itself: its name, address, versions and GPUs. */
   readonly card: HostCard;
   /** Returns the address at which the host `from` reaches this host's echo server, which answers test messages. */
   echoFor(from: Host): string;
@@ -21,7 +22,7 @@ export interface Guest extends Host {
   readonly id: string;
   /** Delivers the guest's answer to the pending `try`. */
   tried(attempt: Attempt): void;
-  /** Records that the guest has acknowledged the findings, which resolves `heard`. */
+  /** Records that the guest has received the final results of the checks, which resolves `heard`. */
   leave(): void;
   readonly heard: Promise<void>;
 }

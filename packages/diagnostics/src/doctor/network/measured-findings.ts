@@ -18,7 +18,10 @@ interface MeasuredEdge extends Measured {
   readonly target: string;
 }
 
-/** Judges the working connections' bandwidth, latency and clock offset. One host's similar problems are merged. */
+/**
+ * Judges the bandwidth, latency and clock offset that `circlet doctor` measured on each connection (edge) between two
+ * hosts, and merges one host's similar problems. `aheadMs` is how far the target's clock is ahead of the source's.
+ */
 export function measuredFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
   const measured = edges.flatMap(({ from, to, attempt }) =>
     attempt?.outcome === 'measured' ? [{ source: names[from] as string, target: names[to] as string, ...attempt }] : [],
