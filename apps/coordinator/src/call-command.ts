@@ -4,7 +4,7 @@ import { parseOptions, parserOf } from './cli/command.ts';
 import { loadCommand } from './commands.ts';
 
 /**
- * Checks a program's options against a command's flags, and returns them with their defaults.
+ * Checks the options that a library caller has `given` against a CLI command's flags, and fills in the defaults.
  *
  * @param args - Further flags, as they would be typed.
  * @throws UsageError, WorkerUsageError
@@ -22,7 +22,7 @@ export async function resolveOptions<Options>(
 }
 
 /**
- * Runs any command for a program.
+ * Runs the CLI command `name` for a program that uses Circlet as a library (the `caller`).
  *
  * @param flags - The flags in camel case. An array repeats its flag.
  * @param args - Further arguments, as they would be typed.

@@ -21,9 +21,11 @@ export interface RingGroupOptions extends PlanOverrides {
   readonly generation: number;
   /** The ranks of each host. By default all ranks are on one. */
   readonly hosts?: Hosts;
-  /** Returns each op's plan, which must be the same on all ranks. The default is the ring, with the overrides. */
+  /**
+   * Returns the plan that picks an algorithm and a chunk size by buffer size, alike on all ranks. Default: the ring.
+   */
   readonly plan?: () => CollectivePlan;
-  /** Adds the values that arrive in frames. Shared memory has its own kernels, which give the same bits. */
+  /** Adds the values that arrive over sockets. Shared memory has its own kernels, which give the same bits. */
   readonly reducer?: Reducer;
   /**
    * A neighbor may send nothing for this long during a collective op. By default there is no limit, because a peer may
@@ -37,7 +39,7 @@ export interface RingGroupOptions extends PlanOverrides {
   readonly onBegin?: (activity: Readonly<CollectiveActivity>) => void;
   /** Returns this host's shared memory for each all-reduce, or null (the default). All its ranks must agree. */
   readonly sharedMemory?: () => SharedMemory | null;
-  /** Smaller all-reduces use frames even if there is shared memory. The default is 64 KiB. */
+  /** Smaller all-reduces use sockets even if there is shared memory. The default is 64 KiB. */
   readonly sharedMemoryFromBytes?: number;
 }
 
@@ -56,6 +58,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
   const { plan = () => defaultPlan } = options;
   const codecs = { fp32: float32Codec(reducer), bf16: bfloat16Codec(reducer) };
   const pairReducer = bfloat16PairReducer(reducer);
+  // An op's `busFraction` is the multiple of its buffer that each rank sends, as in NCCL's bus bandwidth.
   const peerFraction = (size - 1) / size;
   const scheduler = new Scheduler(transport, { generation, silenceMs, onCollective, onWait, onBegin });
 
@@ -71,6 +74,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
     },
 
     allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions) {
+      // `wire` is the type in which values are sent. With `bf16Pairs`, each float32 word already holds two bfloat16s.
       const { operation = 'sum', wire = 'fp32', bf16Pairs = false } = options;
       if (bf16Pairs && operation !== 'sum') {
         return Promise.reject(new CollectiveArgumentError(`allReduce: expected sum with bf16Pairs, got ${operation}`));
@@ -100,6 +104,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       });
     },
 
+    // This adds along one fixed binary tree, whose `leaves` are the micro-batches, so any world size gives equal bits.
     async allReduceTree(sums: readonly (readonly Float32Array[])[], { leaves, ...options }: TreeOptions) {
       assertLeaves('allReduceTree', leaves, size, { rank, numSums: sums.length });
       const localSums = sums.map((buffers) => new TensorList(buffers));

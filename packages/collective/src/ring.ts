@@ -17,19 +17,20 @@ export const OPERATION = {
 
 const EMPTY = new Uint8Array(0);
 
-/** This many bytes can be copied in the 60 µs that a frame takes from one rank to the next. */
+/** Copying this many bytes takes 60 µs, as long as a message takes from one rank to the next (a hop). */
 const BYTES_COPIED_IN_A_HOP = 524_288;
 
 /**
- * The ring reduce-scatter (Patarasu & Yuan 2009) of the tensors `parts`, pipelined in chunks of one frame each.
+ * The ring reduce-scatter (Patarasu & Yuan 2009). The tensors `parts` count as one buffer, with one segment for each
+ * rank. A segment travels in chunks of one message (frame) each, which `codec` encodes as float32 or bfloat16.
  *
  * In step s, rank r sends the partial sum of segment r − s − 1, and adds what it receives to its own segment r − s − 2.
  * After size − 1 steps, rank r holds the full sum of segment r. Each chunk is forwarded as soon as it is summed, so all
  * links and ranks work at once. The order of additions is fixed, so the result's bits depend only on the number of
  * ranks.
  *
- * Chunks are packed in and sent from the caller's memory. That is safe, because a segment is next written when its
- * finished sum comes around, and the successor has added the chunk by then.
+ * Chunks are encoded in place and sent from the caller's memory, without a copy. That is safe, because a segment is
+ * next written when its finished sum comes around, and the next rank has added the chunk by then.
  */
 export async function ringReduceScatter(
   context: RingContext,

@@ -14,7 +14,7 @@ export interface TemplateVerificationOptions extends TemplateOptions {
   readonly same: ArrayLike<number | boolean>;
   /** The false accept rates to report. Default: each power of ten from 1e-6 to 1e-1. */
   readonly fars?: readonly number[];
-  /** How to read a rate between two points of the curve. Default: `nearest-corner`, as in the IJB scripts. */
+  /** How to read the true accept rate between two points of the ROC curve. Default: `nearest-corner`, as in IJB. */
   readonly rule?: FarRule;
 }
 
@@ -22,11 +22,14 @@ export interface TemplateVerificationScores {
   readonly protocol: 'templates';
   readonly rocAuc: number;
   readonly equalErrorRate: number;
+  /** The true accept rate (TAR) at each false accept rate (FAR). Genuine pairs show one person, impostor pairs two. */
   readonly tarAtFar: readonly TarAtFar[];
   readonly numTemplates: number;
   readonly numGenuine: number;
   readonly numImpostor: number;
+  /** The number of templates whose pooled embedding is all zeros. */
   readonly numZeroTemplates: number;
+  /** Sentences by topic that say how the metrics were computed. */
   readonly conventions: Readonly<Record<string, string>>;
   /** The full ROC curve. `curvePoints` thins it for plotting. */
   readonly curve: RocCurve;

@@ -1,3 +1,4 @@
+// This package uses trained models: it embeds images, evaluates the embeddings and searches among them.
 export { BLOCK, type Embedded, type EmbeddingOptions, embedItems } from './embed/embed-items.ts';
 export { type HeldOut, openTrainingData, type TrainingData } from '@circlet/training/loader';
 export { defaultDecoders } from '@circlet/tensorflow/hardware';

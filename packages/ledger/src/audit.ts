@@ -10,9 +10,9 @@ import { type GenerationHistory, type History, replay } from './replay.ts';
 import type { BatchSpan } from './batch-spans.ts';
 
 /**
- * The result of checking the ledger, a job's log of trained samples, that each planned sample was trained exactly once.
- * A position is a sample's index in the sampler's stream, counted across epochs. A run is one start or resume of the
- * job, and a generation is one set of workers within it, like a rendezvous round of torchelastic.
+ * The result of an audit, which checks that each planned sample was trained exactly once. It reads the ledger, a job's
+ * log of trained samples. A position is a sample's index in the sampler's stream, counted across epochs. A run is one
+ * start or resume of the job. A generation is one set of workers within a run, like a rendezvous round of torchelastic.
  */
 export interface Audit {
   /** Whether each planned position, apart from skipped batches, was trained exactly once. It implies no findings. */
@@ -24,10 +24,11 @@ export interface Audit {
   /** The number of steps whose updates are in the weights. */
   readonly steps: number;
   readonly trainedPositions: number;
+  /** The number of samples in steps that were discarded in progress, as when a worker was lost. */
   readonly abandonedPositions: number;
-  /** The batches that were skipped for not being finite. Each adds one batch to the end of the order. */
+  /** The batches that were skipped for a non-finite loss or gradient. Each extends the plan by one batch. */
   readonly refused: readonly RecordOf<'refused'>[];
-  /** The corrupt images in surviving steps, each with the image that was trained instead. */
+  /** The corrupt images in steps that were not rolled back, each with the image that was trained instead. */
   readonly replaced: readonly RecordOf<'replaced'>[];
   /** The size of an incomplete last record, whose writer was killed. The audit ignores it. */
   readonly tornBytes: number;

@@ -9,7 +9,7 @@ import { pairMasks, pairTallies, upperTriangle, withAnyPair } from './pairs.ts';
 import { splitEqually, meanOfParts } from './parts.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = batch size, E = embedding dimension of one level, D = that of all levels, N = B².
+// Shapes: B = R = batch size, E = embedding dimension of one level of the cascade, D = that of all levels, N = B².
 
 export interface HdcLossOptions {
   /** The fraction of the hardest pairs that each level trains on, in (0, 1]. Default: [1, 0.5, 0.2]. */
@@ -46,6 +46,7 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   const levelLoss = (level_BE: tf.Tensor2D, labels_B: tf.Tensor1D, fraction: number): LossResult => {
     const { cosines_BR: cosines_BB, nonzero_B } = batchCosines(level_BE);
     const masks = withAnyPair(pairMasks(labels_B, nonzero_B));
+    // These are the losses of each pair as a positive (d², for being apart) and as a negative (for being close).
     const apart_BB = hinge(tf.mul<tf.Tensor2D>(tf.sub(1, cosines_BB), 2));
     const close_BB = tf.mul<tf.Tensor2D>(hinge(tf.sub(margin, apart_BB)), negativeWeight);
     const positive_BB = hardest(apart_BB, masks.positive_BR, fraction);

@@ -9,7 +9,7 @@ import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies } from './pairs.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = samples of the batch. Rows and columns are the two samples of a pair.
+// Shapes: B = R = samples of the batch, D = embedding dimension. Rows and columns are the two samples of a pair.
 
 export interface LiftedStructureOptions {
   /** The distance α by which negatives should be farther away than a positive. Default: 1. */
@@ -47,6 +47,7 @@ export function liftedStructureLoss(options: LiftedStructureOptions = {}): PairL
     const counted_BB = tf.mul<tf.Tensor2D>(positive_BB, tf.expandDims(valid_B, 1));
     const kept_BB = tf.where(asCondition(counted_BB), losses_BB, tf.zerosLike(losses_BB));
     const scale = tf.div(tf.sum(valid_B), tf.maximum(tf.sum(counted_BB), 1));
+    // This is only for the logged statistics (tallies): it marks the negatives that are already far enough away.
     const separated_BB = beyondHardestPositive(distances_BB, positive_BB, margin);
     const losses_B = tf.mul<tf.Tensor1D>(tf.sum(kept_BB, 1), scale);
     return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));

@@ -12,7 +12,7 @@ interface TokenTables {
   readonly registers_1RD?: tf.Tensor;
   /** [1, 1 + G · G, D]: the class token's position embedding, then the grid's. */
   readonly positions: tf.Tensor;
-  /** These two matrices resample the grid to that of the patches. */
+  /** These two matrices interpolate the G × G grid of position embeddings to the H × W patches. */
   readonly rows_HG: tf.Tensor;
   readonly columns_WG: tf.Tensor;
 }
@@ -75,8 +75,8 @@ export function attention(
 }
 
 /**
- * Softmax over the last axis. The gradient computes the softmax again, so that a fused forward pass need not write its float32
- * result. Without XLA, TensorFlow merges the two and computes it once.
+ * Softmax over the last axis. `fusible` lets the XLA compiler fuse the ops inside it. The gradient computes the softmax
+ * again, so that a fused forward pass need not write its float32 result. Without XLA, TensorFlow computes it only once.
  */
 const SOFTMAX: KernelDefinition<'x'> = {
   name: 'CircletSoftmax',

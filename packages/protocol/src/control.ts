@@ -89,8 +89,8 @@ export type ControlKind = keyof ControlBodies;
 export type ControlMessage = { [K in ControlKind]: { readonly kind: K; readonly body: ControlBodies[K] } }[ControlKind];
 
 /**
- * A message's header. `incarnation` numbers the coordinator, and increases with each failover. `sequence` numbers a
- * worker's messages, so that they can be acknowledged and resent.
+ * A message's header. `incarnation` identifies the coordinator process, and increases whenever a new one takes over.
+ * `sequence` numbers a worker's messages, so that they can be acknowledged and resent.
  */
 export interface ControlHead {
   readonly incarnation: number;

@@ -1,7 +1,7 @@
 import { allKeys } from './json-schema.ts';
 import { nearest } from './nearest.ts';
 
-/** What other frameworks call a key, in lower case without separators. */
+/** Maps the names that other frameworks use, in lower case without separators, to keys of the training config. */
 const USUAL_NAMES: ReadonlyMap<string, string> = new Map(
   Object.entries({
     'optimizer.learningRate': ['lr', 'baselr'],
@@ -23,7 +23,7 @@ const USUAL_NAMES: ReadonlyMap<string, string> = new Map(
   }).flatMap(([key, names]) => names.map((name) => [name, key] as const)),
 );
 
-/** Returns the dotted key that an unknown one probably means: by another framework's name for it, or by its last part anywhere. */
+/** Suggests a key for an unknown one: by another framework's name, else by an equal last part, else by spelling. */
 export function suggestKey(path: readonly PropertyKey[]): string | undefined {
   const plain = (parts: readonly PropertyKey[]): string => parts.join('').replace(/[_-]/g, '').toLowerCase();
   const last = plain(path.slice(-1));

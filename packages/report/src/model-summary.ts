@@ -13,6 +13,7 @@ export interface ModelSummary {
   readonly gallery: Gallery | null;
 }
 
+/** Verification and retrieval metrics, from the cosine similarities of pairs of images. */
 export interface PairScores {
   readonly rocAuc: number;
   readonly equalErrorRate: number;
@@ -39,7 +40,9 @@ export interface Sheet {
   readonly columns: number;
 }
 
-/** A sample of images with their classes and 2-D coordinates. `shares` is the variance explained by each PCA axis. */
+/**
+ * A scatter plot of some images' embeddings, projected to 2-D. `shares` is the variance that each PCA axis explains.
+ */
 export interface ImageMap {
   readonly classes: readonly string[];
   readonly sheet: Sheet;
@@ -52,6 +55,7 @@ export interface Places {
   readonly y: readonly number[];
 }
 
+/** The best and the worst retrieval queries, each with its nearest neighbors. `isRight` marks those of its class. */
 export interface Gallery {
   /** The sheet has a row for each query and its neighbors, with the best queries first. */
   readonly sheet: Sheet;

@@ -8,13 +8,15 @@ const WRAPPERS = /(?<=^|\.)(module|_orig_mod|_fsdp_wrapped_module|_checkpoint_wr
 /** A second copy of the network: an EMA, or the key encoder of MoCo. It is taken only if no other copy fits. */
 const SECOND_COPY = /(^|[._])(ema|momentum|teacher|swa|k)([._]|$)/;
 
-/** A file is tried with at most this many prefixes. */
+/** At most this many name prefixes are tried when a PyTorch state dict is searched for the backbone. */
 const MAX_PREFIXES = 16;
 
 /** The children of torchvision's ResNet by their index in `nn.Sequential(*resnet.children())`. */
 const SEQUENTIAL_RESNET = ['conv1', 'bn1', 'relu', 'maxpool', 'layer1', 'layer2', 'layer3', 'layer4'];
 
-/** A file's tensors as seen from one of its submodules. The maps lead from the shortened name to the name in the file. */
+/**
+ * The tensors of a state dict, seen from one submodule. Each entry pairs a shortened name with the name in the file.
+ */
 export interface Submodule {
   /** For example `model.backbone.`; empty for the whole file. */
   readonly prefix: string;
@@ -34,7 +36,7 @@ export function candidatePrefixes(tensors: TensorMap, network: Network): string[
   const stemShape = torchShape(network.parameters[0]?.shape ?? []).join();
   const filters = [...tensors].filter(([, { shape }]) => shape.length === 4);
   const fitting = filters.filter(([, { shape }]) => shape.join() === stemShape);
-  // If none fits, the first filter still leads to the most helpful mismatch.
+  // If no convolution has the shape of the first layer (stem), trying the first one gives the most helpful error.
   const stems = (fitting.length > 0 ? fitting : filters.slice(0, 1)).map(([name]) => name).slice(0, MAX_PREFIXES);
   const ordered = stems.sort((a, b) => Number(SECOND_COPY.test(a)) - Number(SECOND_COPY.test(b)));
   const prefixes = ordered.flatMap((name) => {

@@ -2,7 +2,7 @@ import { duration, progressDisplay, type ProgressStream } from '@circlet/common'
 import type { RunFacts } from '@circlet/report';
 import type { PlannedRun } from './plan.ts';
 
-/** Prints one line with the result of each run. In a terminal, that line shows the run's steps while it trains. */
+/** Prints a line for each training run of `circlet figures`: steps, then result. `kept` means trained earlier. */
 export interface FigureProgress extends Disposable {
   step(run: PlannedRun, done: number, total: number): void;
   trained(run: PlannedRun, result: RunFacts): void;

@@ -24,6 +24,7 @@ export async function conclude(
 ): Promise<number> {
   const { options, reporter, metrics, directory, observer, stragglers } = job;
   const { numWorkers, local, circletVersion } = options;
+  // The ledger logs which samples were trained. `history`, `pictures` and `live` are the dashboard's data.
   job.ledger.end(outcome);
   await Promise.all([job.history.save(), job.pictures.save()]);
   job.live.ended(outcome);
@@ -50,7 +51,7 @@ export async function conclude(
         devices: observer.observed.devices ?? [],
         numWorkers,
         threads: local?.threads ?? null,
-        // A worker times only the process groups (generations) that it was in, so with several the observer's is used.
+        // A worker times only process groups (generations) that it was in. With several, the observer's total is used.
         finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
         // `first` is the training plan that the first workers agreed on.
         agreed: first,

@@ -3,6 +3,7 @@ import { isInGeneration, type Loss, type MembershipState, type MemberState } fro
 /** Connections that are cut together close within this time of each other, because heartbeats are 250 ms apart. */
 export const ALL_CUT_MS = 300;
 
+/** Why a worker counts as lost. `how` continues "rank 1 …", and `isGone` means that its process is known to be dead. */
 export const CUT_OFF: Loss = {
   code: 'CIRCLET_COORDINATOR_WORKER_LOST',
   how: 'does not answer: its process is stopped or gone, or its link is dead',
@@ -29,15 +30,15 @@ export function lossOfDisconnected(
   if (firstMs < connectionMs) return nowMs - connectionMs >= ALL_CUT_MS ? CUT_OFF : null;
   const isAlone = connected.length === 0;
   const awayMs = nowMs - (isAlone ? connectionMs : firstMs);
-  // A lone worker gets as long as it keeps retrying. One that is still compiling its graphs (no rank, and no
-  // `standing`, its report that it can train) cannot reconnect, so it gets longer.
+  // If no other worker is connected, this one gets as long as it keeps retrying. One that is still compiling its graphs
+  // cannot reconnect, so it gets longer. It has no rank yet, and has not reported its state (`standing`).
   const patienceMs = isAlone ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
   if (awayMs <= (rank < 0 && standing === null ? buildingSilenceMs : patienceMs)) return null;
   const how = `has not come back within ${(awayMs / 1000).toFixed(0)} s`;
   return { code: 'CIRCLET_COORDINATOR_WORKER_SILENT', how, isGone: false };
 }
 
-/** Returns whether this worker has current weights that the others could copy. */
+/** Returns whether this worker has current weights to copy. A generation is the process group that is training. */
 export function hasCurrentWeights(member: MemberState): boolean {
   return member.hasTrained && !member.isOutdated && (isInGeneration(member) || member.standing?.hasState === true);
 }

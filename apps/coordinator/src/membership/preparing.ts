@@ -15,8 +15,8 @@ import {
 } from './state.ts';
 
 /**
- * Starts training (commits) a generation, a newly formed process group like a torchelastic rendezvous round, once all
- * members are ready and agree on the data, the step and the compiled graphs.
+ * Handles a worker's `ready` message in the coordinator's state machine. A generation (a newly formed process group)
+ * starts to train, or is committed, once all members are ready and agree on the data, the step and the compiled graphs.
  */
 export function onReady(
   state: MembershipState,
@@ -60,13 +60,14 @@ function commit(state: MembershipState, nowMs: number, ranks: readonly MemberSta
       ...(state.stopping ? stopMessages(running) : []),
     ],
   };
+  // If a member has asked to leave meanwhile, the group is drained: it ends after a step and forms again without it.
   const hasLeaver = !state.stopping && ranks.some(({ isLeaving }) => isLeaving);
   return hasLeaver
     ? andThen(committed, (next) => drainForLeavers(next, nowMs, 'a worker was asked to leave'))
     : committed;
 }
 
-/** Marks a left-out worker's weights as stale in its last report (`standing`), so that a checkpoint is preferred. */
+/** A worker outside the new group misses its steps. Its last report (`standing`) then stops offering its weights. */
 function markOutdated(member: MemberState): MemberState {
   if (member.standing?.hasState !== true) return member;
   return { ...member, isOutdated: true, standing: { ...member.standing, hasState: false } };

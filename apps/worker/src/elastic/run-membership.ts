@@ -23,7 +23,7 @@ export interface MembershipDependencies {
   >;
   /** Binds sockets for the next generation and returns the `available` message, or null if the worker has ended. */
   readonly prepareAvailable: () => Promise<Omit<ControlBodies['available'], 'generation'> | null>;
-  /** Returns this worker's position in the data, which the coordinator needs after a reconnection. */
+  /** Returns the number of batches consumed and the skipped (`refused`) ones, to report after a reconnection. */
   readonly dataPosition: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
   /** Creates the tasks of a generation. The signal is aborted when the generation is abandoned or the worker ends. */
   readonly begin: (record: ControlBodies['prepare'], signal: AbortSignal) => GenerationWork;
@@ -42,7 +42,9 @@ interface ActiveGeneration {
 
 /**
  * Takes this worker from one generation to the next, until training has finished or the coordinator dismisses it. It
- * feeds events to the state machine's pure `step` function and performs the effects that it returns.
+ * feeds events to the state machine's pure `step` function and performs the effects that it returns. `link` is the
+ * connection to the coordinator. A generation is `drained` when all ranks agree to end it after a step (to regroup),
+ * and `unwound` once its task has ended and its process group is closed.
  *
  * @throws Why the control connection ended, or any failure but a collective op's, which ends only the generation.
  */
@@ -83,6 +85,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
         wantsToRegroup = true;
         return;
       case 'go':
+        // The state machine has ended, so the worker can exit.
         return end();
     }
   };

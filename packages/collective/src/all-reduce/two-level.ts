@@ -9,9 +9,9 @@ import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
 
 /**
- * The two halves of an all-reduce of the tensors `parts` within one host. `context` is the ring of its ranks, and
- * `segments` has the range of elements that each of them sums. Socket messages (frames) and shared memory both add in
- * the ring's order, so their float32 sums have the same bits.
+ * The two halves of an all-reduce within one host. `context` is the ring of the host's ranks. `parts` lists the
+ * tensors, which count as one buffer, and `segments` has the range of that buffer that each rank sums. Socket messages
+ * (frames) and shared memory both add in the ring's order, so their float32 sums have the same bits.
  */
 export interface LocalPhases {
   reduceScatter(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
@@ -55,6 +55,7 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): AllReduce 
   // Steps are numbered as on the largest host, so that a higher step means more progress on hosts of any size.
   const stepsWithin = Math.max(...hosts.map((ranks) => ranks.length)) - 1;
   const stepsAcross = 2 * (hosts.length - 1);
+  // `codec` encodes the values that travel between hosts. `factor` scales the sums, as for a mean.
   return async (context, parts, { codec, factor }) => {
     const { local, across } = ringsOf(hosts, context.self);
     const owned = evenSegments(parts.length, numSegments);

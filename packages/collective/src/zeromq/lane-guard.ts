@@ -15,14 +15,14 @@ import {
 import { CollectiveArgumentError } from '../errors.ts';
 import { type DecryptFrame, frameDecryptor, frameEncryptor, type ProtectFrame } from './frame-cipher.ts';
 
-/** The security of the sockets between ranks, whose messages (frames) are plain, authenticated or encrypted. */
+/** The security of the sockets (lanes) between ranks, whose messages (frames) are plain, authenticated or encrypted. */
 export interface LaneSecurity {
   readonly mode: SecurityMode;
   /** Called when an unauthorized peer or an invalid frame is rejected. */
   readonly onStranger: OnStranger;
 }
 
-/** Identifies a group and its members. */
+/** Identifies a process group by its training run (`job`) and by its number within that run (`generation`). */
 export interface GroupIdentity {
   readonly job: string;
   readonly generation: number;
@@ -54,7 +54,7 @@ export interface LaneGuard extends Disposable {
 export interface GroupGuard {
   /** Each connection may call this once, because a second sender would repeat its nonces. */
   sender(peer: number, endpointIndex: number): ProtectFrame;
-  /** Returns null unless the mode is `authenticated`. */
+  /** Returns the checker of the authentication tags (seals) on a peer's frames. Null unless `authenticated`. */
   inspector(peer: number, endpointIndex: number): SealInspector | null;
   /** Returns null unless the mode is `encrypted`. */
   decryptor(peer: number, endpointIndex: number): DecryptFrame | null;

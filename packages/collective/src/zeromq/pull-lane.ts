@@ -13,6 +13,7 @@ export interface Senders {
   readonly job: string;
   readonly generation: number;
   readonly size: number;
+  /** `mode` is `plain`, `authenticated` or `encrypted`. `onStranger` reports why a message was rejected. */
   readonly guard: Pick<LaneGuard, 'mode' | 'onStranger'>;
   /** Returns the verifier of a rank's authentication tags, or null if its frames have none. */
   readonly inspector: (rank: number) => SealInspector | null;
@@ -114,6 +115,7 @@ function acceptedHeader(
   // A forwarded ABORT names the rank that it started from, and not its sender.
   const sender = ranks.length === 1 ? (ranks[0] as number) : header.rank;
   const verdict = inspectors.get(sender)?.inspect(head, payload) ?? 'forged';
+  // `next` is the expected frame. `lost` is a valid frame that shows that earlier ones are missing.
   if (verdict === 'next') return header;
   if (verdict === 'lost') throw new FramesLostError(sender);
   onStranger(verdict);

@@ -21,7 +21,7 @@ export type SplitRule =
 
 export interface DatasetSplit {
   readonly train: ImageDataset;
-  /** These held-out images are evaluated and not trained. {@link countTrainedClasses} tells whether their classes are held out too. */
+  /** These images are only evaluated. {@link countTrainedClasses} tells whether their classes are held out too. */
   readonly unseen: ImageDataset | null;
 }
 
@@ -33,7 +33,7 @@ export interface DatasetSplit {
 export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSplit {
   if (rule.kind === 'none') return { train: dataset, unseen: null };
   if (rule.kind === 'unseen-folders' && dataset.items.at(0)?.part !== undefined) {
-    // Split folders are not part of the class names, so the images' own paths decide.
+    // Folders of predefined splits (`part`) are not in the class names, so the images' own paths (`id`) decide.
     const isBelow = heldOutPredicate([], rule);
     const note = (): string => `split: ${describe(rule)}`;
     return {
@@ -60,8 +60,8 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
 export type EvaluationSplit = 'validation' | 'test';
 
 /**
- * Returns the parts of a data set that are evaluated: queries and gallery if it has them, or else the preferred split, or else the
- * other one. The list is empty for a data set without parts.
+ * Returns the predefined splits (parts) that are evaluated: queries and gallery if the data set has them, or else the
+ * preferred split, or else the other one. The list is empty for a data set without predefined splits.
  */
 export function evaluatedParts({ items }: ImageDataset, preferred: EvaluationSplit): readonly Part[] {
   if (items.at(0)?.part === undefined) return [];

@@ -36,7 +36,7 @@ export interface ListedImages {
   /** The caller has left out this many images, such as junk images, besides those in `skipLog`. */
   readonly numIgnored?: number;
   readonly skipLog?: SkipLog;
-  /** The caller has found every file on disk and decided whether it may lie outside the folder. */
+  /** This is true if the caller has already checked the paths, which may then lie outside the folder. */
   readonly isLocated?: boolean;
   /** These are the metadata files that the benchmark's evaluation needs. */
   readonly lists?: readonly DatasetList[];
@@ -59,6 +59,7 @@ export function listedDataset(listed: ListedImages): ImageDataset {
   const sizes = new Float64Array(images.length);
   const seen = new Set<string>();
   const finder = new FileFinder(folder.path);
+  // This holds the name on disk of each file that the list spells differently, such as in another letter case.
   const respelled = new Map<number, string>();
   const items = images.map((image, index): Item => {
     const { id, className, source, part, file = id } = image;

@@ -5,7 +5,7 @@ import { formatValue } from './promises.ts';
 import { describeFault } from './schedule.ts';
 import type { TrialResult } from './trial.ts';
 
-/** Formats the outcome of one injected fault, with its recovery times, as one line. */
+/** Formats a fault's outcome, with the times until it was noticed, a step was applied, and all workers were back. */
 export function formatFault({ planned, step, result, ...recovery }: FaultOutcome, style: Style): string {
   const what = `step ${String(step).padStart(6)}  ${describeFault(planned.fault)}`;
   switch (result.kind) {
@@ -28,9 +28,10 @@ export function formatFault({ planned, step, result, ...recovery }: FaultOutcome
 }
 
 /**
- * Formats the result of `circlet chaos`, which injects faults into a training run: the verdict first, and then the
- * measurements. `broken` describes each guarantee that the run violated. In the output, a generation is one process
- * group, and the audit checks the ledger, the run's log of trained samples, for gaps and repeats.
+ * Formats the result of `circlet chaos`, which injects faults into a training run. `broken` lists violated guarantees.
+ * A generation is one process group. The audit checks the log of trained samples (the ledger, whose positions are
+ * samples) for gaps and repeats. `bits` compares the final weights with those of a run without faults. `growth` shows
+ * leaks of memory or threads, and `leftovers` lists the processes and files that outlived the run.
  */
 export function formatTrial(result: TrialResult, broken: readonly string[], style: Style): string {
   const { outcomes, audit, bits, growth, series, leftovers } = result;

@@ -1,4 +1,4 @@
-/** The slot of the worker that a fault targets, which stays the same across restarts. `any` picks one by the seed. */
+/** The worker that a fault targets, by its index, which stays the same across restarts. `any` picks one by the seed. */
 export type Victim = number | 'any';
 
 /** A fault that `circlet chaos` can inject into a run. */
@@ -20,7 +20,9 @@ export type Fault =
 
 export type FaultKind = Fault['kind'];
 
-/** One line of a fault schedule. */
+/**
+ * One line of a fault schedule: a fault `at` one step, one `every` so many steps, or `count` faults at random steps.
+ */
 export type Entry = {
   /** The line number, counted from 1. */
   readonly line: number;

@@ -26,7 +26,9 @@ export interface Comparison extends DecisionRule {
   readonly similarity: number;
 }
 
-/** Chooses the threshold. `hint` tells the user what to do if the model has none `stored`. @throws WorkerUsageError */
+/**
+ * Chooses the threshold. `stored` is the model's calibration; without one, `hint` is shown. @throws WorkerUsageError
+ */
 export function decisionRule(
   stored: Threshold | null,
   { threshold, far }: ThresholdChoice,

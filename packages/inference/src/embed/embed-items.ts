@@ -2,7 +2,7 @@ import type { ImageDataset, Item } from '@circlet/data';
 import type { LabelledEmbeddings } from '@circlet/evaluation';
 import type { Trainer, TrainingBatch } from '@circlet/training';
 
-// Shapes: N = images that could be decoded, D = dimension.
+// Shapes: N = images that could be decoded, B = images of one block, D = embedding dimension.
 
 /** This many images are decoded and embedded at a time. */
 export const BLOCK = 256;

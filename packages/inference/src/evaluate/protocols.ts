@@ -29,7 +29,7 @@ export interface ProtocolOptions {
   readonly singleShot: boolean;
   /** The file that receives the points of the ROC curve. */
   readonly curve: string | undefined;
-  /** This process's job in a distributed MegaFace evaluation. Without one, it does everything. */
+  /** This process's part of a MegaFace evaluation that several processes share. Without one, it does everything. */
   readonly share: DistractorShare | undefined;
   /** The path of the data. */
   readonly data: string;
@@ -102,7 +102,7 @@ function assertHasCurve(protocol: string): void {
   );
 }
 
-/** Returns a protocol that embeds and scores all evaluated images. */
+/** Returns a protocol that scores all evaluated images. A similarity threshold can be calibrated on their labels. */
 function onAllImages(score: Scoring['score']): Protocol {
   return (dataset) => {
     const items = measuredItems(dataset);
@@ -138,6 +138,7 @@ async function reIdentification(
   return { ...scores };
 }
 
+/** Returns labelled embeddings for a metric, with the function that computes their cosines on TensorFlow. */
 function compared({ dimension, dataset }: ProtocolInput, embedded: Embedded) {
   return { ...labelled(dataset, embedded, dimension), similarityBlock: engineSimilarity() };
 }

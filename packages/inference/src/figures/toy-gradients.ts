@@ -2,8 +2,8 @@ import type { ClassLevelLoss, PairLevelLoss } from '@circlet/loss';
 import type { DeviceTensor, Engine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 
-// This file computes loss gradients for the Circle loss paper's Fig. 2. In it, `ports: false` means no collective ops.
-// Shapes: B = states, each a sample that is compared with its own class weight and with another.
+// This file computes loss gradients for the Circle loss paper's Fig. 2. `ports: false` compiles without collective ops.
+// Shapes: B = states, which are the points (s_p, s_n) of the plot. A digit is an axis of that size: `_23` is [2, 3].
 
 /** The two cosines of an anchor that has one positive and one negative. */
 export interface State {

@@ -8,7 +8,7 @@ import type { AddedOp } from './recomputation.ts';
 /** An op with more inputs or outputs stays unfused: TensorFlow runs it in one launch, and XLA compiles it slowly. */
 const MAX_FUSED_PARTS = 16;
 
-/** A cluster returns all its gradients at its end. It ends after this many filter gradients, so that their all-reduce can start. */
+/** Gradients leave a cluster at its end, so it ends after this many conv weight gradients, to let all-reduces start. */
 const FILTER_GRADIENTS_PER_CLUSTER = 16;
 
 /** These ops launch nothing, so they are compiled only to keep a cluster in one piece. */
@@ -26,9 +26,10 @@ const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
  * one layer, such as a GELU, or the whole forward and backward pass with its matrix products.
  *
  * A cluster starts only when all its inputs exist. A collective op (a port), such as an all-reduce, sends its input out
- * of the graph and receives the result, with no edge between the two. A cluster with ops on both sides would wait for
- * its own output. So a scope holds consecutive ops and ends at the next collective op. Constants belong to no scope,
- * because several share them. An op in EPILOGUES adds no input to its cluster, so it may join at any time.
+ * of the graph and later receives the result, so TensorFlow does not see that one depends on the other. A cluster with
+ * ops on both sides would wait for its own output. So a scope holds consecutive ops and ends at the next collective op.
+ * Constants belong to no scope, because several scopes share them. An op in EPILOGUES adds no input to its cluster, so
+ * it may join at any time.
  */
 export class XlaClusters {
   readonly #isEnabled: boolean;
@@ -98,7 +99,7 @@ export class XlaClusters {
     return outputs;
   }
 
-  /** A recomputed layer is fused as it was in the forward pass, whichever gradient asks for it first. */
+  /** Returns the cluster of an op that activation checkpointing repeats, so that it is fused like its original. */
   #twinOf(original: Pointer): string | undefined {
     const cluster = this.#clusterOfOp.get(original);
     return cluster === undefined ? undefined : `${cluster}_recomputed`;

@@ -13,11 +13,12 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { LossInput, Losses, WeightedLoss } from './losses.ts';
 import { type AnchorShard, type BatchResult, lossOfShardedAnchors } from './sharded-anchors.ts';
 
-// Shapes: B = samples of the micro-batch, or of the global batch after an all-gather; D = dimension; C = classes.
+// Shapes: B = samples of the micro-batch, or of the global batch after an all-gather; D = dimension; C = classes; R =
+// anchors that are sampled for plots; K = the samples or classes that each of them is compared with.
 
 /**
- * Each step reports four statistics: the mean positive similarity, the mean negative similarity, the fraction of pairs
- * beyond the decision boundary, and the number of valid anchors.
+ * Each step reports four statistics: the mean positive similarity, the mean negative similarity, the fraction of
+ * negative pairs that are already beyond the loss's margin (`pastBoundary`), and the number of valid anchors.
  */
 export const NUM_STATISTICS = 4;
 
@@ -27,7 +28,7 @@ export interface Objective {
   readonly value: tf.Scalar;
   /** The first loss's statistics have shape [NUM_STATISTICS] and no gradient. */
   readonly statistics: tf.Tensor1D;
-  /** The first loss's similarities of R anchors to K partners, for plots. Null if another graph computes them. */
+  /** The first loss's similarities, stacked on marks (1 positive, −1 negative). Null if another graph has them. */
   readonly sample_2RK: tf.Tensor3D | null;
   /** The global batch's detached embeddings for the cross-batch memory, if this graph all-gathers them. */
   readonly remembered_BD?: tf.Tensor2D;
@@ -75,6 +76,7 @@ export function pairObjective(
   memory?: EmbeddingMemory,
 ): Objective {
   return fp32(() => {
+    // A loss that `remembers` uses the cross-batch memory. One that `isPerAnchor` can be split over ranks by anchor.
     const results = losses.map(({ loss: fullLoss, weight, remembers, isPerAnchor, parts }) => {
       const loss: MemoryLoss = parts === null ? fullLoss : pairLossOfParts(fullLoss, parts);
       const lossMemory = remembers ? memory : undefined;
@@ -88,7 +90,7 @@ export function pairObjective(
   });
 }
 
-/** Applies a classification head to each part of the embedding, or to the entire embedding if `parts` is null. */
+/** Applies a classification head to the whole embedding, or with `parts` to each of its equally long slices. */
 export function headOfParts(head: ClassHead, parts: EmbeddingParts | null): ClassHead {
   return parts === null ? head : classHeadOfParts(head, parts);
 }

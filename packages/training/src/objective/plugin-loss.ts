@@ -15,15 +15,15 @@ import type { ClassLossInputs, LossDefinition, PairLossInputs } from './define-l
 
 type LossEntry = Pick<PluginLossRecipe, 'level' | 'options'> & { readonly kind: string };
 
-/** A plain function of a plugin, or a loss of @circlet/loss, which has a `kind`. */
+/** What a plugin's `build` returns: a plain formula, or a complete loss of @circlet/loss, which has a `kind`. */
 type Built = ((...inputs: unknown[]) => unknown) &
   Partial<Pick<ShardableLoss, 'logits' | 'weightsPerClass'>> & { readonly kind?: string };
 
 /**
- * Adapts a plugin's loss to the contract of the built-in ones. The statistics for the dashboard come from a built-in loss without a
- * margin; nothing uses that one's value, so TensorFlow prunes it from the step.
+ * Adapts a loss from a plugin (a user's file) to the interface of the built-in ones. The statistics for the dashboard
+ * come from a built-in loss without a margin. Nothing uses that loss's value, so TensorFlow prunes it from the graph.
  *
- * @param find Looks the definition up. It is first called when the loss is traced, so a model evaluates without its loss's plugin.
+ * @param find Returns the plugin's definition. It is first called in tracing, so evaluation does not need the plugin.
  */
 export function pluginLoss(recipe: LossEntry, find: () => LossDefinition): PairLevelLoss | ShardableLoss {
   const { kind: name, level = 'pair' } = recipe;

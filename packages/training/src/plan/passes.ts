@@ -16,7 +16,7 @@ export interface RunTimes {
 
 export interface StepTimes {
   readonly beginMs: number;
-  /** With gradient caching, the end of the first forward pass and of the loss's gradient. Otherwise it is null. */
+  /** When gradient caching's first pass, which embeds the batch and differentiates the loss, ended. Else null. */
   readonly embeddedMs: number | null;
   /** The executions of the compiled forward and backward graph, one for each gradient accumulation step. */
   readonly runs: readonly RunTimes[];

@@ -15,7 +15,7 @@ export interface AllReduceCheck extends Disposable {
   run(group: Group, signal?: AbortSignal): Promise<void>;
 }
 
-/** A tensor this long is passed from the graph to the all-reduce unpacked, as a large layer's gradient is. */
+/** A tensor this long is all-reduced in its own memory, like a large layer's gradient. Shorter ones are copied. */
 const LENGTH = 16_384;
 
 /** Inputs are integers below this prime, so float32 sums are exact in any order for up to 65,000 ranks. */
@@ -24,7 +24,7 @@ const PERIOD = 251;
 /** The host adds this to the sum. Without it, a single rank could not tell its input from the result. */
 const HOST_OFFSET = 1_000;
 
-/** Compiles the check once for an engine. It can then run with process groups of any size. */
+/** Compiles the check once, as a graph with collective ops (`ports`). It can then run with groups of any size. */
 export function allReduceCheck(engine: Engine): AllReduceCheck {
   const spec = { shape: [LENGTH], dtype: 'float32' } as const;
   const program = engine.compile({

@@ -36,13 +36,14 @@ export interface CheckpointWriting {
  * Starts to save a checkpoint in the background. Every rank must call it at the same step, between two optimizer steps,
  * and rank 0 only after its previous checkpoint is written.
  *
- * Only rank 0 writes, so the hosts need no shared disk. It writes a snapshot of the variables into a temporary folder,
- * the draft, while training continues. A sharded head (class weights of which each rank holds a `part`) is gathered on
- * rank 0 before this function resolves, so the checkpoint can be resumed with any world size, sharded or not.
+ * Only rank 0 writes, so the hosts need no shared disk. `trainer.hold()` takes a snapshot of the variables, which is
+ * written into a temporary folder, the draft, while training continues. In a sharded head, each rank has only some rows
+ * (its `part`) of the class weights. They are gathered on rank 0 before this function resolves, so the checkpoint can
+ * be resumed with any world size, sharded or not.
  *
  * @param metadata - The checkpoint's contents other than the tensors and the step.
- * @param afterDraftCreated - Every rank awaits it once rank 0 has created the empty draft folder. From then on, a
- * worker that takes over the run's folder because rank 0 seems lost also ends this draft (see `becomeWriter`).
+ * @param afterDraftCreated - Every rank awaits it once rank 0 has created the empty draft folder. If rank 0 later seems
+ * lost, the worker that replaces it as the writer finds this folder and removes it.
  * @throws CollectiveError if a rank is lost before its rows have arrived. The draft is then removed.
  */
 export async function beginCheckpoint(

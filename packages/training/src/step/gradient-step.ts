@@ -32,13 +32,13 @@ export interface StepGradients extends Pick<
   PendingStep,
   'loss' | 'seconds' | 'beginMs' | 'passes' | 'exchanges' | 'similarities'
 > {
-  /** The gradients and the totals, named as the optimizer step expects them. The caller must dispose them. */
+  /** The gradients, and the `TOTALS` vector of the loss and its statistics, by name. The caller must dispose them. */
   readonly tensors: Readonly<Record<string, DeviceTensor>>;
   /** With Partial FC (a sampled head), the rows of the class weights that the head's gradient belongs to. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
   /** For a cross-batch memory, the global batch's labels, and its embeddings unless they are among `tensors`. */
   readonly batch: Readonly<Record<string, HostArray>>;
-  /** The four values of `PendingStep.statistics`, in their order. */
+  /** The mean positive and negative similarity, the fraction of negatives beyond the margin, and the anchor count. */
   readonly statistics: readonly number[];
   readonly squaredNorms: { readonly backbone: number; readonly head: number };
 }
@@ -66,8 +66,13 @@ interface GradientOptions {
 }
 
 /**
- * Prepares a rank's gradient step, and compiles the graphs that the store lacks. In a plan, a "shard" is a micro-batch, and a "run" is one
- * execution of a gradient graph. A run holds one micro-batch, or all of this rank's under SyncBatchNorm or kept activations.
+ * Prepares a rank's gradient step, and compiles the graphs (programs) that `store` does not hold yet. In the plan, a
+ * "shard" is a micro-batch, and a "run" is one execution of a forward and backward graph. A run holds one micro-batch,
+ * or all of this rank's if SyncBatchNorm or `batch.keepActivations` needs them at once.
+ *
+ * `plan.gathering` says how a loss over the global batch gets all embeddings. `direct` all-gathers them inside the
+ * graph. `cached` is gradient caching: a first pass embeds all micro-batches and computes the loss's gradient, which
+ * the runs then backpropagate. `plan.memory` is the cross-batch memory.
  */
 export function gradientStep(
   store: ProgramStore,
@@ -101,7 +106,7 @@ export function gradientStep(
     return waited(group.allGather(labels, plan.rowCounts, { name: 'labels', lane: 'urgent', ...options }));
   };
 
-  /** For a sampled head, draws this step's rows and maps the labels to them. */
+  /** With Partial FC, draws the rows of the class weights that this step uses, and maps the labels to them. */
   const sampleHeadRows = (allLabels: Int32Array, step: number) => {
     const { head, rank } = plan;
     if (head?.sampled !== true) return { allLabels, headRows: {} };
@@ -136,6 +141,8 @@ export function gradientStep(
       const ports: PortTimes[] = [];
       // A single worker reports no collectives, even in the deterministic mode, where its graphs contain some.
       const onPort = (times: PortTimes): void => void (plan.ranks.length > 1 && ports.push(times));
+      // The deterministic mode adds the micro-batches' gradients along a fixed binary tree. Otherwise each run adds its
+      // gradients to `sums`, the outputs of the run before it.
       const tree = reducer === null ? null : microBatchTree(plan, group, reducer);
       let sums: Record<string, DeviceTensor> = {};
       try {
@@ -165,7 +172,7 @@ export function gradientStep(
           const [forwardSeconds = NaN] = await readAndDispose(removeOutput(sums, FORWARD_SECONDS));
           times.push({ beginMs: runBeginMs, endMs, forwardSeconds });
         }
-        // Without collective ops, this rank's own commit flags are the result.
+        // Without collective ops there are no other ranks, so this rank's own requests to stop or save decide.
         if (!plan.ports) commitFlags?.mark();
         const endMs = times.at(-1)?.endMs ?? beginMs;
         const overlap = overlapOf(ports);
@@ -176,6 +183,7 @@ export function gradientStep(
         const agreeBeginMs = performance.now();
         const [backbone = NaN, head = NaN, cachedLoss = NaN] = await valuesOfRankZero(local, group, options);
         const agreeMs = performance.now() - agreeBeginMs;
+        // These are the similarities of R anchors to K partners, for plots, stacked on marks of positive and negative.
         const sample_2RK = sample ?? removeOutput(sums, SIMILARITIES);
         sample = undefined;
         const similarities = await sampling.take(sample_2RK);

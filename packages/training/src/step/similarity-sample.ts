@@ -5,7 +5,7 @@ import type { AnchorSimilarities } from '../trainer.ts';
 const INTERVAL_MS = 1_000;
 
 export interface SimilaritySampling {
-  /** Reads a step's sampled anchor-partner similarities at most once a second, and always disposes the tensor. */
+  /** Reads a step's similarities of R anchors to K partners at most once a second, and always disposes the tensor. */
   take(sample_2RK: DeviceTensor | undefined): Promise<readonly AnchorSimilarities[] | null>;
 }
 

@@ -9,7 +9,7 @@ import { embeddingsOf, isAlike, isSameOp, producerOf, unflattened } from './same
 
 type Norm = Extract<GraphOp, { kind: 'batchNorm' }>;
 
-/** A value of the network's graph, the ONNX node that should compute it, and the batch norm folded into that node. */
+/** `ours` is a value in our network, `theirs` the ONNX node for it, and `merged` a batch norm folded into that node. */
 interface Pair {
   readonly ours: GraphValue;
   readonly theirs: OnnxNode | undefined;
@@ -47,6 +47,7 @@ export async function matchGraph(
     const { theirs, merged } = pair;
     const ours = unflattened(pair.ours);
     if (visited.has(ours) && visited.get(ours) === theirs) continue;
+    // A branch ends at the images, where both graphs must end. A value that was matched with another node is an error.
     if (ours.kind !== 'computed' || theirs === undefined || visited.has(ours)) {
       if (ours.kind === 'computed' || theirs !== undefined) refuse(ours, theirs);
       continue;

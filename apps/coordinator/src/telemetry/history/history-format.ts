@@ -6,8 +6,8 @@ import { HISTORY_COLUMNS } from './columns.ts';
 import { MAX_HISTORY_ROWS } from './limits.ts';
 
 /**
- * The content of history.json: a run's training curves, and the work that it took. Each row of a series merges `stride`
- * original rows, and the last one `lastCount`.
+ * The content of history.json: a run's training curves, and the work that it took. Long curves are downsampled: each
+ * row merges `stride` original rows, except the last row, which merges `lastCount`.
  */
 export interface RunHistory {
   readonly steps: SeriesData<typeof HISTORY_COLUMNS>;
@@ -18,6 +18,7 @@ export interface RunHistory {
 export interface HistoryWork {
   /** The images of all steps, including repeated ones. */
   readonly images: number;
+  /** The training time, summed over the workers. */
   readonly workerSeconds: number;
   /** The CPU time and the next two fields are the workers' last reports, or null without any. */
   readonly processorSeconds: number | null;

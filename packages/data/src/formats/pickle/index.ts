@@ -1,4 +1,4 @@
-// This subpath serves other packages that read pickles. The public API is the package's index.ts.
+// This entry point exports the reader of Python pickle files to other packages. It is not part of the public API.
 export { fileSource, memorySource } from './byte-source.ts';
 export { NUMPY_NAMES } from './numpy-names.ts';
 export { readPickle, type ReadPickle, type ReadPickleOptions } from './read-pickle.ts';

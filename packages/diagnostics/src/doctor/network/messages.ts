@@ -9,7 +9,7 @@ import type { Attempt } from './try-edge.ts';
  */
 const PROTOCOL_VERSION = 1;
 
-/** The description of a host that its doctor sends to the first host. */
+/** Each host runs `circlet doctor`, a check of the setup, and sends this description of itself to the first host. */
 export interface HostCard extends OwnAddress {
   readonly name: string;
   /** Whether the user chose the address. */
@@ -49,6 +49,7 @@ const finding: z.ZodType<Finding> = z.object({
   text: z.string(),
 });
 
+/** The result of a connection test. `stranger` is another program on the port, and `aheadMs` the clocks' offset. */
 const attempt: z.ZodType<Attempt> = z.discriminatedUnion('outcome', [
   z.object({
     outcome: z.literal('unreachable'),
