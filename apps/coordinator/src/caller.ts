@@ -1,4 +1,4 @@
-/** A program that runs a command through the library. The command then prints nothing and throws its errors. */
+/** A program that calls a command, such as `train`, as a library function. The command throws and prints nothing. */
 export interface Caller {
   /** Stops the command. */
   readonly signal: AbortSignal;

@@ -7,6 +7,7 @@ import { appendSpan, type BatchSpan, withoutPositions } from './batch-spans.ts';
  * rendezvous round of torchelastic. A position is a sample's index in the sampler's stream, counted across epochs.
  */
 export interface GenerationHistory {
+  /** This counts the job's starts from 1. Each resume begins a new run. */
   readonly run: number;
   readonly generation: number;
   /** The name of the run's folder. */
@@ -15,6 +16,7 @@ export interface GenerationHistory {
   /** The step and the position in the sample order at which the generation began. */
   readonly step: number;
   readonly position: number;
+  /** The seed, sampler and batch size that determine the sample order. */
   readonly plan: PositionPlan;
   /** The step and position that follow its last batch. */
   endStep: number;
@@ -29,8 +31,9 @@ export interface History {
   readonly generations: readonly GenerationHistory[];
   /** The batches whose updates are in the weights, and the skipped ones that were not retried, in ledger order. */
   readonly surviving: readonly BatchSpan[];
+  /** The corrupt images in whose place another image was trained. */
   readonly replaced: readonly RecordOf<'replaced'>[];
-  /** All skipped batches, including those that were rolled back. */
+  /** All batches that were skipped for a non-finite loss or gradient, including those that were rolled back. */
   readonly refused: readonly RecordOf<'refused'>[];
   /** The records that are inconsistent with those before them. */
   readonly findings: readonly Finding[];
@@ -54,6 +57,7 @@ export function replay(records: readonly LedgerRecord[]): History {
   return history;
 }
 
+/** A record is out of `order`, or `foreign` if its samples do not belong to the generation that it names. */
 type Problem = Pick<Finding, 'kind' | 'text'> | null;
 
 function applyRecord(history: MutableHistory, record: LedgerRecord): Problem {

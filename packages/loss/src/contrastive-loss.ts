@@ -40,6 +40,7 @@ export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
     const stored = normalizeMemory(name, memory, embeddings_BD);
     const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, stored);
     const masks = withAnyPair(pairMasks(labels_B, nonzero_B, stored));
+    // These are the losses of a positive pair that is too far apart, and of a negative pair that is too close.
     const apart_BR = tf.square(distances_BR);
     const close_BR = squared ? hinge(tf.sub(margin, apart_BR)) : tf.square(hinge(tf.sub(margin, distances_BR)));
     const positive_B = tf.div(tf.sum(tf.mul(apart_BR, masks.positive_BR), 1), tf.maximum(masks.numPositive_B, 1));

@@ -26,7 +26,7 @@ export interface Sample {
   readonly kinds_RK: tf.Tensor2D;
 }
 
-/** Builds a loss's result from per-anchor losses [B]. Both tensors are 0 for anchors that do not count (invalid). */
+/** Builds a loss's result from B anchors' losses. `losses_B` and the mask `valid_B` are 0 for ignored anchors. */
 export function lossResult(losses_B: tf.Tensor1D, valid_B: tf.Tensor1D, tallies: Tallies): LossResult {
   const validAnchors = tf.sum<tf.Scalar>(valid_B);
   return {

@@ -24,7 +24,7 @@ type Size = Pick<Pixels, 'height' | 'width'>;
 export function fitPixels(image: Pixels, shape: Omit<Pixels, 'values'>, options: FitOptions): Pixels {
   const { height, width, channels } = shape;
   const { cropFraction } = options;
-  // Without a crop fraction an odd margin is split as libvips splits it, which trained models rely on.
+  // Without a crop fraction, an odd number of excess pixels is split as libvips does, which trained models rely on.
   const fitted =
     cropFraction === undefined
       ? cropWithOffset(resize(image, shape, options), height, width, (excess) => Math.round(excess / 2))

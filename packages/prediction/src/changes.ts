@@ -36,8 +36,9 @@ export function changesOf(scenario: Scenario, stepSeconds: number): readonly Cha
 }
 
 /**
- * Doubles the gradient accumulation until the step is efficient. Only the last micro-batch is all-reduced, so each
- * extra one adds just its compute time. The estimate ignores collective ops within the forward pass.
+ * Doubles the gradient accumulation until a step is nearly as fast as on a single worker (`aloneSeconds`). Only the
+ * last micro-batch is all-reduced, so each extra one adds just its loading time and the slowest rank's compute time.
+ * The estimate ignores collective ops within the forward pass.
  */
 function accumulationFor(scenario: Scenario, stepSeconds: number): number {
   const { profile, strategy } = scenario;

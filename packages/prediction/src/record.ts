@@ -6,6 +6,7 @@ export interface MeasuredStep {
   readonly dataSeconds: number;
   /** The duration of the forward and backward pass, including the all-reduce. */
   readonly gradientSeconds: number;
+  /** The duration of the optimizer's update. `dataSeconds` is the wait for the batch. */
   readonly applySeconds: number;
   /** The collective ops in the order in which they started. Their times count from the start of the forward pass. */
   readonly exchanges: readonly MeasuredExchange[];
@@ -47,7 +48,7 @@ export function stepRecorder(): StepRecorder {
   let isCompressed = false;
   return {
     add(step) {
-      // A step's collective ops change when PowerSGD starts. The profile then covers only such steps, after a warm-up.
+      // The ops change when PowerSGD starts to send low-rank factors. The profile then restarts, after another warm-up.
       if (step.exchanges.some(isFactor) !== isCompressed) [numSeen, isCompressed] = [0, !isCompressed];
       if (++numSeen <= WARM_UP_STEPS) return;
       if (numSeen === WARM_UP_STEPS + 1) steps.length = 0;
@@ -89,7 +90,7 @@ interface ComputedStep {
 }
 
 /**
- * Returns how long the pass was blocked by other ranks, which is the time covered by its `urgent` collective ops.
+ * Returns how long the pass waited for other ranks: the time in blocking (`urgent`) ops, such as SyncBatchNorm's.
  *
  * @param exchanges - The ops in the order in which they started.
  * @param until - Only waits up to this many seconds into the pass count.

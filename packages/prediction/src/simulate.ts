@@ -13,7 +13,8 @@ export interface SimulatedStep {
   /** The time at which the slowest rank's backward pass ends. */
   readonly backwardEndSeconds: number;
   /**
-   * The time in which rank 0 had a bucket in flight, with waits. `hiddenSeconds` of it overlapped the backward pass.
+   * `reduceSeconds` is the time in which rank 0 had a gradient bucket in flight, including waits for other ranks.
+   * `hiddenSeconds` is the part of it that overlapped the backward pass.
    */
   readonly reduceSeconds: number;
   readonly hiddenSeconds: number;
@@ -60,6 +61,7 @@ export function simulate(
   const onGradientPart = (rank: number): void => {
     const left = (numAwaited[rank] ?? 0) - 1;
     numAwaited[rank] = left;
+    // After its last bucket, a rank hashes its weights and takes the gradient norm, which lasts `settleSeconds`.
     if (left === 0) events.at(events.nowSeconds + profile.settleSeconds, applyUpdate);
   };
 

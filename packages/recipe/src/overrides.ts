@@ -18,7 +18,7 @@ interface OverrideRecord {
 }
 
 /**
- * Returns a copy of a recipe with some values replaced, as `--set` does, and validates it again.
+ * Returns a copy of a recipe (training config) with some values replaced, as `--set` does, and validates it again.
  *
  * @param overrides - Values by dotted key, with numbers for list entries. A mapping replaces the whole mapping, and a new `kind`
  *   drops the keys that only the old kind has.
@@ -36,7 +36,7 @@ export function applyOverrides(
   return settleRecipe(overrideWritten(recipe, overrides), auto);
 }
 
-/** Works like {@link applyOverrides}, but leaves every `auto` as it is and checks single keys only. */
+/** Works like {@link applyOverrides}, but leaves every `auto` unresolved and skips checks across several keys. */
 export function overrideWritten(
   recipe: WrittenRecipe,
   overrides: Readonly<Record<string, OverrideValue>>,
@@ -78,7 +78,7 @@ function pathOf(key: string): Path {
   return parts.map((part) => (/^\d{1,9}$/.test(part) ? Number(part) : part));
 }
 
-/** Follows own properties only, since every object has a `__proto__`. A mapping is created where the schema allows one. */
+/** Returns the mapping or list at a path, and creates missing mappings that the schema allows. It skips `__proto__`. */
 function containerAt(document: Record<string, unknown>, path: Path): Record<string, unknown> | undefined {
   let container = document;
   for (const [depth, part] of path.entries()) {

@@ -1,7 +1,7 @@
 /** Maps a color's name to a value for an SVG attribute. */
 export type Palette = (name: Colour) => string;
 
-/** The names of the colors in the dashboard's style sheet. */
+/** The dashboard's color names. `ground` is the background, `ink` is text, and `loss` to `rate` are for curves. */
 export type Colour =
   | 'ground'
   | 'card'

@@ -29,7 +29,7 @@ export async function productRate(engine: Engine, definition: ProductChain): Pro
   using program = engine.compile({
     name,
     precision,
-    // The graph needs no collective ops.
+    // A port is a collective op inside a graph, and this graph has none.
     ports: false,
     inputs: { x: { shape: x, dtype: 'float32' }, weight: { shape: weight, dtype: 'float32' } },
     variables: {},

@@ -4,7 +4,7 @@ import type { WeightsFile } from './read-weights.ts';
 
 /** A list shows this many names, and counts the rest. */
 const MAX_NAMES = 4;
-/** This many of a checkpoint's other entries are named. */
+/** A checkpoint may hold other entries beside the weights, such as an optimizer's state. This many are named. */
 const MAX_ENTRIES = 10;
 
 /** Says which tensors were loaded from where, which were left out, and which are newly initialized. */

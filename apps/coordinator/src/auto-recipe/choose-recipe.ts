@@ -16,7 +16,10 @@ export interface RecipeChoice {
   readonly reasons: readonly (readonly [topic: string, text: string])[];
 }
 
-/** Chooses how to fine-tune a pretrained model on this data and hardware. It is a pure function, so the same case gets the same recipe. */
+/**
+ * Chooses a recipe (training config) for fine-tuning a pretrained model on this data and hardware. The function is
+ * pure. Its mode is `probe` (a linear probe), `fine-tune`, or `quick` (fine-tuning within a CPU's time budget).
+ */
 export function chooseRecipe(situation: Situation): RecipeChoice {
   const { split, pretrained, numGpus, numCores } = situation;
   const { mode, reason: whyMode } = chooseMode(situation, countImages(split.trainSizes));

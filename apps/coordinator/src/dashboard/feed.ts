@@ -43,7 +43,7 @@ export interface LiveFeedDependencies {
   /** The curves and histograms from before a resume or failover. `steps` is null for a new run. */
   readonly steps: SeriesData<typeof STEP_COLUMNS> | null;
   readonly densities: readonly PairDensity[];
-  /** When this feed was created. */
+  /** The time at which this feed was created. */
   readonly sinceMs: number;
   /** Changes within this time are sent together. */
   readonly intervalMs: number;
@@ -60,7 +60,7 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
   let pendingEvents: RunEvent[] = [];
   let pendingDensities: PairDensity[] = [];
   let timer: NodeJS.Timeout | null = null;
-  /** The worker and link tables as last sent, against which only the changed rows are found. */
+  /** The tables of workers and of their network links (`edges`) as last sent, so that only changed rows follow. */
   let lastSent: LongParts = { workers: [], edges: [] };
 
   const broadcast = (message: FeedMessage): void => {
@@ -81,7 +81,7 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
   const flush = (): void => {
     if (timer !== null) clearTimeout(timer);
     timer = null;
-    // The large state message goes first. It arrives in pieces, so earlier messages would be drawn a frame apart.
+    // The large state message goes first. It arrives slowly, so small ones before it would be drawn a frame earlier.
     if (dirtyParts.size > 0) broadcast(stateDelta());
     if (pendingSteps.length > 0) broadcast({ type: 'steps', rows: pendingSteps });
     if (pendingEvents.length > 0) broadcast({ type: 'events', events: pendingEvents });

@@ -9,8 +9,8 @@ import { readStoredReport } from '../report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 
 /**
- * The status of a run that `circlet figures` trains. A `kept` run is finished. An unfinished one is `training` while
- * its workers are alive, even if the command that started them was killed, and `begun` otherwise.
+ * The status of a run that `circlet figures` trains to redraw the paper's plots. `kept` means finished. An unfinished
+ * run is `training` while its workers are alive, even if their command was killed, and `begun` otherwise.
  */
 export type Standing = 'absent' | 'begun' | 'training' | 'kept';
 

@@ -20,8 +20,8 @@ import { onTick } from './ticking.ts';
 /**
  * The state machine of elastic training (membership): returns the next state and the effects of an event. Like
  * torchelastic's rendezvous, it decides which workers form each process group (generation). It is pure, as the caller
- * owns the clock, the network and the processes. So scenario files (test/scenarios) reach every branch, and whole runs
- * can be simulated. `Phase` has the diagram.
+ * owns the clock, the network and the processes, so tests can reach every branch and simulate whole runs. `Phase` in
+ * state.ts has the diagram. A `standstill` is a permanent hang, and `takenOver` follows a coordinator failover.
  */
 export function step(state: MembershipState, event: MembershipEvent): Decision {
   if (state.phase === 'ended') return onEventAfterEnd(state, event);
@@ -43,6 +43,10 @@ export function step(state: MembershipState, event: MembershipEvent): Decision {
   }
 }
 
+/**
+ * Handles a worker's message. The worker is `available` for the next process group, `ready` to train in it, or
+ * `settled` at the barrier before a checkpoint. `suspect` reports a failed group, and `comeBack` a reconnection.
+ */
 function onMessage(
   state: MembershipState,
   id: string,

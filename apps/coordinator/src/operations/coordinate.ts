@@ -39,7 +39,7 @@ export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags, Tas
   readonly hosts?: string;
   readonly rendezvousTimeout: number;
   readonly recipe?: string;
-  /** No flag sets this: it is the YAML of a recipe that `train` or a program has made, and takes the place of `recipe`. */
+  /** The YAML of a recipe (training config) made by `train` or a program. It replaces `recipe` and has no flag. */
   readonly recipeText?: string;
   readonly workers?: number;
   readonly device?: string;
@@ -65,7 +65,7 @@ export interface LaunchFlags extends RecipeFlags, AccessFlags, TimeoutFlags, Tas
 }
 
 export const DEFAULT_RECIPE = 'emoji-quickstart';
-/** The defaults that `launch` and `serve` have flags for, and that `train` always uses. Times are in seconds unless named. */
+/** The default flags of `launch` and `serve`, which `train` always uses. Times without a unit are in seconds. */
 export const LAUNCH_DEFAULTS = {
   rendezvousTimeout: 600,
   minDwell: 10,
@@ -75,7 +75,7 @@ export const LAUNCH_DEFAULTS = {
   tokenMinutes: 60,
   traceSteps: 200,
 } as const;
-/** Measured on AVX2: docs/design-notes.md#mixed-precision. */
+/** This warning rests on measurements with AVX2: docs/design-notes.md#mixed-precision. */
 const EMULATED =
   'This hardware has no native bf16, so operands are rounded to bf16 and computed in fp32. ' +
   '--precision=fp32 is faster here.';
@@ -126,9 +126,9 @@ export async function coordinate(
   // Every worker of a linear probe would compute all features for itself.
   const isLoneProbe = written.model.linearProbe === true && flags.workers === undefined && (group ?? resume) === null;
   const numWorkers = isLoneProbe ? 1 : usualWorkers;
-  // A value is "open" while it is still `auto`. A new run on several hosts takes it from the workers that join.
+  // "Open" means undecided: still `auto`. A new run on several hosts decides it by the hardware of the joining workers.
   const isPrecisionOpen = (command === 'serve' || group !== null) && resume === null && written.precision === 'auto';
-  // The other flags are in `written` already, and applying them again would undo what the plugins have resolved.
+  // `written` is the recipe with the other flags applied. Applying them again would undo what the plugins resolved.
   const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, isPrecisionOpen ? 'fp32' : auto);
   if (earlier !== null && isAlreadyDone(earlier, recipe, written)) {
     const report = { ...earlier.finished, complete: true, directory: flags.runUrl ?? earlier.folder, page: null };
@@ -218,8 +218,9 @@ function localWorkers(
 }
 
 /**
- * Tells whether `head.sharded: auto` may shard the head of such a run. A sharded head keeps a run from growing. Under gradient
- * accumulation it uses gradient caching, which needs all losses to take the same input.
+ * Tells whether `head.sharded: auto` may split the class weights (the head) among the ranks. A sharded head forbids
+ * adding workers. With more micro-batches (`numShards`) than workers it uses gradient caching, which needs all losses
+ * to take the same input.
  */
 function suitsShardedHead(
   { losses }: Recipe,
@@ -253,7 +254,7 @@ function membershipOptions(
   };
 }
 
-/** @throws UsageError when the file could never be written: that is better known before than after training */
+/** Parses `--trace`. @throws UsageError if the file could never be written, so that this shows before training */
 function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOptions | null {
   if (trace === undefined) return null;
   if (trace === true) return { path: undefined, numSteps };

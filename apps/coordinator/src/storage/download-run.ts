@@ -132,7 +132,7 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
   return named === undefined ? folder : join(folder, named);
 }
 
-/** Makes the working folder of `--run-dir` hold the bucket's run, unless it already holds the same run at least as far. */
+/** Downloads the bucket's run into the local folder, unless that holds the same run with at least as many steps. */
 async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): Promise<void> {
   const objects = await bucket.list();
   const has = (wanted: string): boolean => objects.some(({ name }) => name === wanted);
@@ -189,7 +189,7 @@ async function replaceFolder(folder: string, fill: (draft: string) => Promise<vo
   }
 }
 
-/** Downloads the named or newest intact checkpoint, and the best one that it names. @throws CheckpointNoneGoodError */
+/** Downloads the named or newest intact checkpoint, and the run's best so far. @throws CheckpointNoneGoodError */
 async function downloadCheckpoints(
   bucket: S3Folder,
   objects: readonly S3Object[],

@@ -7,12 +7,13 @@ import { hasCommitted, isTraining, type MemberState, type MembershipState } from
  * group, which lasts until a worker joins or leaves. The ledger is the log of trained samples.
  */
 export interface ClusterMetrics {
+  /** Updates the metrics after a change in the coordinator's record of which workers belong to the run. */
   changed(before: MembershipState, after: MembershipState, nowMs: number): void;
-  /** A step was applied. */
+  /** Records an optimizer step, which ends a recovery once the new generation has started (is committed). */
   applied(nowMs: number): void;
   /** Counts a lost worker by its error code. */
   lost(code: string): void;
-  /** Sets the ledger's position, and adds the steps that were rolled back since the last call. */
+  /** Sets the number of samples that the ledger covers, and adds the steps rolled back since the last call. */
   ledger(position: number, abandonedSteps: number): void;
 }
 
@@ -22,7 +23,7 @@ const RECOVERY_BUCKETS = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100];
 const MEMBER_STATES = ['building', 'waiting', 'preparing', 'training', 'leaving', 'finished'] as const;
 type MemberStateLabel = (typeof MEMBER_STATES)[number];
 
-/** The error codes of losses that the coordinator detects itself, as opposed to errors that a worker reports. */
+/** The error codes of lost workers that the coordinator detects itself, unlike errors that a worker reports. */
 export const WORKER_LOSS_CODES: readonly string[] = [
   'CIRCLET_COORDINATOR_WORKER_LOST',
   'CIRCLET_COORDINATOR_WORKER_SILENT',
@@ -107,7 +108,7 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
       latest = after;
       const total = after.members.find(({ ready }) => ready !== null)?.ready?.totalSteps;
       if (total !== undefined) planned.set(total);
-      // A drained generation discards no step, so it does not count.
+      // A generation that ends between two steps discards no work, so it does not count as abandoned.
       if (isTraining(before) && !isTraining(after) && isAbandoned(before, after)) {
         abandonedGenerations.inc();
         abandonedMs ??= nowMs;
@@ -128,7 +129,7 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
   };
 }
 
-/** Returns whether a generation ended in the middle of a step, as opposed to being drained. */
+/** Returns whether a generation was aborted in the middle of a step, instead of finishing that step first. */
 function isAbandoned(before: MembershipState, after: MembershipState): boolean {
   return after.phase !== 'ended' && (before.phase === 'running' || after.cause !== before.cause);
 }
@@ -137,6 +138,7 @@ function stateLabelOf(member: MemberState, state: MembershipState): MemberStateL
   const { isLeaving, finished, standing, rank, hasTrained } = member;
   if (finished !== null) return 'finished';
   if (isLeaving) return 'leaving';
+  // A worker has a `standing` (its reported step) only while it waits for the next generation.
   if (standing !== null) return 'waiting';
   if (rank < 0 && !hasTrained) return 'building';
   return isTraining(state) ? 'training' : 'preparing';

@@ -8,6 +8,7 @@ import { type WorkerTotals, workerTotals } from './worker-totals.ts';
 /** The coordinator's Prometheus metrics. Each worker also serves its own. */
 export interface CoordinatorMetrics {
   readonly registry: Registry;
+  /** `cluster` tracks workers that join and leave, and `totals` aggregates the workers' own metrics. */
   readonly cluster: ClusterMetrics;
   readonly totals: WorkerTotals;
   /** Labels all metrics with the name of the run folder. */
@@ -29,7 +30,7 @@ export interface CoordinatorMetrics {
   straggler(straggler: { readonly rank: number; readonly cause: string; readonly ratio: number } | null): void;
 }
 
-/** The possible outcomes of a divergence between the workers' weights. */
+/** When a rank's weights diverge, they are repaired (`healed`), or the rank is removed if it recurs (`set aside`). */
 const DIFFERENCE_OUTCOMES = ['healed', 'set aside', 'undecided'];
 
 /** The buckets double from 10 ms, for small networks on a GPU, to 40 s, for ResNet100 on a few cores. */
@@ -157,6 +158,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     refused: () => skippedBatches.inc(),
     checkpoint: (outcome) => checkpoints.inc({ outcome }),
     evaluation({ what, scores: values }) {
+      // These two are baselines, and not scores of the model in training.
       if (what === 'raw-pixels' || what === 'pretrained') return;
       values.forEach(({ name, value }) => scores.set({ score: boundedLabel(SCORE_NAMES, name) }, value));
     },

@@ -2,7 +2,7 @@ import type { ControlBodies, ControlKind, ControlMessage } from '@circlet/protoc
 import { JoinRefusedError, LeftBehindError, RunAbortedError } from '../errors.ts';
 import { pendingReplies } from './pending-replies.ts';
 
-/** The coordinator announces, starts, cancels or winds down a process group, or dismisses this worker. */
+/** These announce, start, cancel or end (`drain`) a process group after its step. `goodbye` lets this worker exit. */
 export type MembershipMessage = Extract<
   ControlMessage,
   { kind: 'prepare' | 'commit' | 'abandon' | 'drain' | 'goodbye' }
@@ -21,7 +21,7 @@ export interface ControlInbox {
   /** Whether the coordinator has asked for a checkpoint. `checkpointGranted` clears the flag. */
   readonly checkpointRequested: boolean;
   checkpointGranted(): void;
-  /** Sets the listener for the coordinator's replies to clock queries. */
+  /** Sets the listener for the coordinator's replies with its time, from which this worker finds its clock's offset. */
   onClockAnswer(listener: (answer: ControlBodies['clockAnswer']) => void): void;
   /** Sets the listener for requests for this worker's flight record, the log of its last operations. */
   onFlightWanted(listener: () => void): void;
@@ -29,7 +29,7 @@ export interface ControlInbox {
   onTimelineWanted(listener: (step: number) => void): void;
   /** Sets the listener for requests for this worker's metrics. */
   onMetricsWanted(listener: () => void): void;
-  /** Sets the listener for the coordinator's answers about the run folder. */
+  /** Sets the listener for the coordinator's replies when this worker accesses the run's files on that host. */
   onFileAnswer(listener: (answer: ControlBodies['fileAnswer']) => void): void;
 }
 

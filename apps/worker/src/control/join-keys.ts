@@ -13,13 +13,13 @@ export interface JoinTokenSources {
 
 const POLL_MS = 200;
 
-/** Waits until a file exists, the time is up or the signal is aborted. A worker may start before `serve` has written the token. */
+/** Waits for a file, the timeout or the signal. A worker may start before the coordinator writes the token file. */
 export async function waitForFile(path: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   while (!existsSync(path) && !signal.aborted && performance.now() < deadlineMs) await sleep(POLL_MS);
 }
 
-/** Reads the join token from its file or `CIRCLET_TOKEN`, if any. @throws WorkerUsageError, JoinTokenError */
+/** Reads the join token, the keys that admit a worker to a run, if given. @throws WorkerUsageError, JoinTokenError */
 export function readJoinToken({ file, environment, warn }: JoinTokenSources): JoinToken | null {
   const fromEnvironment = environment['CIRCLET_TOKEN'];
   delete environment['CIRCLET_TOKEN'];
@@ -41,7 +41,7 @@ export function joinKeys(token: JoinToken | null): object {
   return { curveServerKey: coordinatorKey, curvePublicKey: keys.publicKey, curveSecretKey: keys.secretKey };
 }
 
-/** Explains a failed handshake to the user. */
+/** Explains a failed handshake to the user. `wasAnswered` means that a coordinator refused the token. */
 export function explainRejection(token: JoinToken | null, wasAnswered: boolean): string {
   if (token === null) {
     return (

@@ -55,7 +55,7 @@ export function metricOf({ metric = 'recallAt1' }: Recipe['validation']): NonNul
   return metric;
 }
 
-/** Tells whether a trained model is behind the pretrained one in the recipe's metric, or has lost more Recall@1 than is noise. */
+/** Tells whether training lowered the recipe's metric, or Recall@1 by more than the tolerance and than one query. */
 export function isWorseThan(
   trained: RetrievalScores,
   pretrained: RetrievalScores,

@@ -10,7 +10,7 @@ type Waiting = ControlBodies['whereabouts']['waiting'][number];
  * current when it is read.
  */
 export interface FlightRecord {
-  /** Starts a generation (one fixed set of workers), to which the following entries belong. */
+  /** Starts a generation (one fixed set of workers), whose first phase is `building` the graphs. */
   begin(generation: number): void;
   /** Ends the current phase of a step and starts the next. */
   phase(step: number, phase: string): void;
@@ -108,6 +108,7 @@ export function flightRecord(nowMs: () => number): FlightRecord {
 
 type PendingWait = ReturnType<typeof pendingWaits>[number];
 
+/** Lists what an op waits for: a peer's message, room to send, or all ranks of this host (`everybody`). */
 function pendingWaits({ waits }: Readonly<CollectiveActivity>) {
   return (['receive', 'send', 'everybody'] as const).flatMap((kind) => {
     const wait = waits[kind];

@@ -12,7 +12,7 @@ import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionSt
 
 const NUM_LEARNERS = 8;
 
-/** `embeddingDimension` covers all eight learners. In `recompute`, the attention branch belongs to stage 2. */
+/** `embeddingDimension` covers all eight learners. For activation checkpointing, the attention branch is in stage 2. */
 export type AbeOptions = Partial<InceptionOptions>;
 
 /**
@@ -70,6 +70,7 @@ function maskLayer(table: NetworkTable, path: string, inChannels: number, outCha
 
 export const abeBackbone: BuiltInBackbone = defineBuiltIn({
   name: 'abe',
+  // Pretrained files use the key names of the library `pretrainedmodels`, and may lack the `newLayers`.
   weights: { names: 'pretrainedmodels', newLayers: /^(fc|masks)\./ },
   build: abe,
 });

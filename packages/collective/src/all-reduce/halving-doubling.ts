@@ -89,7 +89,7 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
     await add(peer, 1 + index, kept);
   }
   if (sendAllTo === null) {
-    // The results are rounded when they are sent, which always happens with two or more ranks.
+    // `codec` rounds the sums to the wire's dtype as they are sent, which always happens with two or more ranks.
     if (factor !== 1) parts.slices(exchanges.at(-1)?.kept ?? wholeBuffer).forEach((sums) => scale(sums, factor));
   } else {
     sendSums(sendAllTo, 0, wholeBuffer);
@@ -104,6 +104,7 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
   await Promise.all([...links.values()].map((link) => link.drained()));
 };
 
+/** Exchanges a range of the buffer with one peer, in one message (frame) per chunk. `drained` waits for all sends. */
 interface Link {
   send(step: number, segment: Segment, payload: (chunk: Segment) => Uint8Array): void;
   receive(

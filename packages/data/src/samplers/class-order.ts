@@ -27,7 +27,7 @@ export function classOrder(
   return order;
 }
 
-/** A batch has P slots, and a visit puts a class into one. This gives each slot's class and the visit's number. */
+/** A visit is one appearance of a class in a batch. Both arrays are [steps × P]: the class, and which visit it is. */
 export interface Visits {
   readonly classes: Int32Array;
   readonly visits: Int32Array;

@@ -13,6 +13,7 @@ export interface FaultOutcome extends Recovery {
     | { readonly kind: 'recovered'; readonly what: string }
     /** The run did not recover in time, or it ended. */
     | { readonly kind: 'stuck'; readonly what: string; readonly reason: string }
+    /** This machine does not permit the fault (`impossible`), or the worker could not take it (`failed`). */
     | { readonly kind: 'impossible'; readonly reason: string }
     | { readonly kind: 'failed'; readonly reason: string }
     /** The run finished before the fault began or ended. */
@@ -31,6 +32,7 @@ export interface InjectionOptions {
   readonly report: (outcome: FaultOutcome) => Promise<void>;
 }
 
+/** The times until the fault was noticed, the remaining workers trained again, and all did (`wholeMs`). */
 const NO_RECOVERY: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
 
 /** Injects each planned fault into a training run at its step. Returns the outcomes, at the latest when it ends. */
@@ -46,7 +48,7 @@ export async function injectFaults(options: InjectionOptions): Promise<FaultOutc
   for (const planned of plan) {
     const { step, fault, waitsForAll } = planned;
     if (waitsForAll) await Promise.all(outcomes);
-    // Corrupting a message or dropping a link needs connected ranks, so a broken process group must first form again.
+    // Corrupting a message or dropping a link needs connected ranks, so a broken group (generation) must form again.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
     if (needsLinks) await Promise.all(groupFaults);
     if (fault.kind === 'coordinator') await Promise.all(coordinatorFaults);
@@ -91,6 +93,7 @@ async function injectAndWatch(
   try {
     const done = await performFault(planned, scene).finally(performed);
     if (done.kind !== 'done') return { planned, step, ...NO_RECOVERY, result: done };
+    // `over` resolves when the fault's duration has passed, and `what` describes the fault.
     void done.over.then(() => watch.over());
     const patience = new AbortController();
     const inTime = await Promise.race([

@@ -40,7 +40,7 @@ export interface EmbedResult {
   readonly dimension: number;
   /** The number of corrupt images that were skipped. */
   readonly broken: number;
-  /** The hashes of the model and of the data. */
+  /** `model` is the hash of the model, and `fingerprint` that of the data. */
   readonly model: string;
   readonly fingerprint: string;
   /** The number of images that this call embedded, and the time that it took. */
@@ -55,7 +55,7 @@ export interface EmbedDependencies {
   readonly onProgress?: (progress: EmbedProgress) => void;
 }
 
-/** The output names at most this many corrupt images. Their file lists all. */
+/** At most this many corrupt images are printed. A file beside the output lists them all. */
 const MAX_LISTED = 10;
 
 /**
@@ -64,6 +64,7 @@ const MAX_LISTED = 10;
  */
 export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<EmbedResult> {
   const { print, stream, onProgress } = dependencies;
+  // This is the output's file format, such as .npy. In contrast, `flags.layout` says how the images are labelled.
   const layout = layoutOf(flags.output);
   const kind = dataKind(flags.kind);
   const threads = optionalInteger('--threads', flags.threads, 1);
@@ -91,6 +92,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     data: { name, path: absoluteSource(flags.images), kind, fingerprint, readerVersion, labels, images: numImages },
   };
   await using output = await openEmbeddings(flags.output, settings);
+  // An earlier call has processed this many images. `output.finished` is null unless it completed the file.
   const before = output.next;
   let [seconds, numZero] = [0, 0];
   if (output.finished === null) {

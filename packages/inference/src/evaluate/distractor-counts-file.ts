@@ -5,8 +5,9 @@ import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
 import { writeOutput } from './output-file.ts';
 
-// MegaFace ranks matches among a million images of other people (distractors). Each process takes a part of them, and
-// counts how many outrank each of M matches at S gallery sizes (`ahead_MS`) and a histogram of scores (`impostors`).
+// MegaFace ranks true matches among a million images of other people (distractors), of which each process takes a part.
+// `ahead_MS` counts the distractors that outrank each of M matches at each of S gallery sizes (`sizes`). `impostors` is
+// a histogram of their scores, `ranges` says which were counted, and `numZero` counts those with an all-zero embedding.
 
 /** The counts of two parts can be merged only if they have the same origin. */
 export interface CountsOrigin {

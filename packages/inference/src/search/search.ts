@@ -27,7 +27,7 @@ import { writeGallery } from './write-gallery.ts';
 
 /** The options of `circlet search`. Numbers may be given as text. */
 export interface SearchFlags extends LinkFlags {
-  /** A file that `embed` wrote, or images, which are embedded first. */
+  /** The images to search: an embeddings file that `circlet embed` wrote, or a data set, which is embedded first. */
   readonly index: string;
   readonly query: string;
   /** The default is the model that made the index. An index of images needs one. */
@@ -71,7 +71,7 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
   const threads = optionalInteger('--threads', flags.threads, 1);
   const index = maybeLayoutOf(flags.index) === null ? null : openIndex(flags.index);
   const { directory } = locateTensorflow();
-  // Queries are decoded by the same version of the rules as the index's images, which is 1 if the index names none.
+  // Queries are read by the same version of the data-loading rules as the index. `about` is the index's metadata.
   const readerVersion = index === null ? undefined : (index.about.data.readerVersion ?? 1);
   await using queries = await openImages(flags.query, 'auto', flags, readerVersion);
   queries.caveats.forEach((caveat) => dependencies.print(`${queries.name}: ${caveat}`));

@@ -12,7 +12,7 @@ import { rowsAt } from '../embed/rows-at.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
 
 // This file prepares the thumbnails of a training report: a 2-D map of the embeddings, and example retrievals.
-// Shapes: N = embedded images, S = images of the map, D = dimension.
+// Shapes: N = embedded images, S = images of the map, D = dimension. An item is an image's index in the data set.
 
 /** A sprite sheet: equal tiles in row-major order, as one JPEG in base64. */
 export interface Sheet {
@@ -41,8 +41,9 @@ export interface Gallery {
 }
 
 export interface GalleryRow {
+  /** The query's class. */
   readonly name: string;
-  /** The cosine of the nearest match minus that of the nearest non-match. `name` is the query's class. */
+  /** The cosine of the nearest match minus that of the nearest non-match. */
   readonly margin: number;
   readonly neighbours: readonly { readonly name: string; readonly isRight: boolean; readonly cosine: number }[];
 }
@@ -56,7 +57,7 @@ export interface PictureSource {
   readonly seed: number;
 }
 
-/** A plot of about 640 pixels can show this many images apart. */
+/** A plot of about 640 pixels has room for this many thumbnails. The `_PIXELS` limit the side of a thumbnail. */
 const MAP_IMAGES = 350;
 const MAP_COLUMNS = 20;
 const MAP_PIXELS = 32;

@@ -19,7 +19,7 @@ import { itemsOfWholeClasses } from './sampled-items.ts';
 /** The metrics and plots of a model's held-out embeddings, computed once for its report. */
 export interface ModelSummary {
   readonly format: 1;
-  /** The model's `modelHash`. */
+  /** `model` is the model's hash, and `data` is the data set's name. */
   readonly model: string;
   readonly data: string;
   /** The number of embedded images, out of `ofImages` held-out ones. */
@@ -28,7 +28,7 @@ export interface ModelSummary {
   readonly classes: number;
   readonly seconds: number;
   readonly scores: PairScores;
-  /** The metrics of the same images with the initial weights, or null if the file of those is gone. */
+  /** The metrics of the same images with the weights from before training, or null if their file is gone. */
   readonly untrained: PairScores | null;
   /** The baseline of raw pixels minus their mean image, or null if they would not fit into memory. */
   readonly rawPixels: PairScores | null;
@@ -47,11 +47,12 @@ export interface SummariseOptions {
 
 /** All pairs of this many images are compared in seconds. A larger set is sampled by classes. */
 const MAX_IMAGES = 12_000;
-/** Images are embedded twice, so large ones are limited to about this many pixels, but to at least `MIN_IMAGES`. */
+/** Images are embedded twice, so their total pixels are limited to this, but at least `MIN_IMAGES` are allowed. */
 const MAX_PIXELS = 2 ** 24;
 const MIN_IMAGES = 2_000;
-/** The report must not outlast a short training, so it takes this share of the images trained, but at least `MIN_IMAGES_IF_SHORT`. */
+/** A report must not take longer than its training, so it embeds at most this fraction of the samples trained on. */
 const FRACTION_OF_TRAINING = 1 / 8;
+/** It may embed this many images even after a very short training. */
 const MIN_IMAGES_IF_SHORT = 512;
 
 /** Embeds a model's held-out images, and writes the summary that its report needs. @throws WorkerUsageError */
@@ -137,7 +138,7 @@ async function loadInitialWeights(trainer: Trainer, recipe: Recipe, print: (line
   }
 }
 
-/** Returns a callback that prints the progress at intervals. */
+/** Returns a callback that takes the finished fraction (`share`) of the images, and prints it at intervals. */
 function progressPrinter(numImages: number, when: string, print: (line: string) => void): (share: number) => void {
   const progress = progressLine({ write: (line) => print(`${when}: ${line.trimEnd()}`) });
   return (share) => progress.update({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });

@@ -37,7 +37,7 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
   readonly split: DatasetSplit;
   /** These are shown before the first step, for example if the run cannot be evaluated. */
   readonly warnings: readonly string[];
-  /** This is the full data set's fingerprint, which the ranks compare before the first step. */
+  /** The hash of the full data set, which the ranks compare before the first step. */
   readonly fingerprint: string;
   readonly sampler: PlannedSampler;
   readonly shape: ImageShape;
@@ -46,11 +46,11 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
   evaluation(items: Int32Array): Promise<ImageBatch>;
   /** The reported metrics are measured on these images. It is null if nothing is held out. */
   readonly test: HeldOut | null;
-  /** The training classes that `validation.classEvery` holds out pick the best checkpoint. If this is null, `test` does. */
+  /** The classes that are withheld from training to pick the best checkpoint. If this is null, `test` picks it. */
   readonly validation: HeldOut | null;
   /**
-   * Makes all further batches hold the features of a linear probe's frozen backbone. It computes those of the remaining steps now, and
-   * with `includesHeldOut` those of the evaluated images too.
+   * For a linear probe, makes all further batches hold the frozen backbone's features instead of pixels. It computes
+   * the features for the remaining steps now, and with `includesHeldOut` those of the held-out images too.
    */
   cacheFeatures(extract: Trainer['features'], options: CacheOptions): Promise<void>;
   /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
@@ -59,7 +59,7 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
   readonly skipped: readonly { readonly id: string; readonly reason: string }[];
 }
 
-/** A decoder process works on this many images at a time, so each additional process needs as many more prefetched. */
+/** A decoder process holds this many images at a time, so this many more are prefetched for each additional one. */
 const IMAGES_PER_DECODER = 64;
 
 /**
@@ -92,7 +92,7 @@ export async function openTrainingData(
     resize,
     augment: augmentOptions(augmentation, source),
     transforms: recipe.data.transforms,
-    // This limit is never reached, because a rank queues only its own micro-batches.
+    // `AHEAD` batches are prefetched. This limit is never reached, because a rank queues only its own micro-batches.
     prefetch: (AHEAD + 1) * numShards + extraShards,
     maxBroken,
   });

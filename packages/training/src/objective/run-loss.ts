@@ -8,6 +8,9 @@ import { memoryIn } from './cross-batch-memory.ts';
 import type { LossInput } from './losses.ts';
 import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from './objective.ts';
 
+// Shapes: B = samples, D = embedding dimension, C = classes, R = this rank's rows of the class weights (the head).
+// `sample_2RK` is an excerpt of the similarities for plots, and `remembered_BD` goes into the cross-batch memory.
+
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 type Outputs = Readonly<Record<LossInput, tf.Tensor2D>>;
 
@@ -33,6 +36,7 @@ export function lossOfRun(
     const head_CD = parameters[HEAD] as tf.Tensor2D;
     terms.push(classObjective(losses.classLevel, outputs, head_CD, labels_B, recipe.batch.global));
   }
+  // A penalty is the network's auxiliary loss for one micro-batch, so it is weighted by that share of the global batch.
   const batchFraction = plan.runSize / plan.batchesInRun / recipe.batch.global;
   for (const penalty of penalties) terms.push(fp32(() => withoutStatistics(tf.mul(penalty, batchFraction))));
   // The statistics come from the losses over the global batch, if there are any.

@@ -21,8 +21,9 @@ export interface TrainingVariables extends Disposable {
   readonly memory: Variables;
   /** `optimizer/loss-scaling`, in fp16. */
   readonly scaling: Variables;
+  /** The optimizer's parameter groups. The tensors of a flat group (`isFlat`) share one vector. */
   readonly groups: readonly ParameterGroup[];
-  /** Returns by name the variables that own memory: those of `groups`, their optimizer state and EMA, and `BUFFERS`. */
+  /** Looks up variables that own their memory, unlike views: a group, its optimizer state or EMA, or `BUFFERS`. */
   storage(names: readonly string[]): Variables;
   /** Returns the variables of a checkpoint, in an order that is the same on all ranks. */
   all(): Variable[];

@@ -24,7 +24,7 @@ export interface MicroBatchPosition {
   readonly last: boolean;
 }
 
-/** This float32 vector is summed with the gradients. It holds the loss, its statistics, and those of batch norm. */
+/** The name of a float32 vector that is summed like the gradients: the loss, its statistics and batch norm's. */
 export const TOTALS = 'totals';
 
 /** The last graph outputs the squared L2 norms of the backbone's and the head's gradient under this name. */
@@ -51,12 +51,12 @@ interface GradientSpec {
   readonly shape: readonly number[];
 }
 
-/** Returns a gradient's shape on this rank. With Partial FC (a sampled head), it has only the step's class weights. */
+/** Returns a gradient's shape on this rank. With Partial FC, the class weights (head) have only the sampled rows. */
 export function gradientShape({ head, rank }: TrainingPlan, { name, shape }: GradientSpec): readonly number[] {
   return name === HEAD && head?.sampled === true ? [head.rowsInStep[rank] as number, ...shape.slice(1)] : shape;
 }
 
-/** Returns the gradients that these graphs compute. Under gradient caching, a sharded head's gradient comes from the batch loss's graph. */
+/** Lists the gradients of these graphs. Under gradient caching, another graph computes that of a sharded head. */
 function computedGradients(plan: TrainingPlan): GradientSpec[] {
   const isHeadCached = plan.gathering === 'cached' && plan.head?.sharded === true;
   return plan.model.parameters
@@ -83,9 +83,9 @@ export function parameterInStep(plan: TrainingPlan, name: string, scope: Program
 }
 
 /**
- * Compiles the forward pass, the loss and the backward pass of one micro-batch. A step's last graph also all-reduces
- * the gradients, and outputs one for each parameter group. (A `Program` is a compiled graph, and a port is a collective
- * op inside one.)
+ * Compiles the forward pass, the loss and the backward pass of one run: `runSize` samples in `batchesInRun` (usually
+ * one) micro-batches. A step's last graph also all-reduces the gradients, and outputs one for each parameter group. (A
+ * `Program` is a compiled graph, and a port is a collective op inside one.)
  */
 export function compileGradients(
   engine: Engine,
@@ -153,12 +153,13 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
   const trainable = computedGradients(plan);
   const { inputs } = scope;
   const scale = inputs[LOSS_SCALE];
-  // With kept activations, one graph holds several micro-batches. Each further one gets its own copy of the parameters,
-  // because tfjs would add the gradients of a shared tensor in 16 bits.
+  // If one graph holds several micro-batches, each further one gets its own copy of the parameters, because tfjs would
+  // add the gradients of a shared tensor in 16 bits.
   const copied = trainable.filter(({ name }) => name !== HEAD);
   const copies = Array.from({ length: plan.batchesInRun - 1 }, () =>
     copied.map(({ name }) => tf.clone(scope.variables[name] as tf.Tensor)),
   );
+  // `sample_2RK` is an excerpt of the similarities for plots, and `remembered_BD` goes into the cross-batch memory.
   let auxiliary:
     (Pick<Objective, 'statistics' | 'sample_2RK' | 'remembered_BD'> & { batchStatistics: tf.Tensor1D }) | undefined;
   const objective = (...values: tf.Tensor[]): tf.Scalar => {
@@ -237,7 +238,7 @@ function allReduceGradients(sums: Tensors, plan: TrainingPlan, inputs: Tensors):
   return outputs;
 }
 
-/** Adds {@link SQUARED_NORMS} to the outputs, and replaces the gradients of a flat variable's parameters with one vector. */
+/** Adds {@link SQUARED_NORMS}, and concatenates the gradients of parameters that share a flat vector, as in FSDP. */
 function withNormsAndFlatGradients(
   engine: Engine,
   plan: TrainingPlan,

@@ -24,15 +24,16 @@ export interface StepPrograms {
 }
 
 /**
- * Lists the graphs that a rank needs for a plan. Their keys contain everything that a resize can change: the number of micro-batches,
- * whether there are peers and, if a graph contains an all-gather, the rank and every rank's number of rows.
+ * Lists the graphs that a rank needs for a step. Their cache keys contain all that changes when workers join or leave:
+ * the number of micro-batches, whether there are peers and, with an all-gather, the rank and every rank's `rowCounts`.
  */
 export function stepPrograms(
   engine: Engine,
   plan: TrainingPlan,
   { parameters, memory }: Pick<TrainingVariables, 'parameters' | 'memory'>,
 ): StepPrograms {
-  // `gathering` is `direct` if the graph all-gathers the embeddings, and `ports` is whether it has collective ops.
+  // `gathering` is `direct` if the graph all-gathers the embeddings, and `cached` with gradient caching. `ports` is
+  // whether it has collectives. It runs `numRuns` times a step, on `runSize` samples (`batchesInRun` micro-batches).
   const { gathering, runSize, batchesInRun, ports, numRuns, rank, rowCounts, recipe } = plan;
   const isSynchronised = recipe.model.batchNorm === 'synchronised';
   const common = [gathering, runSize, batchesInRun, isRankDependent(plan) ? [rank, ...rowCounts] : []];
@@ -47,6 +48,7 @@ export function stepPrograms(
     compile: () =>
       compileGradients(engine, plan, gathering === 'direct' ? { ...parameters, ...memory } : parameters, position),
   });
+  // In deterministic mode the gradients are accumulated outside the graphs, so each graph is both first and last.
   const runs = Array.from({ length: numRuns }, (_, index) =>
     gradients(recipe.deterministic ? { first: true, last: true } : { first: index === 0, last: index === numRuns - 1 }),
   );

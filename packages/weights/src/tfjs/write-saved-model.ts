@@ -15,9 +15,9 @@ const PRODUCER = 134;
 const MAX_STRUCTURE_BYTES = 2 ** 22;
 
 /**
- * Writes a network as TensorFlow's SavedModel, a folder: signature `serving_default` of the tag `serve`, from `images` [N, H, W, C],
- * normalised as in training, to `embeddings` [N, D]. Weights are constants of the graph, so that there are no variables to restore; with
- * them it is 2 GiB at most. `assets.extra/circlet.json` has the metadata.
+ * Writes a network as a TensorFlow SavedModel folder. Its signature `serving_default` (tag `serve`) maps `images`
+ * [N, H, W, C], normalised as in training, to `embeddings` [N, D]. Weights are graph constants, so there are no
+ * variables to restore, and the file is limited to 2 GiB. `assets.extra/circlet.json` has the metadata.
  * @throws WeightsWriteError
  */
 export async function writeSavedModel(folder: string, output: Computed, { metadata }: OnnxOptions): Promise<void> {

@@ -13,7 +13,7 @@ export interface HangWatch {
   receive(id: string, whereabouts: ControlBodies['whereabouts'], nowMs: number): void;
   /** Learns how long phases take from a finished step. */
   applied(progress: ControlBodies['progress']): void;
-  /** Checks for a hang among the workers that are training. The list is empty while they regroup. */
+  /** Checks for a hang among the workers in `training`, which is empty while the process group is formed again. */
   tick(training: readonly { readonly id: string; readonly rank: number }[], nowMs: number): void;
   /** Returns a worker's last status and its age. */
   latest(id: string, nowMs: number): { whereabouts: ControlBodies['whereabouts']; secondsAgo: number } | null;
@@ -45,7 +45,7 @@ export function hangWatch(
   let workers = '';
   const statuses = new Map<string, { readonly whereabouts: ControlBodies['whereabouts']; readonly atMs: number }>();
   let current: Hang | null = null;
-  /** The duration at which the current hang becomes permanent. It is infinite once reported, or if it never does. */
+  /** The current hang becomes permanent after this long. It is infinite once reported, or if there is no limit. */
   let giveUpSeconds = Infinity;
   return {
     receive: (id, whereabouts, atMs) => void statuses.set(id, { whereabouts, atMs }),
@@ -69,7 +69,7 @@ export function hangWatch(
         giveUpSeconds = secondsUntilGivingUp(hang);
         began(hang);
       }
-      // If no rank waits, all are slow, perhaps on a shared disk. Dropping one would not help, so the run waits.
+      // `chain` lists the waiting ranks. If none waits, all are slow, as on a shared disk, and dropping one is no use.
       const isWaitedFor = hang !== null && (isMessageLost(hang) || hang.chain.length > 0);
       if (isWaitedFor && hang.seconds >= giveUpSeconds) {
         giveUpSeconds = Infinity;

@@ -4,7 +4,7 @@ import type { Embedded } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import type { TrainingData } from '@circlet/training/loader';
 
-// Shapes: N = images with an embedding; D = dimension; Q = queries.
+// Shapes: N = images with an embedding; D = dimension; Q = queries. A `similarityBlock` computes their dot products.
 
 /** The dashboard shows a grid of 8 × 6 thumbnails of at most 96 × 96 pixels, which is about 60 kB as a JPEG. */
 const QUERIES = 8;
@@ -17,7 +17,8 @@ const MAX_SHEET_BYTES = 512 * 1024;
  * Finds the nearest neighbors of a few held-out images and draws them as a grid for the dashboard. The queries are
  * evenly spaced and are the same at every evaluation, so the user can watch them improve.
  *
- * @returns The `retrievals` message, or null if there are too few images.
+ * @param unseen - The held-out images. `items_N` has the index in it of each embedded image.
+ * @returns The `retrievals` message, or null if there are too few images or the JPEG is too large.
  */
 export async function retrievals(
   step: number,

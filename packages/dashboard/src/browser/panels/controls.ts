@@ -15,7 +15,7 @@ interface Confirmation {
 export interface Controls {
   show(page: PageState): void;
   drain(worker: WorkerFacts): void;
-  /** Asks for the token that readers need. `problem` says why the previous token failed, and is empty at first. */
+  /** Asks for the token for viewing the page. `problem` says why the last token failed, and is empty at first. */
   unlock(problem: string, onToken: () => void): void;
 }
 

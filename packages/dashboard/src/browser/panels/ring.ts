@@ -15,7 +15,7 @@ const NUM_LISTED_LINKS = 3;
 const MARK_ANGLE = Math.PI / 24;
 const CENTERED = { 'text-anchor': 'middle', 'dominant-baseline': 'middle' };
 
-/** Draws the all-reduce ring, with the throughput of each link and the link that the ranks wait for. */
+/** Draws the all-reduce ring, with the throughput of each link (edge) and the link that the ranks wait for. */
 export function ring(): (page: PageState) => void {
   const caption = element('p', { class: 'aside' });
   const root = element('div', { class: 'ring', role: 'img' });
@@ -79,6 +79,7 @@ function edgeText(edge: EdgeFacts): string {
   return `${edge.from} → ${edge.to}: ${edgeLabels(edge).join(', ')} of the time`;
 }
 
+/** `busy` is the fraction of time with data in flight, and `waiting` that in which the receiver waited for the link. */
 function edgeLabels({ bytesPerSecond, busy, waiting }: EdgeFacts): string[] {
   return [
     ...(bytesPerSecond === null ? [] : [`${bytes(bytesPerSecond)}/s`]),

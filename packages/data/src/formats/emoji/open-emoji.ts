@@ -11,7 +11,7 @@ export interface EmojiOptions extends ProgressOptions {
 
 /**
  * Opens the quick-start data set: 8,161 emoji of 32×32 RGB on white, in 1,219 classes with one drawing per vendor.
- * `sourceIndex` is the vendor. The standard split holds out every second class.
+ * An item's `sourceIndex` indexes the vendors (`sources`). The standard split holds out every second class.
  *
  * The first call renders and caches the images, in about 20 s on two cores. Several processes may call it at once.
  *

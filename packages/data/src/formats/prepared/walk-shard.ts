@@ -32,6 +32,7 @@ export async function* walkShard(path: string, options: WalkOptions = {}): Async
     if (offset + bytes > file.bytes) return null;
     return verifiesChecksum && !isIntactRecord(await file.read(offset, bytes)) ? null : { ...header, offset, bytes };
   };
+  // Records start at multiples of 8 bytes.
   let offset = Math.ceil(from / 8) * 8;
   if (from > 0) {
     // An image may contain the magic number, so the checksum decides where a record starts.

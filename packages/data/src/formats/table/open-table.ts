@@ -16,6 +16,7 @@ import { locateRows } from './locate-rows.ts';
 import { openLabelTable, readRows, type TableRow } from './table-rows.ts';
 import { logUnusedFiles, logUnusedImages } from './unlisted-files.ts';
 
+/** `sourcePattern` finds the camera in an image's file name, and `allowLooseImages` accepts rows without a label. */
 export interface TableOptions extends LinkOptions, Pick<IndexOptions, 'sourcePattern' | 'allowLooseImages'> {
   /** Names the columns that are not recognized, for example `{ label: 'sku' }` or `'label=sku'`. */
   readonly columns?: ColumnNames | string;
@@ -23,6 +24,7 @@ export interface TableOptions extends LinkOptions, Pick<IndexOptions, 'sourcePat
   readonly imageRoot?: string;
 }
 
+/** A table's row, with the image file that was found for it. */
 interface LocatedRow {
   readonly table: string;
   readonly row: TableRow;
@@ -31,7 +33,7 @@ interface LocatedRow {
 
 /**
  * Opens the images that tables of labels (CSV, JSON Lines or Parquet) list, in the order of their rows. A row's `part`
- * is its split, such as `train`. docs/data.md describes the columns.
+ * is its split, such as `train`. `caveats` are warnings, and `notes` are information. docs/data.md lists the columns.
  *
  * @param source - The path that the user gave: the only table, or the folder in which the tables were found.
  * @param listing - The contents of that folder.

@@ -69,6 +69,7 @@ export async function readRows(
   const columns = findColumns(path, header, names, isLabelOptional ? ['path'] : ['path', 'label']);
   const { byRole, rivalLabels } = columns;
   const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
+  // A rival is another column that could be the label. That is an error unless both group the rows in the same way.
   const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
   const rows: TableRow[] = [];
   const numberOf = numberReader();
@@ -90,7 +91,7 @@ export async function readRows(
       const remedy = `Give ${count} numbers there, without thousands separators, or none.`;
       throw new DataTableError(path, `Row ${row} has ${found}. ${remedy}`);
     };
-    // A label in a list of one is a single label.
+    // A list with one entry, such as `['cat']`, is read as that label.
     const label = cell('label').replace(/^\['?([^\s,']*)'?\]$/, '$1');
     if (cell('path') === '' || (label === '' && !isLabelOptional))
       return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
@@ -128,6 +129,7 @@ export async function readRows(
   const warnings: string[] = [];
   if (unknownSplit !== undefined) {
     const problem = `${unknownSplit} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
+    // A column is only tentatively the split if its name, such as `set`, could mean something else.
     if (hasSplits || !columns.isSplitTentative) throw new DataTableError(path, problem);
     warnings.push(`the column ${nameOf('split')} of ${basename(path)} is not used as the split. ${problem}`);
   }
@@ -206,8 +208,8 @@ function cornersOf(path: string, row: number, box: readonly number[], roles: rea
 }
 
 /**
- * Returns a parser for the numbers of one table, which accepts a decimal comma. What could also have a thousands separator is NaN:
- * `1,234` always, and `1.234` once the table has shown a decimal comma.
+ * Returns a parser for the numbers of one table, which accepts a decimal comma. A number that could also have a
+ * thousands separator gives NaN: `1,234` always does, and `1.234` does once the table has shown a decimal comma.
  */
 function numberReader(): (text: string) => number {
   let [hasDecimalComma, hasGroupingPoint] = [false, false];

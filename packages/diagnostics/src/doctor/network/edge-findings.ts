@@ -5,13 +5,13 @@ import type { Attempt, Edge, Obstacle } from './try-edge.ts';
 
 const reach = check('reachability');
 
-/** Why the connection from one host to another (an edge) failed. The last two say which test messages were lost. */
+/** Why the connection from one host to another (an edge) failed, or which size of test messages (frames) it lost. */
 type Failure = Obstacle | 'small frames' | 'large frames';
 
 /**
- * Returns findings for the connections that failed. Failures of one kind toward one host are merged, because its
- * firewall is the usual cause, and so are all attempts of a host that stopped answering. The output thus grows with the
- * hosts, not with their pairs.
+ * Returns the findings of `circlet doctor` for the failed connections. Failures of one kind toward one host are merged,
+ * because its firewall is the usual cause. A host that stopped answering (`attempt` is null) gets one finding too. The
+ * output thus grows with the hosts, not with their pairs.
  */
 export function edgeFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
   const nameOf = (host: number): string => names[host] as string;
