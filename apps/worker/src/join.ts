@@ -32,13 +32,14 @@ export interface JoinOptions extends Omit<ParticipateOptions, 'rejections' | 'mo
 
 /** A worker that is still busy this long after its run has ended kills itself. */
 const LEAVE_MS = 5_000;
-/** The coordinator's clock is sampled this often, so that some sample has a low latency before the drift matters. */
+/** Traces need the coordinator's clock. It is read this often, to get a low-latency sample before the clocks drift. */
 const CLOCK_SAMPLE_MS = 200;
 
 /**
- * Joins a run, trains and leaves. A worker that the coordinator dropped joins again, and keeps its data and compiled graphs.
- * Returns the exit code.
+ * Runs a worker: it joins a run through the coordinator, whose `welcome` holds the run's settings, trains and leaves.
+ * If the coordinator drops it (`LeftBehindError`), it joins again and keeps its data and compiled graphs.
  *
+ * @returns The exit code.
  * @throws the error that prevents it from joining
  */
 export async function joinRun(options: JoinOptions): Promise<number> {
@@ -96,7 +97,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   }
 }
 
-/** Answers the scrapes that the coordinator relays. A scrape that fails here times out there. */
+/** Answers the Prometheus scrapes that the coordinator relays. A scrape that fails here times out there. */
 function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
   link.onMetricsWanted(() => {
     registryText(metrics.registry)

@@ -1,7 +1,7 @@
 import { copyOf } from './frames.ts';
 import type { Reducer } from './reducer.ts';
 
-/** Converts the values that ranks only copy, as in an all-gather, to and from the type in which they are sent. */
+/** Converts floats to and from a message's bytes (payload), for ops that only copy values, such as an all-gather. */
 export interface GatherCodec {
   readonly bytesPerElement: number;
   /**
@@ -17,7 +17,7 @@ export interface GatherCodec {
   release(buffers: readonly Uint8Array[]): void;
 }
 
-/** Also converts the partial sums of an all-reduce, which are always accumulated in float32. */
+/** Also converts the partial sums of an all-reduce. Its `Reducer` does the arithmetic, always in float32. */
 export interface Codec extends GatherCodec {
   /** Encodes values that this rank no longer needs, and overwrites them with the result. */
   encodeInPlace(values: Float32Array): Uint8Array;

@@ -12,10 +12,10 @@ export function foldOf(count: number, numFolds: number): Int32Array {
 
 /** The number of pairs in each fold that each threshold k · step accepts, because their distance is below it. */
 export interface FoldCounts {
-  /** Shape [numFolds][numThresholds]: the accepted same-class pairs. `different` counts the others. */
+  /** Shape [numFolds][numThresholds]: the accepted same-class pairs, and in `different` the different-class ones. */
   readonly same: readonly Int32Array[];
   readonly different: readonly Int32Array[];
-  /** Shape [numFolds]: the total number of same-class pairs. `numDifferent` counts the others. */
+  /** Shape [numFolds]: the number of all same-class pairs, and in `numDifferent` that of different-class ones. */
   readonly numSame: Int32Array;
   readonly numDifferent: Int32Array;
 }

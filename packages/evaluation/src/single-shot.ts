@@ -1,9 +1,10 @@
 /**
- * Returns the distribution of the correct person's rank when the gallery has one random image of each person. Entry r
- * is the probability of rank r + 1. CUHK03's classic protocol estimates the same from ten random galleries.
+ * Returns, for one re-identification query, the distribution of the correct person's rank when the gallery has one
+ * random image of each person. Entry r is the probability of rank r + 1. CUHK03's classic protocol estimates the same
+ * from ten random galleries.
  *
- * For a given image of the correct person, each other person outranks it independently, with the fraction of their
- * images that do. The distribution of their number is built up one person at a time.
+ * Given an image of the correct person, each other person outranks it independently. The probability is the fraction of
+ * that person's images that are more similar. The distribution of how many do so is built up one person at a time.
  *
  * @param row - The query's similarities to the gallery. The lower index wins a tie.
  * @param positives - The images of the correct person, at least one.

@@ -9,7 +9,8 @@ import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
 import { splitBySizes, meanOfParts } from './parts.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = batch size, E = embedding dimension of one learner, D = that of all learners.
+// Shapes: B = batch size, R = compared samples (here B), D = embedding dimension, E = that of one learner. A learner is
+// one slice of the embedding, and the learners form a boosted ensemble.
 
 export interface BierLossOptions {
   /** The learners' relative embedding sizes, as integers. Default: [3, 5, 8], which splits 512 into 96, 160 and 256. */

@@ -3,10 +3,10 @@ import { biasAdd } from './bias-add.ts';
 import { composite, firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
- * Computes (x · weight + bias) · scale for M rows.
+ * Computes (x · weight + bias) · scale for M rows, with I input and O output features, like `F.linear`.
  *
- * The scale is applied to the weight and the bias, which are smaller than the result. TensorFlow can then fuse the product, the bias,
- * and a GELU or a residual sum after them into one op.
+ * The scale is applied to the weight and the bias, which are smaller than the result. TensorFlow can then fuse the
+ * product, the bias, and a GELU or a residual sum after them into one op.
  *
  * @param scale A scalar, or one factor for each output. Default: 1.
  */

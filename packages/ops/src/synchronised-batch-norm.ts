@@ -3,7 +3,7 @@ import { allReduce } from './collectives.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
-// Shapes: C = channels; N = values per channel over all ranks.
+// Shapes: B = this rank's batch, H = height, W = width, C = channels; N = values per channel over all ranks.
 
 /**
  * SyncBatchNorm: batch norm with the statistics of all ranks' batches. The forward pass has two all-reduces (the sums

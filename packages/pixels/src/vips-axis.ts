@@ -1,7 +1,7 @@
 import type { Pixels } from './pixels.ts';
 import { SUBPIXELS, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
 
-/** The box filter leaves at least this shrink factor for the kernel, like PIL's `reducing_gap`. */
+/** A box filter runs first, and leaves at least this factor for the resampling kernel, like PIL's `reducing_gap`. */
 const REDUCING_GAP = 2;
 
 /** libvips computes this many rows at a time (VIPS__FATSTRIP_HEIGHT). */
@@ -52,7 +52,7 @@ interface Reduced {
   readonly values: Uint8Array;
 }
 
-/** Returns whether libvips starts a tile at this position. Within a tile it accumulates the source coordinate, which rounds differently. */
+/** Tells where libvips starts a tile and computes the source coordinate anew. A running sum rounds differently. */
 type IsTileStart = (position: number) => boolean;
 
 /** Shrinks one axis bit for bit as the image library libvips does: by a box filter first, and then by the kernel. */

@@ -2,7 +2,10 @@ import type { OptionValues } from '@circlet/plugins';
 import * as z from 'zod';
 import { builtInLoss, commonLossSchema, type LossRecipe, lossSchema } from './loss-schema.ts';
 
-/** A plugin is a user's file that defines a loss, say. Its options pass here, and are checked once it is loaded. */
+/**
+ * This file has the schemas for the entries of a recipe (training config) that name a plugin, a user's file that
+ * defines a loss or a transform, for example. Any options are accepted here, and checked once the plugin is loaded.
+ */
 export const optionsSchema: z.ZodType<OptionValues> = z.record(z.string(), z.unknown());
 
 const entry = z.looseObject({
@@ -27,7 +30,7 @@ const pluginLoss = entry
     parts,
   }));
 
-/** One loss of a recipe that has plugins: a built-in one if its kind says so, and else a plugin's. */
+/** Parses one loss of a recipe that has plugins: as a built-in loss if `kind` names one, and else as a plugin's. */
 export const pluginLossSchema: z.ZodType<LossRecipe> = z.unknown().transform((written, context) => {
   const isBuiltIn = builtInLoss((written as { kind?: unknown } | null)?.kind) !== undefined;
   const result = (isBuiltIn ? lossSchema : pluginLoss).safeParse(written, { reportInput: true });

@@ -5,9 +5,11 @@ const PROBE_BATCH = 64;
 
 /**
  * Chooses the number of classes in a batch (P), the images of each class (K), and the number of workers. The batch does
- * not depend on the GPU's memory, because a run fits itself into that when it starts.
+ * not depend on the GPU's memory, because a run later picks micro-batches that fit.
  *
- * @throws UsageError
+ * @param trainSizes - The number of training images in each class.
+ * @param mode - `probe` trains only a linear layer, and `quick` fine-tunes for as long as a CPU's time budget allows.
+ * @throws UsageError if no P×K equals the batch size that the user has set (`fixed.batchSize`)
  */
 export function chooseBatch(
   { numGpus, fixed }: Situation,
@@ -46,7 +48,7 @@ function batchOfAbout(size: number, numClasses: number, classSize: number, numWo
   return { P: maxClasses < numWorkers ? maxClasses : maxClasses - (maxClasses % numWorkers), K };
 }
 
-/** Among the factors of the size, takes the K that is nearest to the usual one. @throws UsageError if no P×K has that size */
+/** Returns the P×K = `size` whose K is nearest to the one that `batchOfAbout` chooses. @throws UsageError */
 function batchOfExactly(size: number, numClasses: number, classSize: number, minK: number): Batch {
   const usual = batchOfAbout(size, numClasses, classSize, 1, minK);
   const [best] = Array.from({ length: Math.min(numClasses, size) }, (_, at) => ({ P: at + 1, K: size / (at + 1) }))

@@ -6,12 +6,12 @@ import type { Situation } from './situation.ts';
 type Model = PretrainedSections['model'];
 type Cpu = Pick<Situation, 'numCores' | 'isBf16'>;
 
-/** The side of a square with the most pixels that are chosen, and with the fewest for small images. */
+/** The input has at most about MAX_SIDE² pixels, and small images are enlarged to at least about MIN_SIDE². */
 const MAX_SIDE = 224;
 const MIN_SIDE = 112;
-/** The smallest sides that are chosen to save time. A frozen backbone cannot adapt to smaller images, so it keeps more. */
+/** Saving time never shrinks the side below these. A frozen backbone cannot adapt to small images, so needs more. */
 const MIN_SIDE_FOR_SPEED = { trained: 140, frozen: 168 };
-/** The backbone's passes should fit into this time on a CPU. */
+/** All passes through the backbone in a training run on a CPU should together fit into this time. */
 export const BUDGET_SECONDS: number = 12 * 60;
 /** One AVX2 core reaches about this rate in a backbone's forward pass, decoding included. */
 const FLOPS_PER_CORE = 50e9;
@@ -33,9 +33,9 @@ export interface Resolution {
 }
 
 /**
- * Chooses the network's input size from the images' size and the time that a CPU needs.
+ * Chooses the network's input size from the typical size of the images and the time that a CPU needs.
  *
- * @param budget - The forward passes that must fit into the time. Null means that time does not matter.
+ * @param budget - The run's cost, counted in forward passes of one image. Null means that time does not matter.
  * @param fixed - A size that the user or a trained model has decided.
  */
 export function chooseResolution(

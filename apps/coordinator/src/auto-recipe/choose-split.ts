@@ -19,9 +19,7 @@ const MIN_CLASSES_FOR_VALIDATION = 100;
 const MAX_VALIDATION_IMAGES = 1500;
 
 export interface SplitChoice {
-  /**
-   * Holds out every `unseenEvery`-th class, folder or image (`unseenBy`). It is empty if the data has its own splits.
-   */
+  /** Holds out every `unseenEvery`-th class, folder or image (`unseenBy`). It is empty if the data has its splits. */
   readonly rule: Partial<HoldOutRule>;
   /** The number of images in each class that is not held out. */
   readonly trainSizes: Int32Array;
@@ -40,7 +38,8 @@ export interface ValidationChoice {
 }
 
 /**
- * Chooses which images are trained, and which are held out and reported.
+ * Chooses which images are trained, and which are held out (`unseen`) for the final evaluation. A class is "paired" if
+ * it has at least two images, and so a positive pair. `splitByParts` returns the data's own train/test split, if any.
  *
  * @param fixed - What the user has decided. Data with splits of its own ignores it, as training does.
  * @throws NothingToLearnError when no split leaves pairs on both sides

@@ -44,7 +44,7 @@ const DEFAULT_RUN = 'runs/latest';
 /** Replaces a killed coordinator as its workers train. @throws UsageError, StateVersionError, StateDamagedError */
 export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN): Promise<number> {
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
-  // `numOwn` is set only in a multi-node job that a launcher such as Slurm started.
+  // `local` describes the workers that the coordinator started. `numOwn` is set only under a launcher such as Slurm.
   if (predecessor.state.job.local?.numOwn !== undefined) {
     throw new UsageError(
       `The workers of ${run} have ended with their coordinator, because a launcher started them. Repeat its command with the same --run-dir, or use --resume.`,

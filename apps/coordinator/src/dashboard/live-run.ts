@@ -31,7 +31,8 @@ import { workerList } from './worker-list.ts';
 
 /**
  * Builds the dashboard's view of a run from worker messages and membership changes (workers that join or leave), and
- * publishes it on `feed`. A generation is one process group, which lasts until such a change.
+ * publishes it on `feed`. `feed.touch` marks parts of the view as changed, so that they are sent to the browsers. A
+ * generation is one process group, which lasts until the membership changes.
  */
 export interface LiveRun extends Disposable {
   readonly feed: LiveFeed;
@@ -75,6 +76,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const { recipe, folder, metrics, tokenFile, state, nowMs, earlier } = options;
   const boundary = decisionBoundary(recipe.losses);
   const workers = workerList(nowMs);
+  // This tracks each link (edge) of the all-reduce ring, from the ranks' timings (`pace`) and waits (`whereabouts`).
   const ring = ringWatch();
   const scores = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.curves?.validations);
   const timelines = stepTimelines({
@@ -188,6 +190,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     if (retrievals !== null && retrievals.step > step) retrievals = null;
     feed.touch('scores', 'gallery');
   };
+  /** Replays what the previous coordinator had recorded before a failover. */
   const restore = (observed: ObservedRun, events: EarlierRun['events']): void => {
     const { first, shape, last, lastMs, evaluations } = observed;
     if (first !== null && shape !== null) onTrainingStart(first, shape.startedAtMs);
@@ -237,6 +240,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     },
     changed(before, after) {
       workers.changed(before, after);
+      // A new generation has begun to train.
       if (hasCommitted(before, after)) {
         const agreed = agreedPlan(after);
         if (run === null && agreed !== null) {

@@ -7,11 +7,11 @@ import type { DurableJob } from '../failover/durable-state.ts';
 import type { StateFile } from '../failover/state-file.ts';
 
 /**
- * Keeps the coordinator's state on disk, so that another coordinator can take over at any moment. It holds the
- * `membership` (which workers train) and follows the ledger (the log of trained samples).
+ * Keeps the coordinator's state on disk, so that another coordinator can take over at any moment. The state includes
+ * the `membership` (which workers train). Each write first flushes the ledger, the log of trained samples.
  */
 export interface FailoverWriter {
-  /** Saves the state before workers are sent its effects. Returns false if another coordinator has taken over. */
+  /** Saves the state. Call it before telling workers of a change. Returns false if another coordinator took over. */
   save(state: MembershipState): boolean;
   /** Saves the state and acknowledges the workers' messages, which they then no longer keep for resending. */
   acknowledge(state: MembershipState): void;

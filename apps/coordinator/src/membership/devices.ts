@@ -12,9 +12,9 @@ export function deviceMismatch({ settings: { device } }: MembershipState, { hard
 }
 
 /**
- * Resolves `precision: auto` for workers that join on their own: bf16 if all of them support it, and fp32 otherwise.
- * When a newcomer changes the answer, the earlier workers are told to join again (`leftBehind`) and get the new recipe.
- * Once the first process group (generation) has formed, the precision is fixed.
+ * Resolves `precision: auto` for workers that users start by hand: bf16 if all of them support it, and fp32 otherwise.
+ * `autoRecipes` holds the recipe (training config) for each answer. When a newcomer changes the answer, the earlier
+ * workers are told to join again (`leftBehind`). Once the first process group (generation) has formed, it is fixed.
  */
 export function settlePrecision(state: MembershipState, newcomer: Join): Decision {
   const { settings, members, generation } = state;

@@ -15,7 +15,7 @@ export function drain(state: MembershipState, nowMs: number, reason: string): De
   };
 }
 
-/** Drains the generation to admit waiting workers, once it has trained for at least `dwellMs`. */
+/** Drains the generation to admit waiting workers, after `dwellMs` of training, unless the world size `isFixed`. */
 export function drainForNewcomers(state: MembershipState, nowMs: number): Decision {
   const { settings, stopping, phase, sinceMs } = state;
   const unchanged = { state, effects: [] };

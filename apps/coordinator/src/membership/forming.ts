@@ -6,8 +6,9 @@ import { assignRanks } from './sharded-head.ts';
 import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
 
 /**
- * A worker that can join the next generation (process group). Its `standing` holds its step and whether it has weights.
- * Its `join.slot` is its fixed index among the workers that the coordinator started, or −1.
+ * A worker that can join the next generation (process group). Its `standing` is its report of its step, the batches
+ * that it has consumed, and whether it has weights (`hasState`). Its `join.slot` is its fixed index among the workers
+ * that the coordinator started, or −1. `isAway` means that it is disconnected.
  */
 type Candidate = MemberState & { readonly standing: NonNullable<MemberState['standing']> };
 
@@ -36,7 +37,8 @@ export function isAside({ health }: MembershipState, member: MemberState, nowMs:
 
 /**
  * Forms the next generation (a process group with fixed members) once every member of the last one has left it or is
- * lost. The first generation waits for all of the run's workers.
+ * lost. The first generation waits for all of the run's workers. `settings.isFixed` means that the class weights (the
+ * head) are sharded over the ranks, which fixes the world size.
  */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
   const { settings } = state;
@@ -72,7 +74,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
     : { state: { ...state, phase: 'forming' }, effects: [] };
 }
 
-/** Releases workers that were asked to leave. */
+/** Dismisses workers that were asked to leave. `letGo` keeps their slots until their processes have exited. */
 export function release(state: MembershipState, leaving: readonly MemberState[]): Decision {
   const ids = leaving.map(({ id }) => id);
   const members = state.members.filter(({ id }) => !ids.includes(id));
@@ -86,7 +88,7 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
   };
 }
 
-/** Assigns ranks, and chooses the rank whose weights the lagging ones copy, or else a checkpoint. */
+/** Starts a generation. Lagging ranks (`receivers`) copy the weights of rank `source`; −1 means a checkpoint. */
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
   const { isFixed, numWorkers } = state.settings;
   const generation = state.generation + 1;
@@ -169,7 +171,7 @@ function compare(a: readonly number[], b: readonly number[]): number {
   return at < 0 || (a[at] as number) < (b[at] as number) ? -1 : 1;
 }
 
-/** Counts the workers, even starting or reconnecting ones, and checks if they and pending restarts are enough. */
+/** Counts the workers, including those that start or reconnect. `isEnough` also counts pending restarts. */
 export function countWorkers(state: MembershipState, nowMs: number): { numHere: number; isEnough: boolean } {
   const { settings, health } = state;
   const present = state.members.filter(

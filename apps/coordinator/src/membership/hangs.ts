@@ -25,7 +25,7 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
   return abandon({ ...state, standstill: { step, times } }, nowMs, reason);
 }
 
-/** Drops a worker whose device, call or disk hangs, if the others can continue without it or with its replacement. */
+/** Drops the hanging worker of rank `late`, if the others can continue without it or the coordinator restarts it. */
 function dropLateRank(state: MembershipState, late: number, reason: string, nowMs: number): Decision {
   const { settings } = state;
   const member = state.members.find((other) => isInGeneration(other) && other.rank === late);

@@ -20,7 +20,10 @@ import {
 } from './state.ts';
 import { peerTimeoutMs } from './timeouts.ts';
 
-/** Admits a worker, which then opens its data and compiles its graphs, or refuses it with an error code. */
+/**
+ * Admits a worker to the run, which then opens its data and compiles its graphs, or refuses it with an error code. Like
+ * all handlers here, it returns the coordinator's next state and the effects to perform (messages and logs).
+ */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
   const { settings } = state;
   if (join.circletVersion !== settings.circletVersion) {
@@ -138,7 +141,7 @@ export function onAvailable(
   );
 }
 
-/** Under `head.sharded: auto` the workers decide, because only they open the data. All of them count the same classes. */
+/** Fixes the world size if a worker shards the class weights. Workers decide that, as only they see the classes. */
 function fixIfSharded(state: MembershipState, { shardedHead }: ControlBodies['available']): Decision {
   const { settings } = state;
   if (shardedHead !== true || settings.isFixed || state.generation > 0) return { state, effects: [] };
@@ -149,6 +152,7 @@ function fixIfSharded(state: MembershipState, { shardedHead }: ControlBodies['av
   };
 }
 
+/** Records that a worker is ready for the next generation, and forms that generation or ends the current one. */
 function onCandidate(
   state: MembershipState,
   member: MemberState,
@@ -178,7 +182,8 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     state: withMember(state, { ...member, isLeaving: true }),
     effects: [log('worker asked to leave', { rank, host: join.host, pid: join.pid, reason })],
   };
-  // A worker without weights can leave at once, but a launch that has not started would wait for it forever.
+  // A worker without weights can leave at once. But if the coordinator started it and training has not begun, the run
+  // would wait for it forever, so the run stops.
   if (!isInGeneration(member) && member.standing?.hasState !== true) {
     if (!state.hasTrained && state.settings.restartsWorkers && join.slot >= 0) {
       return andThen(marked, (next) => onStop(next, `${reason}, and without that worker there are too few`));
@@ -188,7 +193,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
   return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }
 
-/** Drains a running generation whose members were asked to leave, or stops the run if too few would remain. */
+/** Ends (drains) the generation after this step so that members can leave, or stops the run if too few remain. */
 export function drainForLeavers(state: MembershipState, nowMs: number, reason: string): Decision {
   const staying = state.members.filter((member) => isInGeneration(member) && !member.isLeaving).length;
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;

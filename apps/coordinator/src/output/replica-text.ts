@@ -2,7 +2,8 @@ import type { ControlBodies } from '@circlet/protocol';
 
 /**
  * Describes a divergence between the workers' weights, and how it was handled. The workers compare hashes of their
- * weights in `numSlices` pieces. `slices` lists those that differed, and `evidence` is the file with the hashes.
+ * weights in `numSlices` pieces. `slices` lists those that differed, and `evidence` is the file with the hashes. Any
+ * `outcome` besides `healed` and `set aside` (quarantined) means that no majority of the workers agreed.
  */
 export function replicaText(difference: ControlBodies['replicasDiffered']): string {
   const { step, outcome, ranks, slices, numSlices, tensors, evidence } = difference;

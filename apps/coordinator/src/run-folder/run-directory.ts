@@ -23,10 +23,10 @@ import {
   STATE_FILE_NAME,
 } from './file-names.ts';
 
-/** These files are there before the run begins, and are no part of it. */
+/** A launcher's job (Slurm, torchrun) writes these files before the run begins, so they do not count as content. */
 const JOB_FILES = [LOCK_FILE, SECRET_FILE];
 
-/** A run's folder. */
+/** The folder in which a training run keeps its checkpoints, logs and results. */
 export interface RunDirectory {
   readonly path: string;
   /** Writes a file atomically. @throws UsageError when that fails, for example on a full disk */
@@ -35,7 +35,7 @@ export interface RunDirectory {
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
   /** Atomically points the `latest` link beside the folder to this run. */
   publish(): void;
-  /** Removes the folder if it holds no results. Hang dumps (flight records) count unless the run was `stopped`. */
+  /** Removes the folder if it holds no results. Hang dumps (flight records) are results unless it was `stopped`. */
   discardIfEmpty(ending?: 'ended' | 'stopped'): void;
 }
 
@@ -64,7 +64,7 @@ export function createRunDirectory({ root, path, recipeName, now }: RunDirectory
   return runDirectoryAt(directory, path === undefined ? { root, isMade: madeRoot } : null, now);
 }
 
-/** Opens an existing run folder. `runs` has the `latest` link, if any; `isMade` says that this run created it. */
+/** Opens a run folder. `runs` is its parent with the `latest` link, if any; `isMade` means this run made that. */
 export function runDirectoryAt(
   directory: string,
   runs: { readonly root: string; readonly isMade: boolean } | null,

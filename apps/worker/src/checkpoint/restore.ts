@@ -6,9 +6,10 @@ import { OtherArithmeticError } from '../errors.ts';
 
 /** The parts of a checkpoint that are not tensors. */
 export interface RestoredState {
+  /** The data sampler's position. `progress` is the training loop's own saved state. */
   readonly sampler: JsonValue;
   readonly progress: JsonValue;
-  /** The properties of the hosts that wrote a deterministic run's checkpoint, or null for other runs. */
+  /** What decided the rounding on the writing hosts, such as CPU and libraries. It is null unless deterministic. */
   readonly arithmetic: JsonValue;
 }
 
@@ -33,7 +34,7 @@ export async function restoreAll(
 }
 
 /**
- * Checks that this host computes like those that wrote the checkpoint, so that a deterministic run keeps its bits.
+ * Checks that this host rounds like those that wrote the checkpoint, so that a deterministic run resumes bit for bit.
  *
  * @param local - This host's properties as `name: value` lines. The list is empty unless the run is deterministic.
  * @throws OtherArithmeticError

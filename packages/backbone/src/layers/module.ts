@@ -10,7 +10,7 @@ export interface Module {
   declare(scope: ModuleScope, path: string): Layer<Tensor>;
 }
 
-/** A module, or a function of tfjs ops without parameters. Method syntax lets that function take a Tensor4D. */
+/** A module, or a function of tfjs ops without parameters. The method syntax makes TypeScript accept a Tensor4D one. */
 export type ModuleLike = Module | { forward(this: void, x: Tensor): Tensor }['forward'];
 
 /** The state that the modules of one network share while they are declared. */

@@ -18,6 +18,8 @@ import type { Initializer, Network } from '../network.ts';
 import { dropoutOption, sharedProblems } from '../option-checks.ts';
 import { tf } from '../runtime.ts';
 
+// Shapes: B = batch, H = height, W = width, C = channels, F = flattened features, D = embedding dimension.
+
 /**
  * The number of blocks in each stage, as in insightface's arcface_torch, whose depth 200 differs from the MXNet network
  * of that name. Depth 10 is an addition for quick experiments and very small datasets.
@@ -92,6 +94,7 @@ export function iresnet(options: IResNetOptions): Network {
     width = stridedSize(width, stride);
   });
   const numFeatures = height * width * inChannels;
+  // In evaluation, `bn2` is skipped here, because it is folded into the linear layer (`normBefore`).
   const convolutions = sequence(...body, unlessFolded(batchNorm(table, 'bn2', inChannels)));
   const embed = sequence(
     dropoutLayer(dropout),
@@ -147,6 +150,7 @@ const IRESNET_CONVOLUTION: Initializer = { kind: 'normal', standardDeviation: 0.
  */
 function improvedBlock(table: NetworkTable, path: string, { inChannels, outChannels, stride }: BlockOptions): Layer {
   const initializer = IRESNET_CONVOLUTION;
+  // In evaluation, both convolutions negate the channels whose slope is above 1, which allows a faster PReLU.
   const slopes = `${path}.prelu.weight`;
   const conv1 = { inChannels, outChannels, kernelSize: 3, stride: 1, initializer, followingPRelu: slopes };
   const conv2 = { inChannels: outChannels, outChannels, kernelSize: 3, stride, initializer, precedingPRelu: slopes };

@@ -11,6 +11,8 @@ import { partsProblems, sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 import { BOTTLENECK_EXPANSION, bottleneckBlock } from './resnet.ts';
 
+// Shapes: B = batch, H = height, W = width, C = channels, R = horizontal stripes, D = embedding dimension.
+
 /** Each branch has a stride for its last stage, and a number of horizontal stripes besides its global feature. */
 const BRANCHES = [
   { name: 'b1', stride: 2, numStripes: 0 },
@@ -18,7 +20,7 @@ const BRANCHES = [
   { name: 'b3', stride: 1, numStripes: 3 },
 ] as const;
 
-/** The embedding has three global features, two halves and three thirds. */
+/** The embedding has eight parts: three features of the whole map, two of its halves and three of its thirds. */
 const NUM_PARTS = 8;
 
 export interface MgnOptions {
@@ -108,7 +110,7 @@ export const mgnBackbone: BuiltInBackbone = defineBuiltIn({
   build: mgn,
 });
 
-/** One part of the embedding, before and after its neck. */
+/** One part of the embedding, before and after its neck (BNNeck), which is a batch norm without an offset. */
 interface Part {
   readonly feature_BD: Tensor2D;
   readonly embedding_BD: Tensor2D;

@@ -19,12 +19,14 @@ import type { Network } from '../network.ts';
 import { sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 
+// Shapes: B = batch, H = height, W = width, C = channels, D = feature or embedding dimension.
+
 export interface ResNetOptions {
   /** Stride of the last stage: 1 keeps a map twice as high and wide for the same parameters. Default 1. */
   readonly lastStride?: 1 | 2;
   /** The stem's max pooling: 'padded' by one pixel as in torchvision (default), or 'ceil' mode as in fast-reid. */
   readonly stemPool?: 'padded' | 'ceil';
-  /** Batch norm with its offset frozen at 0 between features and embeddings (Luo et al., CVPRW 2019). Default true. */
+  /** Adds a BNNeck (Luo et al., CVPRW 2019): a last batch norm whose offset is frozen at 0. Default: true. */
   readonly bnNeck?: boolean;
   /** [height, width, channels]; any size from 16×16 (32×32 with lastStride 2). Default [256, 128, 3]. */
   readonly inputShape?: ImageShape;

@@ -4,7 +4,7 @@ import { allGatherPhase } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
-/** A window has this many chunks but at least MIN_WINDOW_BYTES, which fill a 10 Gb/s link with 6 ms of delay. */
+/** A window has this many chunks, but at least MIN_WINDOW_BYTES, which keep a 10 Gb/s link with 6 ms delay busy. */
 const WINDOW_CHUNKS = 4;
 export const MIN_WINDOW_BYTES = 8_388_608;
 
@@ -53,6 +53,7 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
           if (factor !== 1) scale(parts.at(chunk), factor);
           gather.send(step + 1, chunk);
         } else {
+          // Each last chunk that arrives starts one chunk of the next window, so that the link never idles.
           if (step === lastStep) nextWindow.splice(0, 1).forEach(start);
           gather.receive(frame, chunk, step < lastStep ? step + 1 : null);
         }

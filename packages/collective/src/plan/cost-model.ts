@@ -19,11 +19,12 @@ export interface Calibration {
 
 /**
  * Predicts the time of an all-reduce of `bytes` on the wire (docs/design-notes.md#choosing-an-all-reduce-algorithm).
- * `bench:links` shows how well the model fits.
+ * `hosts` lists the ranks of each host. The benchmark `bench:links` shows how well the model fits.
  *
  * A ring of N ranks takes 2(N − 1) steps of b = bytes/N. A step lasts until its bytes are transferred, b·β, or until
  * its first chunk of c bytes has arrived and been added, α + c(β + γ), whichever is longer. Halving-doubling takes
- * 2·log₂ P sequential steps. Two-level takes a ring of hosts, whose ranks share each link, plus λ per byte.
+ * 2·log₂ P sequential steps, where P is the largest power of two up to N. The two-level (hierarchical) all-reduce costs
+ * λ per byte within each host, plus a ring between the hosts, whose ranks share each link.
  */
 export function predictSeconds(
   algorithm: Algorithm,

@@ -1,8 +1,8 @@
 import { type CipherGCM, createCipheriv, createDecipheriv, type DecipherGCM, getCiphers } from 'node:crypto';
 import koffi from 'koffi';
 
-/** The ciphers (NIST SP 800-38D, RFC 7253) that encrypt and authenticate messages between ranks, named by index. */
-export const CIPHERS = ['aes-256-gcm', 'aes-256-ocb'] as const;
+/** The ciphers (NIST SP 800-38D, RFC 7253) for authenticated encryption (AEAD) of messages between ranks. */
+export const CIPHERS = ['aes-256-gcm', 'aes-256-ocb'] as const; // Peers name a cipher by its index here.
 export type Cipher = (typeof CIPHERS)[number];
 
 export const TAG_BYTES = 16;
@@ -10,7 +10,7 @@ const BLOCK_BYTES = 16;
 /** From this size on, a payload is processed in Node's thread pool, which is then worth the handover. */
 export const POOLED_FROM_BYTES = 131_072;
 
-/** One message. Its text is the payload followed by the header. */
+/** One message to encrypt or decrypt. The cipher processes the payload first, and then the header. */
 export interface AeadMessage {
   readonly cipher: Cipher;
   readonly key: Uint8Array;

@@ -36,7 +36,7 @@ export interface Labeling {
   readonly labelOf: (path: string) => ImageLabel | SkipReason;
 }
 
-/** This is an image folder's split (`part`), and its path below that split, which is '' for the split folder itself. */
+/** Where a folder of images lies: in which split (`part`), and at which path `below` that split's folder, or ''. */
 interface Placement {
   readonly part: Part | undefined;
   readonly below: string;
@@ -113,6 +113,7 @@ function byNames(placements: Placements, readName: NameReader): Labeling {
       if (placement === undefined) return 'outsideSplits';
       const name = readName(path);
       if (name === null) return 'noMatch';
+      // Re-identification data sets such as Market-1501 give unusable (junk) images the identity −1.
       if (name.identity === '-1') return 'junk';
       return { className: name.identity, camera: name.camera, part: resolveSplit(placement.part) };
     },
@@ -194,7 +195,7 @@ function isExtra(name: string, splits: ReadonlyMap<string, Part>): boolean {
   return EXTRA_FOLDER.test(name) || (isTrainingCopy && [...splits.values()].includes('train'));
 }
 
-/** Places the folders below the split folder `top`, which may repeat its name or hold `query` and `gallery`. */
+/** Places each folder in the split `top`. Its `query` and `gallery` folders become splits if it `isEvaluated`. */
 function placeTree(
   top: string,
   part: Part,

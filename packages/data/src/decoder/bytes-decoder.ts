@@ -7,7 +7,8 @@ import { decoderPool } from './pool.ts';
 /** Decodes image files that are in memory, to the same pixels as the loader does for evaluation. */
 export interface BytesDecoder extends AsyncDisposable {
   /**
-   * @param name - What an error calls the image.
+   * @param name - The name of the image in error messages.
+   * @param decoding - `viewer` (the default) applies the EXIF orientation; the others ignore it, as benchmarks do.
    * @returns The pixels, [height, width, channels].
    * @throws CorruptImageError, which affects no other call even if the image crashed its decoder; DecoderStartError
    */

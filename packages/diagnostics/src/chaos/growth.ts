@@ -4,8 +4,8 @@ const MIB = 1_048_576;
 
 /**
  * The resources that are checked for leaks, each with the growth that is tolerated (`slack`). Freed memory is not
- * always returned at once. A TensorFlow graph that was compiled for another world size also keeps views of its last
- * process group's shared memory. They are unmapped, but count as 32 MiB for each worker.
+ * always returned at once. Also, a TensorFlow graph that was compiled for an earlier world size keeps views of shared
+ * memory that is already unmapped. These count as 32 MiB outside the heap for each worker.
  */
 const QUANTITIES = [
   { name: 'resident memory', key: 'residentBytes', unit: 'MiB', slack: 24 * MIB },
@@ -17,11 +17,12 @@ const QUANTITIES = [
   { name: 'open Node handles', key: 'resources', unit: '', slack: 4 },
 ] as const;
 
-/** These are compared without the pipes to running workers. A pipe that outlives its worker still counts. */
+/** These counts include the pipes to running workers, which are subtracted. A pipe that outlives its worker stays. */
 const INCLUDING_PIPES: readonly (keyof Vitals)[] = ['descriptors', 'sockets', 'resources'];
 
 /** The change of one resource of the coordinator or a worker during a fault-injection test, across its restarts. */
 export interface Growth {
+  /** The process: the coordinator or one of the workers. */
   readonly who: string;
   readonly name: string;
   readonly unit: '' | 'MiB';
@@ -37,7 +38,7 @@ export interface Growth {
  */
 const MIN_SAMPLES = 8;
 
-/** Detects leaks by comparing each process's early samples with its late ones. */
+/** Detects leaks by comparing each process's early samples of its resource use (`Vitals`) with its late ones. */
 export function growthOf(all: readonly Vitals[]): Growth[] {
   const names = [...new Set(all.map(({ who }) => who))].toSorted();
   return names.flatMap((who) => {

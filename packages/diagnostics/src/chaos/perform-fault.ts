@@ -28,7 +28,7 @@ export type Injection =
 /** A slowed worker is stopped and continued in this period, which is below all timeouts and above a timer's tick. */
 const DUTY_CYCLE_MS = 50;
 
-/** Injects one fault now. */
+/** Injects one fault now. `fault.victim` is a worker's slot, and `draw` a random number that picks a bit or a link. */
 export async function performFault({ fault, draw }: PlannedFault, scene: FaultTarget): Promise<Injection> {
   if (fault.kind === 'fill') {
     if (scene.ownDisk === null) {

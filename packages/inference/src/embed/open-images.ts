@@ -18,7 +18,7 @@ export interface LinkFlags {
   readonly outsideLinks?: boolean;
 }
 
-/** Opens a data set, plain folder or file without needing labels, by the rules of `readerVersion`. @throws DataError */
+/** Opens images without needing labels. `readerVersion` pins the rules for reading files. @throws DataError */
 export function openImages(
   path: string,
   kind: string,

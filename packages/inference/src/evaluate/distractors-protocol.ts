@@ -31,9 +31,12 @@ const BLOCK = 4096;
 const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
 /**
- * Returns MegaFace's challenge 1: each probe (a `query` image) must find the other probes of its person among
- * distractors, the first million `gallery` images, which show other people. One block of them is in memory at a time.
- * Several processes can each count how many distractors of one part outrank the matches; another merges the counts.
+ * Returns the evaluation of MegaFace's challenge 1: each probe (a `query` image) must find the other probes of its
+ * person among distractors, the first million `gallery` images, which show other people. One block of them is in memory
+ * at a time.
+ *
+ * @param share - This process's job if several divide the work. It either counts how many distractors of one part
+ * outrank the true matches, or merges the files of all such counts and scores them.
  */
 export function distractorsProtocol(share: DistractorShare | undefined): Protocol<DistractorScores | CountedPart> {
   return (dataset) => {
@@ -66,6 +69,7 @@ function countedPart(share: CountedPartOptions, distractors: Int32Array, range: 
     return {
       protocol: 'megaface-part',
       numProbes,
+      // `impostors` is the histogram of the scores of all (probe, distractor) pairs.
       numDistractors: counts.impostors.reduce((sum, cell) => sum + cell, 0) / numProbes,
       conventions: { scores: `of all ${share.numParts} parts together, by --merge; this one is in ${share.counts}` },
     };
@@ -106,6 +110,7 @@ async function count(input: ProtocolInput, distractors: Int32Array, range: Distr
   async function* blocks(): AsyncGenerator<DistractorBlock> {
     for (let begin = range.first; begin < end; begin += BLOCK) {
       const { embeddings_ND, items_N } = await input.embed(distractors.subarray(begin, Math.min(end, begin + BLOCK)));
+      // Corrupt images are missing from `items_N`, so each embedding's index among the distractors is looked up.
       let position = begin - 1;
       const positions = items_N.map((item) => (position = distractors.indexOf(item, position + 1)));
       yield { embeddings: embeddings_ND, positions };
@@ -120,7 +125,7 @@ async function count(input: ProtocolInput, distractors: Int32Array, range: Distr
 
 function scoresOf(input: ProtocolInput, counts: DistractorCounts): Printable<DistractorScores> {
   const scores = evaluateDistractors({ probes: labelled(input.dataset, input, input.dimension), counts });
-  // In this data set, only the noise lists make the reader ignore files.
+  // This data set's reader counts only the images on the lists of mislabeled ones as `notAnImage`.
   const hasNoisy = input.dataset.ignored.notAnImage > 0;
   return { ...scores, conventions: { ...scores.conventions, ...(hasNoisy && { noisy: NOISY }) } };
 }

@@ -39,8 +39,9 @@ export function pathPairs(
 }
 
 /**
- * Accuracy is cross-validated over contiguous folds, each of which needs same and different pairs. A list that already mixes them
- * keeps its order, so that its score equals InsightFace's. Any other is dealt to the folds in turn.
+ * Orders the pairs for cross-validation over contiguous folds, each of which needs same-class and different-class
+ * pairs. A list that already mixes them keeps its order, so that its score equals InsightFace's. The pairs of any other
+ * list are assigned to the folds round-robin.
  *
  * @throws PairListError if there are fewer than two pairs of either kind
  */

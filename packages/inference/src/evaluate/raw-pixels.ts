@@ -8,7 +8,7 @@ const MAX_VALUES = 2 ** 28;
 /** Keeps the pixels of the loaded images, to score them as embeddings. That is the baseline that a model must beat. */
 export interface PixelKeeper {
   readonly load: TrainingData['evaluation'];
-  /** Returns the pixels of all images so far, minus their mean image. */
+  /** Returns the pixels of the N images so far, minus their mean image, as [N, D], with their data set indices. */
   embedded(): Embedded;
 }
 
@@ -25,7 +25,7 @@ export function pixelKeeper(
     async load(wanted) {
       const batch = await load(wanted);
       wanted.forEach((item, index) => {
-        // The loader has replaced a corrupt image with another one.
+        // The loader returns another image in place of a corrupt one. That substitute must not be scored.
         if (batch.items[index] !== item) return;
         all.set(batch.images.subarray(index * numValues, (index + 1) * numValues), kept.length * numValues);
         kept.push(item);

@@ -7,7 +7,7 @@ import { galleryPage } from './gallery-page.ts';
 import type { SearchResult } from './search-queries.ts';
 import { thumbnails } from './thumbnails.ts';
 
-/** Writes the HTML page of a search's results. @throws WorkerUsageError if it cannot be written */
+/** Writes an HTML page with thumbnails of each query and its nearest `images`. @throws WorkerUsageError */
 export async function writeGallery(
   file: string,
   { about, path }: EmbeddingIndex,

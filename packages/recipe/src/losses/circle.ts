@@ -29,6 +29,7 @@ const circle = {
 
 interface PairOptions extends CircleOptions {
   mining: MiningRecipe | null;
+  /** The cross-batch memory (XBM), a queue of earlier embeddings that each batch is also compared with. */
   memory: MemoryRecipe | null;
   reduction: 'anchor-mean' | 'pooled' | 'pooled-triangle';
 }
@@ -64,7 +65,7 @@ export const classCircle: BuiltInLoss<'class-circle', CircleOptions> = registerL
   build: ({ options, library }) => library.classCircleLoss(fiveParameters(options)),
 });
 
-/** Derives the optima and margins that the recipe leaves open from m, by Eq. 8 of the paper. */
+/** Returns γ, the optima and the margins. Those that the config leaves null follow from m, by Eq. 8 of the paper. */
 function fiveParameters({ gamma, margin, ...options }: CircleOptions) {
   return {
     gamma,

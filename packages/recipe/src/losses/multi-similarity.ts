@@ -7,6 +7,7 @@ interface Options {
   beta: number;
   base: number;
   epsilon: number | null;
+  /** The cross-batch memory (XBM), a queue of earlier embeddings that each batch is also compared with. */
   memory: MemoryRecipe | null;
 }
 

@@ -26,7 +26,7 @@ const SINGLE_RANK: Collectives = {
 
 /**
  * Traces a tfjs function into a TensorFlow graph, and returns it as a `Program`: a compiled graph that can be run many
- * times. While it runs on a pool thread, JavaScript serves its collective ops (ports).
+ * times. While it runs on a thread of Node's pool, JavaScript performs its collective ops, which are called ports.
  */
 export function compileProgram(
   runtime: Runtime,
@@ -45,7 +45,7 @@ export function compileProgram(
   traced.graph.delete();
   const configProto = encodeConfigProto(runtime.options, traced.channelsFirst);
   const server = createPortServer(runtime, functionName, traced.ports);
-  // At its cancellation points, the graph passes a dummy token through this queue, which fails once it is cancelled.
+  // Wherever a run may be stopped, the graph passes a dummy token through this queue, which fails once cancelled.
   const tokens = traced.hasCancellationPoints
     ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], -1)
     : null;
@@ -117,7 +117,7 @@ export function compileProgram(
     },
   };
 
-  /** Calls the function already cancelled, so TensorFlow optimizes the graph and creates kernels, but runs none. */
+  /** Makes a call that is already cancelled, so TensorFlow optimizes the graph and creates kernels, but runs none. */
   async function instantiate(): Promise<void> {
     const dummyInputs = Object.values(definition.inputs).map((spec) => uploadTensor(runtime, spec, zerosOf(spec)));
     const release = await runtime.threadBudget.take(1, new AbortController().signal);

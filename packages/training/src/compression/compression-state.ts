@@ -5,14 +5,15 @@ import { disposeAll } from '../step/host-arrays.ts';
 import { type Compression, compressionInputs, errorName, INVERSE_WORLD_SIZE, warmStartName } from './power-sgd.ts';
 
 /**
- * PowerSGD's error buffers and warm starts on one worker's device. Unlike the weights, they may differ between workers,
- * so they are not saved in checkpoints, copied to new workers or compared across ranks. Workers whose warm starts
- * differ still get equal sums, and have equal warm starts again after one step.
+ * The state of PowerSGD, the low-rank gradient compression, on one worker's device: the error-feedback buffers, and the
+ * warm starts (the last step's Q matrices). Unlike the weights, they may differ between workers, so they are not saved
+ * in checkpoints, copied to new workers or compared across ranks. Workers whose warm starts differ still get equal
+ * sums, and have equal warm starts again after one step.
  */
 export interface CompressionState extends Disposable {
   /** Returns the inputs of a compressed step. The caller must not dispose them. */
   inputs(compression: Compression, worldSize: number): Record<string, DeviceTensor | HostArray>;
-  /** Takes over the next state from the outputs of a step that is applied, and returns the other outputs. */
+  /** Keeps the new buffers from the outputs of a step that was not skipped, and returns the other outputs. */
   commit(outputs: Readonly<Record<string, DeviceTensor>>): Record<string, DeviceTensor>;
   /** Makes the next step start with empty error buffers and the seed's warm starts. */
   reset(): void;
@@ -54,6 +55,7 @@ export function compressionState(engine: Engine, seed: number): CompressionState
 function initialState(engine: Engine, compression: Compression, seed: number): Record<string, DeviceTensor> {
   const specs = compressionInputs(compression);
   const state: Record<string, DeviceTensor> = {};
+  // A stack is a group of gradient matrices that are compressed together.
   compression.stacks.forEach((_, index) => {
     const [error, q] = [specs[errorName(index)], specs[warmStartName(index)]] as [TensorSpec, TensorSpec];
     state[errorName(index)] = engine.upload(error, new Float32Array(numValues([error])));

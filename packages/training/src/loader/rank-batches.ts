@@ -18,7 +18,7 @@ export interface RankBatches {
   batches(position: number): Promise<TrainingBatch[]>;
   /** Returns the corrupt images that were found since the last call, each with its replacement. */
   takeReplaced(): readonly ReplacedImage[];
-  /** Returns the items that this rank trains from a position to the end of the run. */
+  /** Returns the data set indices (items) of all images that this rank trains on from a position to the run's end. */
   itemsFrom(position: number): Int32Array;
 }
 
@@ -30,7 +30,7 @@ interface RankBatchesOptions {
   readonly loader: ImageLoader;
   /** This many micro-batches are prefetched beyond {@link AHEAD} batches, to keep additional decoder processes busy. */
   readonly extraShards: number;
-  /** Returns the cache that takes the loader's place, once a linear probe has one. */
+  /** Returns the cache of a frozen backbone's features, which replaces the loader when a linear probe has one. */
   readonly currentCache: () => FeatureCache | undefined;
 }
 
@@ -70,7 +70,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       if (cache === undefined) loaded.push(...(await Promise.all(requested.map((request) => loader.load(request)))));
       // The backbone runs one batch at a time.
       else for (const { items } of requested) loaded.push(await cache.load(items));
-      // The step was abandoned while it was loading, so nothing is recorded.
+      // `deal` was called during the load, so this step was abandoned and nothing is recorded.
       if (rangeAtStart !== shardRange) return loaded;
       requested.forEach(({ items, augment: { shard } }, index) => {
         const first = position * globalBatch + shard * sampler.shardSize;

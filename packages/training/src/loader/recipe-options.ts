@@ -1,7 +1,7 @@
 import type { AugmentOptions, ImageShape, OpenDatasetOptions } from '@circlet/data';
 import type { DataRecipe, Recipe } from '@circlet/recipe';
 
-/** Returns the options with which a recipe's own data is opened. */
+/** Converts the `data` section of a recipe (training config) to the options with which its data set is opened. */
 export function datasetOptionsOf(data: DataRecipe): OpenDatasetOptions {
   const { kind, outsideLinks, readerVersion, layout, columns, namePattern, cameraPattern, imageRoot } = data;
   return {
@@ -12,7 +12,7 @@ export function datasetOptionsOf(data: DataRecipe): OpenDatasetOptions {
   };
 }
 
-/** Other data of the same kind as a model's training data is opened with the same plugin options. */
+/** Returns the recipe's options for a plugin's data format, if other data to open has that same format (`kind`). */
 export function pluginOptionsOf(data: DataRecipe, kind: string): OpenDatasetOptions['pluginOptions'] {
   return kind === data.kind ? data.options : undefined;
 }

@@ -9,6 +9,8 @@ import { usesXla } from './fusion.ts';
 import { HEAD, numValues } from './model.ts';
 import { planTraining, type TrainerOptions, type TrainingPlan } from './training-plan.ts';
 
+// Shapes: B = global batch, C = classes, R = this rank's classes, D = embedding dimension.
+
 /** The estimate is raised by this factor for cuDNN's workspaces and the allocator's fragmentation. */
 const HEADROOM = 1.1;
 
@@ -32,6 +34,7 @@ export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
   return HEADROOM * (Float32Array.BYTES_PER_ELEMENT * numFloats + activationBytes(options.engine, plan));
 }
 
+/** Returns the traced pass's peak bytes. `head` is the class weights, and `memory` the cross-batch memory (XBM). */
 function activationBytes(engine: Engine, plan: TrainingPlan): number {
   const { recipe, model, head, memory, rank, batchesInRun } = plan;
   const dimension = model.network.embeddingDimension;
@@ -44,6 +47,7 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
   for (const { name, shape } of [...model.parameters, ...(memory === null ? [] : memorySpecs(memory, dimension))]) {
     inputs[name] = { shape, dtype: 'float32' };
   }
+  // With Partial FC, a step uses only a sample of the class weights' rows.
   if (head?.sampled === true) inputs[HEAD] = { shape: [head.rowsInStep[rank] as number, dimension], dtype: 'float32' };
   const trainableNames = model.parameters.filter(({ trainable }) => trainable).map(({ name }) => name);
   using program = engine.compile({
@@ -61,7 +65,7 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
   return program.peakBytes ?? 0;
 }
 
-/** Builds a loss with the tensor sizes of the real one. Zeros stand in for the rest of the global batch. */
+/** Builds a loss of the real tensor sizes for `runSize` samples. Zeros stand in for the rest of the global batch. */
 function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
   const { recipe, losses, head, runSize, batchesInRun } = plan;
   const { global } = recipe.batch;

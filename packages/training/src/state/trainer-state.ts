@@ -41,7 +41,7 @@ export function holdVariables(variables: readonly Variable[], head: HeadPlan | n
   return { step, tensors, [Symbol.dispose]: () => tensors.forEach((tensor) => tensor[Symbol.dispose]()) };
 }
 
-/** Copies a held state to the host. */
+/** Copies the snapshots that `holdVariables` took from the device to the host. */
 export async function readHeld({ step, tensors: held }: HeldState): Promise<TrainerState> {
   const tensors = new Map<string, StateTensor>();
   for (const [name, { shape, part, read }] of held) {

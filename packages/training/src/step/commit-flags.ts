@@ -20,7 +20,7 @@ export interface Wishes {
   readonly save: boolean;
 }
 
-/** The commit flags of one step, which are passed to `Trainer.gradients`. */
+/** The commit flags of one step, for `Trainer.gradients`. `mark()` writes this rank's flags into `marks`. */
 export interface StepBallot extends Ballot {
   /** Returns the decisions of all ranks. Call it after the gradients are computed. */
   outcome(): Vote;
@@ -32,9 +32,9 @@ const NUM_REQUESTS = 3;
  * Creates the next step's commit flags: a few numbers that are all-reduced with the gradients, so that all ranks stop,
  * resize or save at the same step if any of them asks for it.
  *
- * The flags also check that all ranks' weights are equal. They hold the step number and the hash of one slice of the
- * weights, another in every step. Each of those bits has two flags, one set by the ranks where the bit is 1 and one by
- * the others. The ranks agree if no bit comes back with both flags set. That takes 780 bytes for any world size.
+ * The flags also check that all ranks' weights are equal. They hold the bits of the step number and of the hash of one
+ * slice of the weights; each step hashes the next slice. Each bit has two flags, one set by the ranks where the bit is
+ * 1 and one by the others. The ranks agree if no bit comes back with both set. That takes 780 bytes for any world size.
  */
 export async function stepBallot(
   worldSize: number,

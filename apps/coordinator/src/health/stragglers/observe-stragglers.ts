@@ -7,8 +7,9 @@ import { addTimings, type Member, NO_STRAGGLER, type AnnouncedStraggler } from '
 
 /** Reports stragglers (slow ranks that all others wait for) to the user, the metrics, events.jsonl and the report. */
 export interface StragglerObserver {
-  /** Adds a rank's step timings. */
+  /** Adds the step timings (`pace`) of the worker `from`, which is one of the process group's `members`. */
   pace(members: readonly Member[], from: string, pace: TimingReport): void;
+  /** All stragglers so far, for the report. The current one has no `lastStep`. */
   readonly seen: readonly ReportedStraggler[];
 }
 

@@ -33,9 +33,9 @@ export interface PreparedList {
 export interface Manifest {
   readonly version: number;
   readonly name: string;
-  /** This is the original data set's fingerprint, and the storage form: `as encoded`, or the size of the raw pixels. */
+  /** `fingerprint` identifies the original data set. `stored` is `as encoded`, or the size of images kept as pixels. */
   readonly from: { readonly fingerprint: string; readonly stored: string };
-  /** This is how the original images are decoded. Older sets lack it, which means `version-1`. */
+  /** These rules turn image files into pixels, for example by EXIF orientation. Absent means `version-1`. */
   readonly decoding?: Decoding;
   readonly images: number;
   readonly classes: number;
@@ -50,7 +50,7 @@ export interface Manifest {
   readonly duplicatesAcrossClasses: number;
   /** This counts the files that were skipped in the original data set. It is missing in older sets. */
   readonly ignored?: Readonly<Record<IgnoredReason, number>>;
-  /** These are the copied metadata files. Older sets lack this field. */
+  /** These are the copied metadata files of the IJB face benchmarks. Older sets lack this field. */
   readonly lists?: readonly PreparedList[];
   readonly shards: readonly PreparedShard[];
   /** These are the checksums of index.bin, classes.jsonl and, if it exists, pairs.bin. */
