@@ -33,14 +33,14 @@ import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
 
-/** The settings of this host. Everything else comes from the coordinator. */
+/** The settings of this host. All others, such as the recipe (training config), come from the coordinator process. */
 export interface BuildOptions {
   readonly threads: number | undefined;
   /** The location of the data on this host. Default: the recipe's. */
   readonly data: string | undefined;
   /** The address and access rules of the HTTP server for `/metrics`. */
   readonly metrics: PageAccess;
-  /** The number of decoder processes. Default: the recipe's, else what suits the device. */
+  /** The number of processes that decode images. Default: the recipe's, else what suits the device. */
   readonly decoders?: number | undefined;
 }
 
@@ -87,6 +87,7 @@ export async function buildWorker(
 ): Promise<BuiltWorker> {
   let recipe = parseStoredRecipe(welcome.recipe);
   mustMatchPlugins(activePlugins(), recipe);
+  // A memory plan sets gradient accumulation and activation checkpointing. The later ones need less GPU memory.
   const { memoryPlans = [] } = welcome;
   if (memoryPlans[0] !== undefined) recipe = withMemoryPlan(recipe, memoryPlans[0]);
   const metrics = workerMetrics();
@@ -107,7 +108,7 @@ export async function buildWorker(
       throw error;
     },
   );
-  // If the recipe leaves open whether the head (the class weights) is sharded, the number of classes decides.
+  // Unless the recipe says whether the head (the class weights) is sharded, the number of classes decides.
   const isHeadOpen = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
   if (isHeadOpen) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
   setPhase(0, 'starting TensorFlow');

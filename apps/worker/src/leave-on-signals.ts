@@ -14,7 +14,7 @@ export type Starter = 'user' | 'coordinator' | 'task';
 /** npx, Nx and the worker's own parent process pass a Ctrl-C on, so one key press arrives several times within this interval. */
 const SAME_PRESS_MS = 500;
 
-/** Returns a signal that a request to leave aborts, with the reason. A repeated SIGTERM never costs the checkpoint. */
+/** Returns an AbortSignal that fires when an OS signal asks the worker to leave. SIGTERM never kills it outright. */
 export function leaveOnSignals(starter: Starter): AbortSignal {
   const leave = new AbortController();
   let askedAtMs = Infinity;

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// This entry point runs one job, such as training or evaluating, that the command line or the parent process names.
+// This entry point runs one task, such as training (`join`) or evaluating, which argv or the parent process names.
 import { once } from 'node:events';
 import { errorText, EXIT } from '@circlet/common';
 import { CommanderError } from 'commander';
@@ -25,7 +25,7 @@ async function run(request: TaskRequest): Promise<void> {
 async function answerRequest(): Promise<void> {
   if (!process.connected) return endWithParent();
   const [request] = (await once(process, 'message')) as [TaskRequest];
-  // A training worker reports over its control connection.
+  // A training worker reports over its own socket to the run's coordinator, so it sends its parent no replies.
   if (request.name === 'join') return run(request);
   const send = (reply: TaskReply): Promise<unknown> => new Promise((sent) => process.send?.(reply, sent));
   try {
@@ -42,6 +42,7 @@ async function answerRequest(): Promise<void> {
 
 try {
   if (process.argv.at(-1) === AWAIT_REQUEST) await answerRequest();
+  // TensorFlow's blocking calls need a large libuv thread pool. Without one, the program starts itself again with it.
   else if (hasLargePool(process.env)) await runCommandLine(process.argv, run);
   else process.exitCode = await runWithLargePool(process);
 } catch (error) {

@@ -1,3 +1,4 @@
+// Writes, verifies and reads training checkpoints and safetensors files, and transfers them between hosts.
 export {
   becomeWriter,
   checkpointFolder,

@@ -10,8 +10,8 @@ export interface Frame {
 }
 
 /**
- * A connection on one lane (an ordered stream): to the successor and from the predecessor, or to and from one other
- * rank. Frames arrive whole and in order. The algorithms know nothing else about the network.
+ * An ordered stream of frames. On a ring it sends to the next rank and receives from the previous one. Otherwise it
+ * connects two ranks both ways. Frames arrive whole. The collective algorithms know nothing else about the network.
  */
 export interface Edge {
   /**

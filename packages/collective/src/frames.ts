@@ -26,11 +26,11 @@ export interface RingContext {
   readonly chunkLength: number;
   /** Records the algorithm's current phase, for errors and metrics. */
   setPhase(phase: string): void;
-  /** Records the step and chunk that this rank waits for. The later the step, the longer the silence timeout. */
+  /** Records the ring step and chunk offset that this rank waits for. A later step gets a longer timeout. */
   readonly setPosition: (step: number, chunk: number) => void;
   /** Aborts when the group fails, with the failure as its reason. */
   readonly signal: AbortSignal;
-  /** Records an op in shared memory as a wait for all local ranks. `run` returns the milliseconds that it actually waited. */
+  /** Runs a shared-memory op, and records the milliseconds that `run` returns as a wait for this host's other ranks. */
   readonly trackLocalWait: (run: () => Promise<number>) => Promise<void>;
 }
 

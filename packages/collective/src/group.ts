@@ -23,12 +23,12 @@ export interface Group extends AsyncDisposable {
    */
   allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions): Promise<void>;
   /**
-   * Sums leaves, such as micro-batch gradients, along a fixed binary tree. Each rank holds a contiguous run of leaves.
-   * The result's bits depend only on the leaves, and not on the number of ranks or on which rank holds which. Values
-   * travel as float32.
+   * Sums a numbered list of terms, such as micro-batch gradients, which are the leaves of a fixed binary tree. Each
+   * rank holds a range of consecutive leaves. The result's bits depend only on the leaves, and not on the number of
+   * ranks or on which rank holds which. Values travel as float32.
    *
-   * @param sums - The sums of this rank's `subtreesOf`, in order. Each is a list of buffers, and all have the same
-   * total length. The last one receives the result, and the others are overwritten.
+   * @param sums - This rank's partial sums, one for each complete subtree in its range (see `subtreesOf`). Each is a
+   * list of buffers, all of the same total length. The last one receives the result, and the others are overwritten.
    */
   allReduceTree(sums: readonly (readonly Float32Array[])[], options: TreeOptions): Promise<void>;
   /** Returns the concatenation of all ranks' `local` in rank order. Rank r must pass `counts[r]` elements. */
@@ -55,7 +55,7 @@ export interface CollectiveOptions {
 }
 
 export interface TreeOptions extends CollectiveOptions {
-  /** The leaves of every rank, in rank order. Together they are all leaves of the tree. */
+  /** The range of leaves that each rank holds, in rank order. Together they are all terms of the sum. */
   readonly leaves: readonly Leaves[];
 }
 

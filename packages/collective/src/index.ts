@@ -1,3 +1,4 @@
+// Process groups and collective ops, like `torch.distributed`, over ZeroMQ sockets and shared memory.
 export {
   CollectiveArgumentError,
   CollectiveError,

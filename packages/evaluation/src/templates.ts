@@ -25,6 +25,7 @@ export interface TemplateEmbeddings {
   readonly embeddings: Float32Array;
   /** Shape [T]: the template of each row, ascending. */
   readonly templates: Int32Array;
+  /** The number of templates whose embedding is all zeros, and so cannot be normalized. */
   readonly numZero: number;
 }
 

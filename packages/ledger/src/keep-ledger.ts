@@ -28,7 +28,7 @@ export interface LedgerKeeper {
   refused(step: Pick<ControlBodies['batchRefused'], 'step' | 'batch' | 'loss' | 'gradientNorm'>): void;
   /** Records the replacements of corrupt images. Only the first for each position of a generation counts. */
   replaced(images: ControlBodies['imagesReplaced']['images']): void;
-  /** Catches up with a surviving worker, by recording the steps whose reports were lost with a failed rank. */
+  /** Records the missing steps up to a worker's count of `batches`. Their reports were lost with a failed rank. */
   account(standing: Pick<ControlBodies['available'], 'batches' | 'refused'>): void;
   /** Writes buffered steps that are older than ten minutes. Call it periodically. */
   tick(): void;
@@ -43,7 +43,7 @@ export interface Beginning {
   readonly workers: number;
   readonly generation: number;
   readonly step: number;
-  /** The number of batches of the global order that precede the generation's first. */
+  /** The number of batches that the job had drawn before this generation. `plan` describes the sampler's stream. */
   readonly batches: number;
   readonly plan: PositionPlan;
 }
@@ -79,9 +79,11 @@ interface ActiveGeneration {
 export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper {
   const { store, previous, isSameRun = false, nowMs, told: onProgress = () => undefined } = dependencies;
   const history = replay(previous?.records ?? []);
+  // These are the batches that no rollback has undone. A job has a new `run` number after each resume.
   const surviving = [...history.surviving];
   const last = history.generations.at(-1);
   const run = (last?.run ?? 0) + (isSameRun ? 0 : 1);
+  // Each record's checksum includes the previous record's, which `chain` holds.
   let chain = previous?.chain ?? NO_CHAIN;
   let current: ActiveGeneration | null =
     isSameRun && last !== undefined ? resumeGeneration(last, history.replaced) : null;

@@ -12,9 +12,10 @@ import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, upperTriangle } from './pairs.ts';
 import { lossResult } from './result.ts';
 
-// Shapes: B = batch size, R = the anchors' partners (the batch, then the cross-batch memory if any), D = embedding dimension.
+// Shapes: B = batch size, D = embedding dimension, R = B plus the size of the cross-batch memory, if there is one. s_p
+// is the cosine similarity of a same-class (positive) pair, and s_n that of a different-class (negative) pair.
 
-/** The paper's form (Eq. 8): O_p = 1 + m, O_n = −m, Δ_p = 1 − m, Δ_n = m. */
+/** The paper's short form (Eq. 8), which sets `CircleFive` to O_p = 1 + m, O_n = −m, Δ_p = 1 − m and Δ_n = m. */
 export interface CircleMargin {
   /** The scale γ, above 0. */
   readonly gamma: number;

@@ -38,7 +38,7 @@ export function resample(image: Pixels, height: number, width: number, filter: R
   return height === image.height ? resizedWidth : resizeHeight(resizedWidth, height, FILTERS[filter]);
 }
 
-/** For each output pixel, these are its first input pixel, its number of inputs, and their weights, zero-padded to `numWeights`. */
+/** Each output pixel reads `count` input pixels from `first` on. Its `weights` are zero-padded to `numWeights`. */
 interface Weights {
   readonly first: Int32Array;
   readonly count: Int32Array;

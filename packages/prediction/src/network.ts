@@ -12,7 +12,7 @@ export interface Message {
   /** Whether its op blocks the forward or backward pass, as SyncBatchNorm's does. */
   readonly isUrgent: boolean;
   readonly bytes: number;
-  /** The op, the algorithm step and the chunk that the message belongs to. */
+  /** The indices of the message's collective op, of the algorithm's step (`move`) and of the chunk. */
   readonly collective: number;
   readonly move: number;
   readonly chunk: number;
@@ -34,6 +34,7 @@ export interface NetworkOptions {
   readonly cluster: Cluster;
   readonly numRanks: number;
   readonly numLanes: number;
+  /** The number of ranks on each host. `numLanes` is the number of streams of each rank. */
   readonly perHost: number;
   readonly events: EventQueue;
   readonly onArrival: (message: Message) => void;

@@ -32,6 +32,7 @@ export interface StepProfile {
   readonly computeSeconds: number;
   /** The time of hashing the weights and computing the gradient's norm, which overlaps no all-reduce. */
   readonly settleSeconds: number;
+  /** The time of the optimizer's update. */
   readonly applySeconds: number;
   /** The standard deviation of `computeSeconds` over the steps, as a fraction of it. */
   readonly computeSpread: number;
@@ -41,7 +42,7 @@ export interface StepProfile {
   readonly matrices?: readonly GradientMatrices[] | undefined;
 }
 
-/** Gradients that have the same shape as matrices. */
+/** `count` gradients that all have the shape [rows, columns] when they are reshaped to matrices. */
 export interface GradientMatrices {
   readonly rows: number;
   readonly columns: number;

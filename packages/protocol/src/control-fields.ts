@@ -4,7 +4,7 @@ const EIGHT_BYTES = 1;
 const LENGTH_DELIMITED = 2;
 const FOUR_BYTES = 5;
 
-/** The deepest body has lists of messages with lists of messages. The decoder allocates nothing for deeper data. */
+/** No valid message nests deeper than this. The decoder allocates nothing for deeper data, so it is not counted. */
 const MAX_DEPTH = 4;
 
 /**

@@ -1,7 +1,7 @@
 import type { Socket } from 'zeromq';
 import type { OnStranger } from './stranger.ts';
 
-/** Infers when a bound socket loses its authorized peers. ZeroMQ's events name no connection, so it counts them. */
+/** Infers when a listening socket loses its authorized peers, by counting ZeroMQ's events, which name no connection. */
 export interface ConnectionWatch {
   /** Registers a listener for the closing of the last accepted connection. Unauthorized peers do not trigger it. */
   onLast(listener: () => void): void;
@@ -11,16 +11,16 @@ export interface ConnectionWatch {
 const HANDSHAKE_MS = 2_000;
 
 /**
- * Starts watching a socket. Call it before binding, so that no event is missed.
+ * Starts watching a socket, and reports unauthorized peers to `onStranger`. Call it before binding, to miss no event.
  *
- * The mode `plain` accepts any peer, and one that stays connected hides a member's disconnect. A caller that must know
- * at once should also watch its own outgoing connection to that member.
+ * Without authentication any peer is accepted, and one that stays connected hides a worker's disconnect. A caller that
+ * must know at once should also watch its own outgoing connection to that worker.
  */
 export function watchConnections(socket: Pick<Socket, 'events'>, onStranger: OnStranger): ConnectionWatch {
   let numHandshakes = 0;
   let numRejected = 0;
   let numAccepted = 0;
-  /** Has a timer for each disconnect that may be a reconnecting member's. A timeout means an unauthorized peer. */
+  /** A disconnect during a handshake is ambiguous, so it waits here. If its timer fires, the peer was unauthorized. */
   const undecided: NodeJS.Timeout[] = [];
   let onLast: () => void = () => undefined;
   const onAcceptedClosed = (num: number): void => {

@@ -1,3 +1,4 @@
+// Authenticates a job's ZeroMQ messages (frames) and HTTP servers (pages). A stranger is a peer that was rejected.
 export {
   type Admit,
   type AllowList,

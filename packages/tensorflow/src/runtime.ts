@@ -56,7 +56,7 @@ export interface Runtime {
   readonly hasUnwantedTf32?: boolean;
   /** Limits how many libuv threads the graphs of this process may block together. */
   readonly threadBudget: ThreadBudget;
-  /** The cancellation managers of the graph executions that are blocking a thread. */
+  /** The TensorFlow handles that cancel the graphs which are running now, each of which blocks a thread. */
   readonly blocking: Set<Pointer>;
 }
 

@@ -14,15 +14,15 @@ const EMBED_BATCH = 32;
 type Rows = Uint8Array | Float32Array;
 
 export interface Embedder extends Disposable {
-  /** Turns [count, H, W, C] pixels, or a linear probe's [count, D] features, into [count, D] embeddings that are not normalised. */
+  /** Turns [count, H, W, C] pixels, or their `features`, into [count, D] embeddings that are not normalised. */
   run(input: Rows, count: number, batchSize?: number): Promise<Float32Array>;
   /** Turns pixels into the embeddings of the backbone alone, without a linear probe. */
   features(images: Uint8Array, count: number): Promise<Float32Array>;
-  /** Drops the cached inference weights that depend on the trainable weights, or all of them. Call it before the weights change. */
+  /** Drops the cached evaluation weights; call it before weights change. `trainable` keeps a frozen backbone's. */
   invalidate(changed: 'trainable' | 'all'): void;
 }
 
-/** Runs the model in evaluation mode. A frozen backbone and its linear probe are two stages, so that features can be cached. */
+/** Runs the model in evaluation mode. A frozen backbone and the linear layer trained on it (a probe) run separately. */
 export function embedder(engine: Engine, recipe: Recipe, model: Model, variables: TrainingVariables): Embedder {
   const { probe, embeddingDimension: dimension } = model.network;
   const network = probe?.backbone ?? model.network;
@@ -84,7 +84,7 @@ function stage(engine: Engine, spec: StageSpec): Stage {
   let folded: Record<string, DeviceTensor> | undefined;
   const { dimension, input } = spec;
   const rowLength = numElements(input.shape);
-  /** A running `run` uses these inference weights, and disposes them if they were invalidated meanwhile. */
+  /** The weights that `run` is using. If they are invalidated meanwhile, `run` disposes of them when it ends. */
   let inUse: Record<string, DeviceTensor> | undefined;
   const invalidate = (): void => {
     if (folded !== inUse) disposeAll(folded ?? {});
@@ -121,7 +121,7 @@ function stage(engine: Engine, spec: StageSpec): Stage {
   };
 }
 
-/** Evaluation reads the EMA of the weights if the recipe keeps one. Running statistics are averages already. */
+/** Returns the weights to evaluate, without the classifier (`HEAD`): their EMA if one is kept, and all buffers. */
 function sourcesOf({ parameters }: Model, variables: TrainingVariables): Record<string, Variable> {
   const weights = parameters
     .filter(({ name }) => name !== HEAD)

@@ -61,7 +61,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   const options = optionsOf(flags, await usePlugins(flags.plugin));
   // The image decoders are imported here, so that other commands start without them.
   const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared } = await import('@circlet/data');
-  // An interrupted run is resumed with the version of the dataset readers that it began with.
+  // An interrupted `prepare` resumes with the same version of the rules for listing and decoding images.
   const readerVersion = readerVersionOfPrepared(flags.out);
   await using dataset = await openDataset(flags.data, {
     ...labelOptionsOf(flags),

@@ -11,8 +11,9 @@ import {
 
 export interface ActionDependencies {
   readonly token: string;
-  /** Returns which workers are in the run. The generation is the process group that trains now. */
+  /** Returns which workers are in the run. Its generation is the current process group; `isFixed` forbids changes. */
   readonly state: () => MembershipState;
+  /** Passes an event to the state machine that decides which workers train. `send` messages one worker. */
   readonly dispatch: (event: MembershipEvent) => void;
   readonly send: <K extends keyof ControlBodies>(to: string, kind: K, body: ControlBodies[K]) => void;
   /** Records a dashboard user's action in events.jsonl. */

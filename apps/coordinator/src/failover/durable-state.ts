@@ -7,8 +7,8 @@ import type { Progress, RunShape } from '../output/reporter.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 
 /**
- * The state that a new coordinator needs to take over a run, including the `membership` (which workers train). The keys
- * and the ledger of trained samples are in separate files.
+ * The state that a coordinator (the process that supervises the workers) saves so that another can take over its run.
+ * `membership` says which workers train. The cryptographic keys and the log of trained samples are in other files.
  */
 export interface DurableState {
   readonly job: DurableJob;
@@ -23,10 +23,11 @@ export interface DurableState {
 export interface DurableJob {
   /** The address that the workers connect to, with its port. */
   readonly address: string;
-  /** The value of `--runs`, or null if `--run-dir` named the folder. */
+  /** The folder that holds all runs (`--runs`), or null if `--run-dir` named this run's folder. */
   readonly runsRoot: string | null;
   /** The folder of the run that is resumed, or null. */
   readonly resumedRun: string | null;
+  /** The settings of the workers that the coordinator starts itself, if any. `access` controls who may join. */
   readonly local: LocalWorkers | null;
   readonly access: AccessOptions;
   /** The port of the dashboard and of /metrics. */
@@ -43,6 +44,7 @@ export interface ObservedRun {
   readonly last: Progress | null;
   readonly lastMs: number;
   readonly evaluations: Readonly<Record<string, ControlBodies['evaluation']>>;
+  /** The reports of steps at which the ranks' copies of the weights differed. */
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
   readonly checkpoints: Report['checkpoints'];
   readonly devices?: readonly WorkerDevice[];

@@ -1,13 +1,13 @@
 import type { BalancePanel, FigureFacts, GradientFacts, RunFacts, Sweep } from '@circlet/report';
 import type { FigurePlan, PlannedRun, PlannedSweep } from './plan.ts';
 
-/** These settings differ between the runs, so the figures' common summary omits them. */
+/** These rows of a run's summary (its `facts`) differ between the runs, so the figures' common summary omits them. */
 const PER_RUN_SETTINGS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Corrupt images']);
 
 /**
- * Collects the data that the Circle loss paper's figures are drawn from. `robustness` is Recall@1 over γ and the
- * margin, with raw pixels as a baseline, and `balance` is the mean positive and negative similarity during training.
- * `runs` holds the finished runs by their planned names.
+ * Collects the data that the Circle loss paper's figures are drawn from. `robustness` is Recall@1 over the loss's scale
+ * γ and margin, with raw pixels as a baseline. `balance` is the mean positive and negative similarity during training.
+ * `plan` lists the training runs that the figures need, and `runs` holds the finished ones by name.
  */
 export function figureFacts(
   plan: FigurePlan,

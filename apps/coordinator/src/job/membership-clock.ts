@@ -5,7 +5,7 @@ const MAX_GAP_MS = 2_000;
  * Returns the clock that decides when workers time out, in ms. It ignores changes of the wall clock, and pauses while
  * this process is stopped, suspended or blocked on a disk, so that no worker is blamed for that.
  *
- * @param startMs - The first reading. After a failover, it must continue the previous coordinator's times.
+ * @param startMs - The first reading. A process that replaces a crashed one must continue that one's times.
  * @param nowMs - A monotonic clock.
  */
 export function membershipClock(startMs: number, nowMs: () => number): () => number {

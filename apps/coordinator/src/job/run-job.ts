@@ -53,6 +53,7 @@ export async function runJob(
     // An S3 bucket (`mirror`) that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
+    // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);
     const outcome = await Promise.race([job.membership.outcome, job.whenSuperseded]);
@@ -73,6 +74,7 @@ export async function runJob(
   }
 }
 
+/** Starts the periodic work: heartbeats, timeouts, writing buffered logs and plots, and checks for hangs. */
 function startTicking(job: Job): NodeJS.Timeout {
   const { membership, live } = job;
   let numTicks = 0;
@@ -108,6 +110,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
     reporter[Symbol.dispose]();
     process.exit(EXIT.INTERRUPTED);
   };
+  // Under a launcher such as Slurm (`scheduled`), stop requests come from any of the job's nodes.
   if (job.options.scheduled !== undefined) return job.options.scheduled.stop.subscribe({ first, second });
   const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => first('aborted'));
   const stopListening = caller?.handlesSignals === false ? undefined : onStopRequests({ first, second });

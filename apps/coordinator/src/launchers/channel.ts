@@ -8,11 +8,11 @@ import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from './placement.ts';
 
 /**
- * The messages between the tasks of a multi-node job, which are the processes that its launcher started. The leader is
- * the task that runs the coordinator. A slot is a worker's index, which it keeps across restarts.
+ * The messages between the tasks of a multi-node job, which are the processes that a launcher such as Slurm started.
+ * The leader is the task that coordinates training. A slot is a worker's index, which it keeps across restarts.
  */
 export type TaskMessage =
-  // From a follower:
+  // Every other task sends its GPUs and cores (`offer`), stop requests, and its workers' output lines and exits.
   | { readonly kind: 'offer'; readonly offer: Offer }
   | { readonly kind: 'stop'; readonly reason: string }
   | { readonly kind: 'line'; readonly slot: number; readonly text: string }
@@ -23,7 +23,7 @@ export type TaskMessage =
       readonly bySignal: boolean;
       readonly lastLines: readonly string[];
     }
-  // From the leader:
+  // The leader starts and restarts workers, and ends the job. `redirect` tells a task where the leader is.
   | { readonly kind: 'redirect'; readonly rank: number; readonly host: string }
   | { readonly kind: 'start'; readonly workers: RemoteWorkers; readonly token: string | null }
   | { readonly kind: 'restart'; readonly slot: number }

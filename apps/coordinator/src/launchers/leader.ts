@@ -10,9 +10,9 @@ import { LOOPBACK, type Task } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
 
 /**
- * The leader's connections to the other tasks of a job. A task is a process that a launcher such as Slurm started, and
- * the leader is the one that runs the coordinator. Each sends an `Offer` of its GPUs and cores, and gets a range of
- * slots: indices of workers that stay the same across restarts.
+ * The leader's connections to the other tasks of a job, its followers. A task is a process that a launcher such as
+ * Slurm started, and the leader is the one that coordinates training. Each task sends an `Offer` of its GPUs and cores,
+ * and is assigned a range of slots. A slot is a worker's index, which stays the same across restarts.
  */
 export interface Followers {
   /**
@@ -69,6 +69,7 @@ export async function acceptFollowers(
   const admit = (follower: Follower): void => {
     const { offer, channel } = follower;
     const problem = problemOf(offer, leaderOffer);
+    // `offers` is empty until all tasks have arrived. Until then `gather` reports a problem, for the whole job.
     if (problem !== null && offers.length > 0) return void dismiss(channel, problem);
     const former = present.get(offer.rank);
     present.set(offer.rank, follower);

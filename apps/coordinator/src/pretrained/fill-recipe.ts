@@ -26,8 +26,9 @@ interface FillOptions extends PretrainedOptions {
 const PIXEL_TOLERANCE = 0.5;
 
 /**
- * Works like `writtenRecipe`, and lets pretrained weights fill the keys that neither the recipe nor a flag sets: the preprocessing, and
- * the whole network if the recipe names no backbone. A name on the hub is pinned to its commit.
+ * Parses a recipe (training config) with its flags. If it names pretrained weights, their config fills the keys that
+ * neither sets: the preprocessing, and the whole network if the recipe names no backbone. The name of a model on the
+ * Hugging Face hub is pinned to its commit.
  *
  * @param text The recipe's YAML.
  * @throws HubError, UsageError, RecipeInvalidError
@@ -48,7 +49,7 @@ export async function recipeWithPretrained(
   const withWeights = resumed === undefined && options.withWeights !== false;
   const pretrained = kept ?? ((await openPretrained(source, { ...options, withWeights })) as PretrainedModel);
   const { architecture, preprocessing } = pretrained;
-  // A recipe that names a ResNet keeps the default of its stride, which is a choice. A ViT's options must be those of its weights.
+  // If the recipe names a backbone, only a ViT takes options from the weights. A ResNet's stride is a free choice.
   const backbone = overrides['model.backbone'] ?? model['backbone'];
   const network =
     backbone === undefined ? architecture : { backbone, vit: backbone === 'vit' ? architecture?.vit : undefined };
@@ -63,7 +64,7 @@ export async function recipeWithPretrained(
   };
 
   let recipe = withDefaults({ kernel: preprocessing?.resize.kernel });
-  // A crop fraction belongs to its fit, and both to an aspect ratio: a 256×128 person is not cropped like a 224×224 photograph.
+  // The weights' cropping applies only to their aspect ratio: a 256×128 person is not cropped like a 224×224 photo.
   const setsCrop = ['fit', 'cropFraction'].some(
     (key) => key in mappingOf(data['resize']) || `data.resize.${key}` in overrides,
   );
@@ -73,7 +74,7 @@ export async function recipeWithPretrained(
   return recipe;
 }
 
-/** A resumed run keeps the commit and the keys that it began with, even if the branch has moved or the hub cannot be reached. */
+/** Returns the model as a resumed run stored it, or null if `source` is another. The hub may have changed since. */
 function asStored(source: string, { model, data }: Recipe): PretrainedModel | null {
   const stored = model.initialWeights;
   if (stored === null) return null;

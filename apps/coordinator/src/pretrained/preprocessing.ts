@@ -1,7 +1,7 @@
 import type { DataRecipe } from '@circlet/recipe';
 import * as z from 'zod';
 
-/** How a pretrained network's images were prepared, in the terms of a recipe. */
+/** A pretrained network's preprocessing in a recipe's (training config's) terms: `fill` stretches, `cover` crops. */
 export interface Preprocessing extends Pick<DataRecipe, 'resize' | 'normalization'> {
   readonly inputShape: readonly [number, number, 3];
 }
@@ -87,7 +87,7 @@ export function transformersPreprocessing(preprocessorConfig: unknown, modelType
   };
 }
 
-/** A recipe normalizes pixels from 0 to 255. @param unit The pixel value that the network's library turns into 1. */
+/** Rescales a mean and std to pixels from 0 to 255. `unit` is the pixel value that the source library maps to 1. */
 function inPixels(mean: readonly number[], std: readonly number[], unit: number): Preprocessing['normalization'] {
   const scaled = (values: readonly number[]): number[] => values.map((value) => Number((value * unit).toPrecision(10)));
   return { mean: scaled(mean), deviation: scaled(std) };

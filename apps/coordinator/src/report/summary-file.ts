@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_SUMMARY_BYTES } from '../run-folder/limits.ts';
 
-/** Holds the ROC curve, embedding map and gallery of a run's held-out images. A worker writes it beside the model. */
+/** This file holds the ROC curve, 2-D embedding map and retrieval examples of a training run's held-out images. */
 export const SUMMARY_FILE = 'summary.json';
 const MODEL_FILE = 'model.safetensors';
 
@@ -51,10 +51,12 @@ const rows: z.ZodType<GalleryRow[]> = z.array(
 
 const schema: z.ZodType<ModelSummary> = z.object({
   format: z.literal(1),
+  // `images` were sampled out of `ofImages`. `untrained` and `rawPixels` are the scores of two baselines.
   ...{ images: count, ofImages: count, classes: count },
   ...{ scores, untrained: scores.nullable(), rawPixels: scores.nullable() },
   map: z.object({
     ...{ classes: z.array(z.string()), sheet, umap: z.object(coordinates) },
+    // `shares` are the fractions of the variance that the two axes explain.
     pca: z.object({ ...coordinates, shares: numbers }),
   }),
   gallery: z.object({ sheet, best: rows, worst: rows }).nullable(),

@@ -3,7 +3,7 @@ import { type CgroupLimits, cgroupLimits, type Gpu, hasNativeBf16, usableCores }
 import type { ResumePoint } from './resume-point.ts';
 import { readRecipe } from './effective-recipe.ts';
 
-/** The value chosen for a setting of `launch`, with the reason that the user is shown. */
+/** A default of the command `circlet launch`, which starts a training run, with the reason that is shown for it. */
 export interface Reasoned<T> {
   readonly value: T;
   readonly because: string;
@@ -29,7 +29,7 @@ export function numWorkersOf(
     : { value: DEFAULT_WORKERS, because: 'two workers share the CPU cores when there is no GPU and no --workers' };
 }
 
-/** Returns the number of threads of each worker, with the reason. By default the workers divide the cores equally. */
+/** Returns each worker's threads, which the `recipe` (training config) may set. By default they divide the cores. */
 export function threadsOf(
   recipe: number | null,
   flag: number | string | undefined,
@@ -44,8 +44,8 @@ export function threadsOf(
 }
 
 /**
- * Returns the cores that this process shares with the job's other tasks on its node, and the most that it may use itself. Slurm
- * enforces its allocation through the affinity or the cgroup only where the site has configured that.
+ * Returns the `cores` that this process shares with the job's other processes on its node, and the most that it may use
+ * itself. Slurm enforces its allocation through the affinity or the cgroup only where a site has configured that.
  */
 export function allocatedCores(environment: NodeJS.ProcessEnv): { cores: number; maxCores: number | null } {
   const count = (name: string): number | null =>

@@ -12,7 +12,7 @@ export interface WorkerTotals {
   valuesOf(metric: string): readonly number[];
 }
 
-/** How the workers' values are combined. */
+/** How a metric's values are combined over workers (its `fold`). `counter` is a sum that includes departed workers. */
 type Reduction = 'counter' | 'sum' | 'mean' | 'max';
 
 interface TotalMetric {

@@ -5,7 +5,7 @@ import { PlanTooLargeError } from '../fit-memory.ts';
 
 type Failure = Omit<ControlBodies['failed'], 'step'>;
 
-/** Describes the error that has ended a worker, for the coordinator. */
+/** Describes the error that has ended a worker, for the coordinator process that supervises the workers. */
 export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): Failure {
   const error = isOutOfMemory(thrown) ? new OutOfMemoryError(thrown, memoryAdvice) : thrown;
   const { code = 'CIRCLET_WORKER_BUG', message, stack } = error as Error & { code?: string };
@@ -13,14 +13,14 @@ export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): 
   return { code, message: isKnown ? message : (stack ?? message), userError: isUserError(error) };
 }
 
-/** Describes a GPU worker's error. Out of memory, it proposes more gradient accumulation or checkpointing. */
+/** Describes a GPU worker's error. If it ran out of memory, `nextMemoryPlan` is the index of the plan to try next. */
 export function gpuFailureOf(
   thrown: unknown,
   { recipe, numShards, memoryPlans = [] }: ControlBodies['welcome'],
 ): Failure {
   if (thrown instanceof PlanTooLargeError) return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan };
   if (!isOutOfMemory(thrown)) return failureOf(thrown);
-  // `memoryPlans` lists such settings, the current ones first. `numShards` is the number of micro-batches.
+  // A memory plan sets the number of micro-batches (`numShards`) and activation checkpointing. The first is in use.
   const [plan = { numShards, checkpointing: false }] = memoryPlans;
   const failure = failureOf(thrown, gpuMemoryAdvice(parseStoredRecipe(recipe), plan));
   return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1 } : failure;

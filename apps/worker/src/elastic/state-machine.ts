@@ -1,6 +1,8 @@
 import type { ControlBodies } from '@circlet/protocol';
 
 /**
+ * A worker builds its model, waits for a process group, forms it and trains. `unwinding` closes a group that has ended.
+ *
  *     building ─▶ waiting ─▶ forming ─▶ ready ─▶ training ─▶ finished
  *                    ▲          │         │         │
  *                    └──────────┴─ unwinding ◀──────┘       abandoned, broken or drained
@@ -31,7 +33,7 @@ export type MembershipEvent =
   | { readonly kind: 'broken'; readonly rank: number; readonly reason: string }
   /** All ranks agreed to leave the generation after the step. */
   | { readonly kind: 'drained' }
-  /** The generation's task has ended and its process group is closed. */
+  /** The worker has stopped its work for the generation, and has closed the process group. */
   | { readonly kind: 'unwound' }
   | { readonly kind: 'finished'; readonly finished: ControlBodies['finished'] }
   /** The process received a signal that asks it to leave. */
@@ -48,11 +50,11 @@ type SendEffect = {
 
 export type MembershipEffect =
   | SendEffect
-  /** Sends `available`, which says how far this worker has trained after the given generation. */
+  /** Tells the coordinator that this worker is free for a new generation, and how far it has trained. */
   | { readonly kind: 'stand'; readonly generation: number }
   | { readonly kind: 'form'; readonly record: ControlBodies['prepare'] }
   | { readonly kind: 'train' }
-  /** Aborts the generation's running task. An `unwound` event follows. */
+  /** Aborts the running work of forming the group or training. An `unwound` event follows. */
   | { readonly kind: 'cancel'; readonly reason: string }
   /** Closes a generation that is already idle. An `unwound` event follows. */
   | { readonly kind: 'dissolve' }

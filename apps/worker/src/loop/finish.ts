@@ -19,6 +19,7 @@ export interface FinishContext {
   readonly trainer: Trainer;
   readonly data: TrainingData;
   readonly group: Group;
+  /** The connection to the coordinator, the process that supervises the workers and reports their results. */
   readonly link: ControlLink;
   readonly progress: Progress;
   /** Evaluates the current weights. The result is null on all ranks but 0. A baseline is not shown on the dashboard. */
@@ -44,9 +45,9 @@ const LONGEST_RETRY_MS = 60_000;
 const STOP_POLL_MS = 200;
 
 /**
- * Saves the model, then evaluates it on the held-out classes beside a raw-pixel baseline. Saving comes first, so that a
- * failed evaluation cannot lose the model. The weights of the best validation replace it if they score higher, and with
- * `validation.keepPretrained` so do the pretrained weights.
+ * Saves the model, then evaluates it on the held-out (`unseen`) classes beside a raw-pixel baseline. Saving comes
+ * first, so that a failed evaluation cannot lose the model. The best checkpoint replaces the saved model if it scores
+ * higher. With `validation.keepPretrained`, so do the pretrained weights.
  *
  * @returns The path of the model, which rank 0 has written.
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
@@ -71,6 +72,7 @@ export async function finishTraining(finish: FinishContext): Promise<string> {
   const selection = selectionOf(finish, pretrained !== null);
   const conventions = { ...scores.conventions, ...(selection !== null && { [SELECTION]: selection }) };
   if (pretrained !== null) link.send('evaluation', scoresMessage('pretrained', 0, pretrained, data.split));
+  // This picks the similarity above which two images count as a match. Its argument says if test classes were trained.
   const threshold = scores.calibrate(countTrainedClasses(data.split) > 0);
   link.send('evaluation', {
     ...scoresMessage('unseen', step, { ...scores, conventions }, data.split),

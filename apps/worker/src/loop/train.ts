@@ -13,9 +13,10 @@ import type { Validation } from './validation.ts';
 export interface TrainingLoop {
   readonly trainer: Trainer;
   readonly data: TrainingData;
+  /** `progress` counts the batches drawn (`position`) and skipped. `phases` times each part of a step. */
   readonly progress: Progress;
   readonly phases: Phases;
-  /** Returns this rank's flags (stop, save, a hash of its weights), which are all-reduced with the gradients. */
+  /** Returns this rank's flags (stop, save, regroup, its weights' hash), which are all-reduced with the gradients. */
   readonly nextCommitFlags: () => Promise<StepBallot>;
   /** Resolves when all ranks have called it. */
   readonly barrier: () => Promise<void>;
@@ -66,7 +67,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     if (isDone) return 'complete';
     if (lastFlags.stop) return 'stopped';
     if (lastFlags.regroup) {
-      // Leaving closes the group, which would leave a peer that still receives its last bucket a step behind.
+      // Leaving closes the process group. Without a barrier, a peer that still receives gradients would lose this step.
       await loop.barrier();
       return 'drained';
     }
@@ -80,6 +81,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
       loop.precompileForResize();
       return { pending: await computing, agreed: commitFlags.outcome() };
     });
+    // The ranks' hashes of their weights differ.
     if (agreed.differ) {
       trainer.discard(pending);
       if (++mismatchesInRow >= MAX_HASH_MISMATCHES) throw new ReplicasUnsteadyError(step, mismatchesInRow);

@@ -1,6 +1,6 @@
 import { describePlan, type Group } from '@circlet/collective';
 
-/** Returns log lines that name the all-reduce algorithm, with a warning if workers on one host cannot share memory. */
+/** Returns log lines with the all-reduce algorithms (`plan`), and a warning if local workers cannot share memory. */
 export function connectionNotes(
   group: Pick<Group, 'size' | 'sharesMemory' | 'plan'>,
   members: readonly { readonly host: string }[],

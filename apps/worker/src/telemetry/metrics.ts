@@ -8,7 +8,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   readonly registry: Registry;
   /** The rank in the most recent generation (one fixed set of workers), or −1 before the first. */
   readonly rank: number;
-  /** The coordinator sums these metrics over all workers. */
+  /** The metrics that are also sent to the coordinator process, to be summed. `hardwareLimit` is the peak FLOP/s. */
   readonly parts: {
     readonly phases: Histogram;
     readonly waiting: Counter;
@@ -31,11 +31,12 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   refused(): void;
   /** Counts a connection, message or HTTP request that was rejected as unauthorized or malformed. */
   stranger(reason: StrangerReason): void;
-  /** Counts a checkpoint's outcome. For a saved one, `seconds` is the time from its start to its final rename. */
+  /** Counts a checkpoint that was saved, failed or was skipped (`left out`). `seconds` is the time it took to save. */
   checkpoint(outcome: 'saved' | 'failed' | 'left out', seconds?: number): void;
 }
 
 export interface StepMetrics {
+  /** The duration of each phase of the step, by the phase's name. */
   readonly seconds: Readonly<Record<string, number>>;
   /** The total time of the gradient all-reduce. `hiddenSeconds` of it overlapped the backward pass. */
   readonly allReduceSeconds: number;

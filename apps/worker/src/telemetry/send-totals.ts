@@ -9,7 +9,7 @@ interface Readable {
   get(): Promise<MetricObjectWithValues<MetricValue<string>>>;
 }
 
-/** Maps one of the coordinator's cluster-wide metrics to this worker's metric that contributes to it. */
+/** Maps a cluster-wide metric of the coordinator (the supervising process) to this worker's `source` for it. */
 interface Source {
   readonly metric: string;
   readonly labels: readonly string[];
@@ -18,7 +18,7 @@ interface Source {
   readonly series?: string;
 }
 
-/** Totals are sent as often as heartbeats. Reading them takes 0.15 ms. */
+/** The worker sends its metrics' current values (totals) at this interval. Reading them takes 0.15 ms. */
 const INTERVAL_MS = 1_000;
 
 /** Lists the metrics that the coordinator sums over the workers, so that one scrape of it covers the whole cluster. */

@@ -7,8 +7,9 @@ type Trace = ControlBodies['trace'];
 type Span = Trace['spans'][number];
 
 /**
- * Records this worker's phases and collective ops as timed spans, and sends them after each step. The coordinator
- * merges the ranks into one trace.
+ * Records this worker's phases and collective ops as timed spans, and sends them after each step to the coordinator
+ * process, which merges the ranks into one profiler trace. Each span is on a track, which is a row of that trace. A
+ * lane is an ordered stream of collective ops.
  */
 export interface StepTimeline {
   phase(phase: PhaseTimes): void;
@@ -32,7 +33,7 @@ const MIN_WAIT_MS = 0.1;
 /** A message with this many spans has about 300 kB, a third of the limit of a control message. */
 const MAX_SPANS = 4_000;
 
-/** Creates a timeline that passes its spans to `send` and then forgets them. */
+/** Creates a timeline that passes its spans to `send`, with the clock `readings` that align them across hosts. */
 export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockReadings, 'take'>): StepTimeline {
   let spans: Span[] = [];
   let phases: PhaseTimes[] = [];

@@ -83,6 +83,7 @@ interface ModuleRange {
   readonly prefix?: string;
 }
 
+/** Describes a module that keeps the feature map's size. {@link InceptionWidths} explains the arguments. */
 const fullSize = (
   single: number,
   triple: InceptionWidths['triple'],
@@ -113,7 +114,7 @@ const MODULES: readonly (readonly [name: string, stage: number, widths: Inceptio
   ['5b', 3, fullSize(352, [192, 320], [192, 224, 224], 128, 'maximum')],
 ];
 
-/** Builds the layers before the first Inception module. */
+/** Builds the layers before the first Inception module, and registers their parameters in `table`. */
 export function inceptionStem(table: NetworkTable, { inputShape, widthMultiplier }: InceptionOptions): InceptionPart {
   const width = 64 * widthMultiplier;
   const layer = sequence(

@@ -59,8 +59,8 @@ export interface CheckpointMirror {
 const RUN_FILE = /^(?:model\.safetensors|profile\.json|replicas-step-\d{6,10}\.json)$/;
 
 /**
- * These operations bypass the queue. `probe` does, so that a joining worker never waits while a checkpoint is verified.
- * The others use object storage, whose outage must not delay a checkpoint on the local disk.
+ * These operations bypass the queue. `probe`, the test for a shared disk, does so that a joining worker never waits for
+ * a verification. The others use object storage, whose outage must not delay a checkpoint on the local disk.
  */
 const UNQUEUED_OPERATIONS: readonly string[] = ['probe', 'mirror', 'list', 'prune'];
 
@@ -76,12 +76,13 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
     return result;
   };
 
-  /** Returns the temporary path that an upload has until it is committed. */
+  /** Returns the temporary path (the draft) of the upload numbered `upload`, until `commit` renames it. */
   const draftOf = ({ upload = 0, isCheckpoint = false, step = 0, name = '' }: FileRequest): string =>
     isCheckpoint
       ? join(checkpoints, `.${checkpointName(step)}.partial-${upload}`)
       : join(runDirectory, `${allowedName(name, false)}.${upload}.partial`);
 
+  /** Makes a checkpoint the one that `read` serves, and returns its file sizes and checksum. */
   async function offer(path: string, step: number): Promise<FileAnswer> {
     const sizes: number[] = [];
     for (const name of CHECKPOINT_FILES) sizes.push(await sizeOf(join(path, name)));
@@ -216,7 +217,7 @@ async function assertDigest(path: string, expected: string): Promise<void> {
   if (sha256 !== expected) throw new Error(`${basename(path)} arrived with SHA-256 ${sha256} instead of ${expected}`);
 }
 
-/** Lists the resumed run's checkpoints, and the best checkpoints that they refer to, which may lie in still earlier runs. */
+/** Lists the resumed run's checkpoints, and the best-scoring ones that they name, which may be in earlier runs. */
 async function checkpointsOfResumed(resumePath: string): Promise<{ readonly step: number; readonly path: string }[]> {
   const named = await readCheckpointState(resumePath).catch(() => null);
   const found =

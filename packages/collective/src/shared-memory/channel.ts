@@ -22,7 +22,7 @@ export interface ChannelJob {
   readonly allGather: boolean;
   /** The caller's tensors: the address of each, and its range of elements in their concatenation. */
   readonly tensors: readonly (Segment & { readonly address: bigint })[];
-  /** Rank r sums segment r. */
+  /** The ranges into which the concatenated tensors are divided. Rank r sums segment r. */
   readonly segments: readonly Segment[];
   /** Whether each 32-bit word of the tensors holds two bfloat16 values instead of one float32. */
   readonly bf16Pairs: boolean;
@@ -35,7 +35,7 @@ export interface ChannelJob {
   readonly slotLength: number;
 }
 
-/** This many rounds are in flight at once, and each has its own slots. */
+/** A round handles one piece of each segment. This many rounds are in flight at once, and each has its own slots. */
 const DEPTH = 3;
 
 /** A region begins with a random ID, followed by each channel's barrier state. Each field has its own cache line. */

@@ -16,6 +16,7 @@ export interface DirectLinksOptions {
   /** The run's ID and the number of its current process group. Peers must have the same ones. */
   readonly job: string;
   readonly generation: number;
+  /** The ranks to connect to. `endpoints` has each rank's socket addresses, and its public key at `KEY_INDEX`. */
   readonly peers: readonly number[];
   readonly endpoints: readonly (readonly string[])[];
   readonly sends: PendingSends;
@@ -23,7 +24,7 @@ export interface DirectLinksOptions {
   readonly hello: FrameHeader;
   /** Authenticates or encrypts the messages (frames) of each connection. */
   readonly seals: GroupGuard;
-  /** Counts sent and received frames to detect withheld ones. It is null unless they are encrypted. */
+  /** Counts messages on both ends, to detect an attacker who drops some. It is null unless they are encrypted. */
   readonly liveness: Liveness | null;
   /** Called when the connection to a peer closes. */
   readonly onDisconnect: (peer: number) => void;
@@ -44,7 +45,7 @@ export interface DirectLinks extends Disposable {
   fail(error: Error): void;
 }
 
-/** Connects to `peers`, each of which does the same with this rank. */
+/** Connects to `peers`, each of which does the same with this rank. `bound` holds this rank's receiving sockets. */
 export function directLinks(bound: BoundLanes, options: DirectLinksOptions): DirectLinks {
   const { rank, size, job, generation, peers, endpoints, sends, hello, seals, liveness, onDisconnect, onFailed } =
     options;

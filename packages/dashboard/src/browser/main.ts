@@ -17,6 +17,7 @@ import { timeline } from './panels/timeline.ts';
 import { workers } from './panels/workers.ts';
 import { authorised, pageToken } from './token.ts';
 
+/** The texts for the states of the connection. `locked` means that the page lacks a valid access token. */
 const LINK: Readonly<Record<LinkState | 'over', string>> = {
   connecting: 'connecting …',
   live: 'live',
@@ -30,6 +31,7 @@ const token = pageToken(location, history, sessionStorage);
 const announce = (text: string): void => setText(byId('spoken'), text);
 const colours = pageColours(() => drawn.forEach((one) => one.repaint()));
 const plots = curves(colours, announce);
+// This panel plots the density of same-class and different-class similarities, with Circle loss's decision boundary.
 const pairs = circle(colours);
 const step = timeline(colours);
 const drawn = [plots, pairs, step];

@@ -56,6 +56,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
         const shown = printablePath(child);
         const isLinkToData = (): boolean =>
           !isSystemFile(child, readerVersion) && (isImageName(child, readerVersion) || stats?.isDirectory() === true);
+        // The name is not UTF-8, and version 1 of the rules, which older runs keep using, skips such files.
         if (shown !== child && readerVersion === 1) {
           skipLog.add('newerReader', shown);
           continue;
@@ -80,6 +81,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
     }
   };
   await enter('', [inodeKey(await statOf(root))]);
+  // The log of skipped entries calls hidden, system and run folders `litter`. `caveats` are warnings for the user.
   for (const systemFolder of systemFolders) skipLog.add('litterFolder', systemFolder);
   const recoded = files.filter(({ stored }) => stored !== undefined);
   const example = readable(recoded[0]?.path ?? '', 100);

@@ -5,7 +5,7 @@ import { checkBatch, type PlannedSampler, plannedSampler, memoizeEpochs, type Sh
 
 /**
  * Creates a sampler that shuffles all images in each epoch, with a permutation that depends on the seed and the epoch.
- * Step s takes entries s·B … s·B + B − 1. The last incomplete batch is dropped, as with PyTorch's `drop_last`.
+ * Each step takes its next `globalBatch` entries. The last incomplete batch is dropped, as with PyTorch's `drop_last`.
  *
  * An epoch's order takes 40 MB and about a second for 10 million images. `shardSize` is the micro-batch size.
  *

@@ -9,6 +9,7 @@ import { shuffledSampler } from './shuffled.ts';
 /** This plain data is all that is needed to resume a sampler. Batches that were prefetched but not trained do not count. */
 export interface SamplerState {
   readonly format: 1;
+  /** The sampler's kind, seed and batch sizes. `fingerprint` is a hash that identifies the data set. */
   readonly plan: SamplerPlan;
   readonly fingerprint: string;
   /** This counts the steps since the start of training, and so is the number of the next step. */

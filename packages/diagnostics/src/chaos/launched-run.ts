@@ -13,7 +13,7 @@ export interface LaunchOptions {
   readonly args: readonly string[];
   /** The run's folder. */
   readonly runFolder: string;
-  /** The folder of the sockets that take fault requests. Only this run's processes have it in their environment. */
+  /** The folder of the sockets through which faults are injected. The run's processes are recognized by it. */
   readonly inside: string;
   /** The TMPDIR of the run's processes. */
   readonly temporary: string;
@@ -53,6 +53,7 @@ export interface RunEnd {
   readonly errors: string;
 }
 
+/** Node preloads this script in every process of the run, where it listens for requests to inject faults. */
 const INSIDE = join(import.meta.dirname, 'inside.js');
 
 export function launchRun({ args, runFolder, inside, temporary, environment }: LaunchOptions): LaunchedRun {

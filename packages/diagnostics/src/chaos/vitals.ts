@@ -4,7 +4,7 @@ import { WORKER_PIPES } from '@circlet/common';
 import { askInside } from './inside-messages.ts';
 import { readUsage, parentOf, slotOf } from './processes.ts';
 
-/** One sample of the resources that a process of the run holds, for leak detection. */
+/** One sample of the resources that a process of a training run holds, to detect leaks in a fault-injection test. */
 export interface Vitals {
   /** The process's role, such as `coordinator` or `worker 2`. */
   readonly who: string;
@@ -21,8 +21,8 @@ export interface Vitals {
   /** Node's open handles and requests. */
   readonly resources: number;
   /**
-   * How many of the descriptors, sockets and handles are pipes to running workers that this process started. A coordinator that has
-   * taken over has none at first and gains some with each worker that it restarts. Absent means 0.
+   * How many of the descriptors, sockets and handles are pipes to running workers that this process started. This
+   * number grows without a leak when a replacement coordinator (supervisor) restarts workers. Absent means 0.
    */
   readonly workerPipes?: number;
 }
@@ -51,7 +51,7 @@ export async function takeVitals(
 /** Counts the series on a Prometheus page, whose number must not grow without bound. */
 export async function countSeries(address: string): Promise<number> {
   try {
-    // This avoids `fetch`, which loads on first use so slowly that a fast run would pass the steps of its first faults.
+    // `fetch` loads so slowly on first use that a fast run would pass the steps at which faults are to be injected.
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
       get(address, { agent: false }, resolve).on('error', reject),
     );

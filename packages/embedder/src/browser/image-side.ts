@@ -18,7 +18,7 @@ export interface ImageSide {
   embedding(): Float32Array | null;
 }
 
-/** Controls one of the page's two image panels: choosing a file or a camera frame, cropping it and embedding it. */
+/** Controls one image panel of a page that compares two images. `side` is the prefix of its elements' ids. */
 export function imageSide(side: string, { aspect, embed, changed }: ImageSideOptions): ImageSide {
   const cutting = element(`${side}-cut`, HTMLFieldSetElement);
   const sliders = (['zoom', 'x', 'y'] as const).map(

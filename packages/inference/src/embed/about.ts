@@ -7,6 +7,7 @@ import { type LayoutName, LAYOUTS } from './layout.ts';
 
 /** The settings that determine the contents of an embeddings file. */
 export interface EmbeddingSettings {
+  /** The file format of the embeddings, such as .npy or JSON lines. */
   readonly layout: LayoutName;
   readonly dimension: number;
   /** Whether the rows are L2-normalized. */
@@ -21,7 +22,7 @@ export interface EmbeddingSettings {
     /** `kind` is the data set's format, and `fingerprint` is a hash of its file names, sizes and classes. */
     readonly kind: string;
     readonly fingerprint: string;
-    /** The rules that the images were listed and decoded with. A file without it was made with version 1. */
+    /** The version of the rules by which the images were listed and decoded. The default is 1. */
     readonly readerVersion?: ReaderVersion;
     /** The flags that the images were labeled with, to open them in the same way again. */
     readonly labels?: LabelFlags;
@@ -41,7 +42,7 @@ export interface EmbeddingsAbout extends EmbeddingSettings {
 
 export const ABOUT_FORMAT = 'circlet-embeddings-1';
 
-/** The files of one output. */
+/** The paths of an embeddings file and its companions. `about` is the metadata file. */
 export interface EmbeddingFiles {
   readonly embeddings: string;
   /** This file names the image of each row, one in a line. It is null for JSON lines, whose rows name their images. */

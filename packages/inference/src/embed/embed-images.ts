@@ -8,7 +8,7 @@ import { withMirrorImages } from './mirror-images.ts';
 import { rowsAt } from './rows-at.ts';
 import type { EmbeddedItem } from './layout.ts';
 
-// Shapes: B = embedded images of a block, D = dimension.
+// A block is a range of images that are decoded and returned together. Shapes: B = its images, D = dimension.
 
 /** This many blocks are decoded ahead while one is embedded. */
 const PREFETCH_BLOCKS = 2;

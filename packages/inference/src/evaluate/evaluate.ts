@@ -34,7 +34,7 @@ export interface EvaluateOptions extends DataSelection, DistractorOptions {
   readonly singleShot?: boolean;
   /** The file that receives the points of the ROC and DET curves. */
   readonly curve?: string | undefined;
-  /** Calibrates a threshold on these images and stores it in the model. */
+  /** Calibrates the similarity above which two images count as a match, and stores it in the model. */
   readonly saveThreshold?: boolean;
   /** Prints the result as JSON on the last line. */
   readonly json?: boolean;
@@ -75,7 +75,8 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const { directory } = locateTensorflow();
   await using fullDataset = await openEvaluationData(source, recipe, options);
   const { dataset, heldOut, hasTrainedClasses = false, notes } = selectImages(fullDataset, source, recipe, options);
-  // The protocol names the images to embed first (`items`), and how many more `score` will embed itself.
+  // The protocol gives the images to embed first (`items`), how many more `score` embeds itself (`numFurther`), and the
+  // pairs that a threshold can be calibrated on (`calibration`). Shapes: N = images, D = embedding dimension.
   const { items, numFurther = 0, calibration, score } = protocol(dataset);
   const calibrates = options.saveThreshold === true;
   if (calibrates) assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined });
@@ -98,6 +99,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
       wanted,
       dimension,
       {
+        // `share` is the fraction of `wanted` that has been embedded.
         onShare(share) {
           const numDone = numEmbedded + Math.round(share * wanted.length);
           const done = { numDone, numImages, numBefore: 0, numBroken: loader.skipped.length };

@@ -77,7 +77,7 @@ export function selectImages(
     throw new WorkerUsageError(`--split=${selection.split} does not fit ${whole.name}, which ${found}. Leave it out.`);
   }
   const notes = parts.length === 1 ? [`evaluated split: ${parts.join()}`] : [];
-  // Other labels would give another split than the one that was trained.
+  // Other label flags would give another train/test split than the one that the model was trained with.
   const isRelabeled =
     needsNewReader(data, selection.labels) ||
     (['layout', 'namePattern', 'columns'] as const).some((key) => (selection.labels[key] ?? data[key]) !== data[key]);
@@ -96,11 +96,12 @@ export function selectImages(
   return { dataset, heldOut: false, notes };
 }
 
-/** A recipe may pin version 1 of the data loading rules, which supports no label flag but the camera pattern. */
+/** Returns whether label flags need newer data loading rules than version 1, which an old recipe may pin. */
 function needsNewReader(data: Recipe['data'], { layout, namePattern, columns, imageRoot }: LabelFlags): boolean {
   return data.readerVersion === 1 && (layout ?? namePattern ?? columns ?? imageRoot) !== undefined;
 }
 
+/** `emoji` names a built-in data set, and any other source is a path. */
 function isSameSource(a: string, b: string | null): boolean {
   return a === (b ?? '') || (b !== null && a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b));
 }

@@ -8,6 +8,7 @@ import { type EmbeddingTensors, type FoundModel, modelHash } from '../open-model
 import type { EmbeddingIndex } from './embedding-index.ts';
 
 export interface IndexOptions {
+  /** The model's file and its recipe (training config). `tensors` are its weights, which are hashed to identify it. */
   readonly model: FoundModel;
   readonly tensors: EmbeddingTensors;
   readonly trainer: Pick<Trainer, 'embed'>;
@@ -15,7 +16,7 @@ export interface IndexOptions {
   readonly stream: ProgressStream;
 }
 
-/** Embeds the images at `path` into an index that is kept in memory only. @throws as `embedDataset` */
+/** Embeds the images at `path` into an in-memory index for nearest-neighbor search. @throws as `embedDataset` */
 export async function embedIndex(path: string, dataset: ImageDataset, options: IndexOptions): Promise<EmbeddingIndex> {
   const { model, tensors, trainer, print, stream } = options;
   const { recipe } = model;

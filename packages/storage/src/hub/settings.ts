@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { expandHome, UsageError } from '@circlet/common';
 
 export interface HubSettings {
-  /** The hub's URL without a final slash. */
+  /** The URL of the Hugging Face hub without a final slash. `cache` is the folder of downloaded models. */
   readonly endpoint: string;
   readonly cache: string;
   readonly token: string | null;

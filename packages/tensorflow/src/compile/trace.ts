@@ -85,6 +85,7 @@ export interface TraceCallbacks {
  */
 export class Trace implements TensorBinding {
   readonly graph: Graph;
+  /** `cancellation` adds the points where a run can be aborted, and `recomputation` does activation checkpointing. */
   readonly cancellation: CancellationPoints;
   readonly recomputation: Recomputation;
   readonly xla: XlaClusters;
@@ -97,6 +98,7 @@ export class Trace implements TensorBinding {
   readonly #lowType: number | null;
   readonly #emulatesBf16: boolean;
   readonly #callbacks: TraceCallbacks;
+  /** These cache the graph's nodes: those of symbolic tensors, casts, captured eager tensors and XLA calls. */
   readonly #nodes = new Map<number, GraphNode>();
   readonly #casts = new Map<string, GraphNode>();
   readonly #captured = new Map<number, GraphNode>();
@@ -200,7 +202,7 @@ export class Trace implements TensorBinding {
     return this.#nodes.has(id);
   }
 
-  /** The error from reading a symbolic tensor. An asynchronous read fails too late for the body to throw it. */
+  /** The error from reading a symbolic tensor's values. It is kept because an async read fails after tracing ends. */
   get refusedRead(): TraceValueError | undefined {
     return this.#refusedRead;
   }
@@ -320,7 +322,7 @@ export class Trace implements TensorBinding {
     return outputs;
   }
 
-  /** Hashes the sequence of op types, for ranks to compare. The training config's hash covers the constants. */
+  /** Hashes the sequence of op types, so ranks can check that their graphs match. Constants are checked elsewhere. */
   hash(): string {
     return createHash('sha256').update(this.graph.opTypes.join(',')).digest('hex');
   }

@@ -44,7 +44,7 @@ export async function selectDevice(choice: string, { training, warn }: SelectOpt
   const [first = null] = gpus;
   selected = { gpu: first, cores: usableCores(), memoryBytes: usableMemoryBytes(), numaNode: null };
   if (first !== null && training !== undefined) {
-    // A GPU that the user or the launching coordinator named alone is used even if another worker holds it.
+    // If CUDA_VISIBLE_DEVICES names a single GPU, that one is used even if another worker has claimed it.
     const isAssigned = gpus.length === 1 && process.env['CUDA_VISIBLE_DEVICES'] !== undefined;
     const { gpu } = await (isAssigned ? claimAssignedGpu(first) : claimFreeGpu(gpus));
     // A scheduler such as Slurm may already have limited this process to its share. So what the process may use is

@@ -24,6 +24,7 @@ interface ConvolutionKernel {
    * for the backward pass, both of which cost memory.
    */
   readonly awaited: 0 | 1;
+  /** `fused` compiles a group of elementwise ops into one loop. A large batch is computed in groups of images. */
   compute(fused: Fused, operands: Operands): tf.Tensor;
   /** Slices the operands to a range of images. */
   sliceImages(operands: Operands, begin: number, size: number): Operands;
@@ -65,8 +66,8 @@ function imagesOf(x: tf.Tensor4D, begin: number, size: number): tf.Tensor4D {
 
 /**
  * The latest convolution's result in each graph that is being traced. The next convolution waits for it. Otherwise
- * TensorFlow would run a convolution's two gradients at once, and hold the tiles of both in memory. The wait costs some
- * time, because one alone keeps two cores only 75% busy.
+ * TensorFlow would run a convolution's two gradients at once, and hold the intermediates of both in memory. The wait
+ * costs some time, because a single convolution keeps two cores only 75% busy.
  */
 const previousResults = new WeakMap<Trace, GraphNode>();
 
@@ -85,7 +86,7 @@ export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   }
 }
 
-/** Returns null where Winograd's algorithm does not suit the convolution. */
+/** Adds a Winograd convolution to the traced graph, or returns null if it does not suit. `direct` is tfjs's kernel. */
 function winogradConvolution(
   tfjs: TfjsBackend,
   functions: FusedFunctions,
@@ -109,9 +110,9 @@ function winogradConvolution(
   const size = [images, height, width, channels, outputs] as const;
   const key = size.join('x');
   const hasGradients = kernel !== KERNELS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
-  // Both algorithms are timed for the sizes recorded here. `directConvolutions` lists those where direct won.
+  // The caller times both algorithms for these sizes, and lists in `directConvolutions` where direct was faster.
   trace.tileableConvolutions.set(key, { size, hasGradients });
-  // The direct algorithm splits the batch as Winograd's does, so the graph checks for cancellation at the same places.
+  // Both algorithms split the batch alike, so that the graph's checks for an aborted step stay in the same places.
   const computeDirect = ([first, second]: Operands): tf.Tensor =>
     direct({
       inputs: { [kernel.operands[0]]: first, [kernel.operands[1]]: second },

@@ -43,6 +43,7 @@ function modeOf({ options }: Runtime): string {
   if (!['auto', 'winograd', 'direct'].includes(mode)) {
     throw new RuntimeOptionsError([`CIRCLET_CONVOLUTIONS must be auto, winograd or direct, got ${mode}`]);
   }
+  // A deterministic run must not depend on timings, because the two algorithms round differently.
   return options.deterministic === true ? 'winograd' : mode;
 }
 

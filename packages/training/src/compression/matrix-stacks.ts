@@ -1,6 +1,6 @@
 import { numValues } from '../plan/model.ts';
 
-/** Gradients that have the same shape as matrices. PowerSGD compresses them in one batched matrix product. */
+/** Gradients that have one shape when reshaped to matrices. PowerSGD compresses them in one batched matrix product. */
 export interface MatrixStack {
   /** The names of the parameters. */
   readonly names: readonly string[];
@@ -13,7 +13,7 @@ export interface MatrixStack {
 /** A matrix is compressed if its two factors are more than this many times smaller, like PyTorch's `min_compression_rate`. */
 const MIN_COMPRESSION_RATE = 2;
 
-/** Returns the gradients that are worth approximating by matrices of rank `rank`, grouped by shape. No vector is. */
+/** Groups by shape the gradients that are worth a low-rank approximation of rank `rank`. Vectors never are. */
 export function matrixStacks(
   gradients: readonly { readonly name: string; readonly shape: readonly number[] }[],
   rank: number,

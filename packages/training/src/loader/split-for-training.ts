@@ -30,6 +30,7 @@ export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShard
   const checked = checkTrainingData(recipe, split, () =>
     createSampler(
       split.train,
+      // Any other sampler draws P classes with K images each. `acrossSources` spreads those over different cameras.
       typeof kind === 'string'
         ? { ...shared, kind, globalBatch: global }
         : {

@@ -8,7 +8,7 @@ import type { ParameterGroup } from './parameter-groups.ts';
 type Sgd = Extract<OptimizerRecipe, { kind: 'sgd' }>;
 type Adam = Extract<OptimizerRecipe, { beta1: number }>;
 
-/** The scalars of one group's update. */
+/** The scalars that the update of one parameter group needs. */
 export interface UpdateScalars {
   readonly learningRate: tf.Tensor;
   /** The factor by which clipping shrinks the gradient. */
@@ -26,7 +26,7 @@ export interface Update {
   /** The gradient before clipping. */
   readonly gradient: tf.Tensor;
   readonly scalars: UpdateScalars;
-  /** With Partial FC, the sampled rows of the class weights. The other rows and their optimizer state do not change. */
+  /** With Partial FC, the indices of the K sampled classes. Other classes' weights and state do not change. */
   readonly rows_K: tf.Tensor1D | undefined;
   /** Whether Adam may use TensorFlow's in-place op. */
   readonly allowsFusedAdam: boolean;
@@ -41,6 +41,7 @@ const SIMD_VALUES = 16;
 /** Adds the elementwise ops that update one parameter group and its optimizer state ("slots") to a traced graph. */
 export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: ProgramScope): void {
   const { group, scalars, rows_K } = update;
+  // A flat group stores many small parameters in one vector. `fusible` lets XLA fuse the ops into few kernels.
   const inPlace = !group.isFlat && rows_K === undefined;
   fusible(() => {
     const gradient = optimizer.clipNorm === null ? update.gradient : tf.mul(update.gradient, scalars.gradientScale);
@@ -120,7 +121,7 @@ function withL2Decay(gradient: tf.Tensor, readWeights: () => tf.Tensor, decay: n
   return decay === 0 ? gradient : tf.add(gradient, tf.mul(readWeights(), decay));
 }
 
-/** Returns functions that read and write a whole variable, or only the rows of a sampled head. */
+/** Returns functions that read and write a whole variable of the traced graph, or only its sampled rows. */
 function accessOf({ rows_K }: Update, scope: ProgramScope) {
   return {
     read: (name: string): tf.Tensor => (rows_K ? scope.rowsOf(name, rows_K) : (scope.variables[name] as tf.Tensor)),

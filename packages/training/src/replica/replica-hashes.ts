@@ -18,7 +18,8 @@ export interface ReplicaHashes {
 }
 
 /**
- * Each slice has its own graph, which is compiled at its first use.
+ * Creates the hashes of `variables`. Each slice has its own graph (`Program`), which is compiled at its first use.
+ * `ports: false` says that such a graph has no collective ops.
  *
  * @param variables - They must be the same on all ranks, and in the same order.
  * @param requestedSlices - Default: {@link numReplicaSlices} of their size.

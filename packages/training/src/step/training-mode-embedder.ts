@@ -10,7 +10,7 @@ interface TrainingModeEmbedder extends Disposable {
   run(images: Uint8Array, count: number): Promise<Float32Array>;
 }
 
-/** Runs the forward pass with the batch's own statistics, without updating the running ones. It compiles once for each batch size. */
+/** Embeds as in `model.train()`, without updating running statistics. It compiles a graph for each batch size. */
 export function trainingModeEmbedder(
   engine: Engine,
   recipe: Recipe,

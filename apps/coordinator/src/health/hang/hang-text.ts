@@ -1,6 +1,6 @@
 import type { Hang, WaitEdge } from './find-hang.ts';
 
-/** Describes a hang in a sentence: the late rank, what it is doing and for how long, and the ranks that wait for it. */
+/** Describes a hang: the late rank, what it does, and who waits for it. A `circle` is a cycle of waiting ranks. */
 export function hangText({ cause, seconds, chain }: Hang): string {
   const since = `for ${seconds.toFixed(0)} s`;
   const last = chain.at(-1);

@@ -5,7 +5,7 @@ import type { RankTimings } from './rank-timings.ts';
 export interface Straggler {
   readonly rank: number;
   readonly cause: Cause;
-  /** Names the slow part, such as `rank 3`, `edge 1→2`, or `host c` whichever of its ranks is the slowest. */
+  /** Names the slow part, such as `rank 3`, the link `edge 1→2`, or `host c` if a whole host is busy. */
   readonly who: string;
   /** The slowdown relative to the median rank, or to the median link. */
   readonly ratio: number;
@@ -13,7 +13,7 @@ export interface Straggler {
   readonly text: string;
 }
 
-/** A rank becomes a straggler at the first slowdown, and remains one until it falls below the second. */
+/** A rank becomes a straggler when it is 1.25 times slower than the median, and remains one until below 1.12. */
 export const ENTER_RATIO = 1.25;
 export const STAY_RATIO = 1.12;
 /** A straggler must delay the others by at least this fraction of a step. */
@@ -22,7 +22,7 @@ const MIN_STEP_FRACTION = 0.05;
 const MIN_BUSY_FRACTION = 0.4;
 /** An edge this many times slower than the median one is slow. */
 const EDGE_RATIO = 2;
-/** A host counts as busy with other work from this load per core, or from these fractions of the time. */
+/** Any of these marks a host as busy: its load average per core, or the fraction of time spent waiting or stolen. */
 const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
 
 /**

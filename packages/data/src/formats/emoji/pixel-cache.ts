@@ -19,7 +19,7 @@ export function defaultCacheDir(): string {
   return join(isAbsolute(fromEnvironment) ? fromEnvironment : join(homedir(), '.cache'), 'circlet', 'data');
 }
 
-/** Returns the path of the rendered emoji, [N, 32, 32, 3], and builds that file if needed. @throws DataCacheError */
+/** Returns the cache file of the emoji data set's pixels, [N, 32, 32, 3], built if needed. @throws DataCacheError */
 export async function cachedPixels(
   drawings: readonly EmojiDrawing[],
   cacheDir: string,

@@ -12,6 +12,7 @@ const MAX_LOAD_FACTOR = 0.75;
  * of a false match among n images is n² ∕ 2⁶⁵, which is 3·10⁻⁶ for 10 million.
  */
 export function findDuplicates(): Duplicates {
+  // A slot is the hash's low word, its high word, and the image's index plus 1, so that 0 marks an empty slot.
   let slots = new Uint32Array(3 * 1024);
   let numUsed = 0;
   const put = (table: Uint32Array, low: number, high: number, imageIndex: number): number | null => {

@@ -8,11 +8,11 @@ import { within } from './within.ts';
 /** The result of testing the connection to another host's echo server, which answers each message with its time. */
 export type Attempt =
   | { readonly outcome: 'unreachable'; readonly why: Obstacle }
-  /** The connection opened, but messages were lost: all of them, or only the large ones. */
+  /** The connection opened, but messages (frames) were lost: even small ones, or only the large ones. */
   | { readonly outcome: 'lost'; readonly what: 'small frames' | 'large frames' }
   | Measured;
 
-/** The reason why a connection failed. `stranger` means that another program listens on the port. */
+/** Why a connection failed: a timeout (`silent`), a failed DNS lookup (`no name`), or another program (`stranger`). */
 export type Obstacle = 'silent' | 'refused' | 'no route' | 'no name' | 'stranger';
 
 export interface Measured {
@@ -41,7 +41,7 @@ const MAX_MEASURE_MS = 5_000;
 /** The test keeps as many messages in flight as the gradient all-reduce does. */
 const IN_FLIGHT = 8;
 
-/** Connects to an echo server as a worker connects to a peer, and measures latency, clock offset and bandwidth. */
+/** Tests one network link (an edge): connects to an echo server, and measures latency, clock offset and bandwidth. */
 export async function tryEdge(address: string): Promise<Attempt> {
   // Like a worker's socket, this one queues nothing for a peer that is not connected.
   const socket = new Dealer({
