@@ -9,6 +9,7 @@ import { wrap } from './segments.ts';
 /** The size and timing of a finished collective op, for metrics. */
 export interface CollectiveReport {
   readonly name: string;
+  /** The op's stream. `bulk` carries gradient buckets, and `urgent` small ops that must not wait for them. */
   readonly lane: 'bulk' | 'urgent';
   readonly algorithm: CollectiveAlgorithm;
   /** The size of the caller's buffer. */
@@ -136,6 +137,7 @@ export class Scheduler {
             activity.chunk = chunk;
           },
           signal: this.#transport.signal,
+          // This times a wait for all ranks of the host (`everybody`) during an op in shared memory.
           trackLocalWait: async (run) => {
             const waitedMs = await trackWait(activity, 'everybody', null, run);
             this.#reportWait(activity, 'everybody', null, performance.now() - waitedMs);
@@ -164,9 +166,9 @@ export class Scheduler {
   /**
    * Wraps a connection so that its waits are recorded and its receives time out.
    *
-   * A silent rank makes all others wait. Its successor is at the earliest step and must time out first, so that the
-   * error names the silent rank and not an innocent one. The timeout therefore grows by 1/(2N) of `silenceMs` with each
-   * step, to less than twice that.
+   * A rank that stops sending stalls all N ranks of the ring. The next rank stalls at the earliest step of the
+   * algorithm, and must time out first so that the error names the right rank. The timeout therefore grows by 1/(2N) of
+   * `silenceMs` with each step, to less than twice `silenceMs`.
    */
   #monitored(edge: Edge, from: number, to: number, activity: CollectiveActivity): Edge {
     const { silenceMs } = this.#options;

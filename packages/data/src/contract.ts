@@ -71,6 +71,6 @@ export interface Loader extends AsyncDisposable {
 
 export interface LoadRequest {
   readonly items: Int32Array;
-  /** Null disables augmentation. Otherwise these numbers, the seed and an image's index in the batch determine it. */
+  /** Null disables augmentation. Otherwise these numbers, the run's seed and the image's batch index seed it. */
   readonly augment: null | { readonly epoch: number; readonly step: number; readonly shard: number };
 }

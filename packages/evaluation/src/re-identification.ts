@@ -42,6 +42,7 @@ export interface ReIdentificationScores {
   /** The number of queries that are excluded because they have no match from another camera. */
   readonly numSkippedQueries: number;
   readonly numZeroEmbeddings: number;
+  /** Sentences by topic that say how the metrics were computed. */
   readonly conventions: Readonly<Record<string, string>>;
 }
 

@@ -47,6 +47,7 @@ export interface RetrievalScores {
   /** Queries left out because the gallery has no entry of their class. */
   readonly numLoneQueries: number;
   readonly numZeroEmbeddings: number;
+  /** Sentences by topic that say how the metrics were computed. */
   readonly conventions: Readonly<Record<string, string>>;
 }
 

@@ -21,7 +21,7 @@ export interface SearchOptions extends BlockOptions {
   readonly dimension: number;
   /** The number K of neighbors per query, at least 1. */
   readonly numNeighbours: number;
-  /** The gallery in consecutive blocks of [G, D]. `similarityBlock` may drop what it cached of a block after that block. */
+  /** The gallery in consecutive blocks of [G, D]. The matmul, `similarityBlock`, need cache only the current one. */
   readonly blocks: AsyncIterable<Float32Array> | Iterable<Float32Array>;
   /** Whether the blocks' rows have length 1 already. They then reach `similarityBlock` uncopied, so it can keep them between searches. */
   readonly isNormalized?: boolean;

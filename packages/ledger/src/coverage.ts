@@ -1,15 +1,15 @@
 import type { Range } from './record.ts';
 
 /**
- * The positions (indices in the sampler's stream of samples) that were not trained exactly once. Each list is sorted,
- * and adjacent ranges are merged.
+ * The result of checking that each planned sample was trained exactly once. A position is an index in the sampler's
+ * stream of samples. Each list of ranges [begin, end) is sorted, and adjacent ranges are merged.
  */
 export interface Coverage {
-  /** These planned positions are not covered. */
+  /** These planned positions were never trained. */
   readonly gaps: readonly Range[];
-  /** These positions are covered more than once. */
+  /** These positions were trained more than once. */
   readonly duplicates: readonly Range[];
-  /** These covered positions are beyond the plan. */
+  /** These positions were trained, but lie after the planned end. */
   readonly beyond: readonly Range[];
 }
 

@@ -2,14 +2,14 @@ import * as tf from '@tensorflow/tfjs-core';
 import { withGradient } from './custom-gradient.ts';
 
 /**
- * Subtracting this masks an exponent out. It is finite, because −Infinity gives NaN for a fully masked row. It lies far
- * beyond every real exponent (γ = 1024 reaches ±4032), and two of them can still be added in float32.
+ * Subtracting this masks a logit out. It is finite, because −Infinity gives NaN for a fully masked row. It lies far
+ * beyond every real logit (Circle loss at scale γ = 1024 reaches ±4032), and twice its value still fits in float32.
  */
 export const EXCLUDED = 1e30;
 
 /**
- * Computes a masked `logsumexp` of each row. A fully masked row gives about −1e30, which a softplus turns into a loss
- * of 0 with gradient 0. The gradient reuses the exponentials of the forward pass.
+ * Computes a masked `logsumexp` of each row of [N, K]. A fully masked row gives about −1e30, which a softplus turns
+ * into a loss of 0 with gradient 0. The gradient reuses the exponentials of the forward pass.
  *
  * @param excluded_NK A float32 mask that is 1 for the entries to leave out.
  */

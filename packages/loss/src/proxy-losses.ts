@@ -9,7 +9,8 @@ import { marginSoftmax, oneHotTargets } from './margin-softmax.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss } from './shardable-loss.ts';
 
-// Shapes: B = batch size, C = classes in these logits. A sharded head splits the classes over ranks, as in Partial FC.
+// Shapes: B = batch size, C = classes in these logits, W = world size, K = sums. A sharded head splits the classes over
+// ranks, as in Partial FC, and `shard` then describes this rank's classes.
 
 export interface ProxyNcaOptions {
   /** Factor on the squared distances. Default 1, as in the paper. */
@@ -63,6 +64,7 @@ export function proxyAnchorLoss(options: ProxyAnchorOptions = {}): ShardableLoss
   );
 }
 
+/** `nonzero_B` is 0 for zero embeddings, which are ignored. The result's `sample` is an excerpt for plots. */
 function proxyAnchor(
   { alpha, margin }: Required<ProxyAnchorOptions>,
   logits_BC: tf.Tensor2D,

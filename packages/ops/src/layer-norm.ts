@@ -3,7 +3,7 @@ import { fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
-/** Layer normalisation of each of M rows, as `torch.nn.LayerNorm`. It is computed in float32 in every precision. */
+/** Layer normalisation of M rows of D features, as `torch.nn.LayerNorm`. It always computes in float32. */
 export function layerNorm(
   x_MD: tf.Tensor2D,
   scale_D: tf.Tensor1D,
@@ -21,6 +21,7 @@ function standardise(x_MD: tf.Tensor, epsilon: number): { normalised_MD: tf.Tens
   return { normalised_MD: tf.mul(centred_MD, inverseStd_M1), inverseStd_M1 };
 }
 
+/** A custom op: `composed` is its forward pass in ordinary tfjs ops, and `fusible` marks ops that XLA may fuse. */
 const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
   name: 'CircletLayerNorm',
   composed: ({ x, scale, offset }, { epsilon }) => [

@@ -9,7 +9,7 @@ const DISPLACEMENT = 0.5;
 /** These are the four source pixels of an output pixel along one axis, and their weights. */
 interface Taps {
   readonly from: readonly [number, number, number, number];
-  /** The weights have 12 fractional bits. Bicubic has four, and bilinear stores only that of the third pixel. */
+  /** The weights have 12 fractional bits. Bicubic has four. Bilinear blends `from[1]` and `from[2]` by one weight. */
   readonly weights: Int32Array;
 }
 

@@ -67,7 +67,7 @@ function matchAnyPrefix(
   const mismatches: WeightsMismatchError[] = [];
   for (const prefix of file.graph === null ? candidatePrefixes(file.tensors, network) : ['']) {
     const submodule = submoduleAt(prefix, inFile);
-    // A fast-reid model whose head does not fit is refused: its backbone alone would give other embeddings.
+    // fast-reid keeps its BNNeck and pooling under `heads.`. A submodule without them would give other embeddings.
     if (submodule.outside.some(([name]) => /^heads\.(bottleneck|bnneck|pool_layer)\./.test(name))) continue;
     try {
       return matchNames(file, submodule, network, names, seed);
@@ -80,6 +80,7 @@ function matchAnyPrefix(
   throw mismatches.reduce((best, mismatch) => (count(mismatch) < count(best) ? mismatch : best));
 }
 
+/** Matches by name. `inside` and `outside` list the file's tensors under the prefix and those elsewhere. */
 function matchNames(
   file: WeightsFile,
   { prefix, inside, outside }: Submodule,
@@ -178,7 +179,7 @@ function inOrder(network: Network, loaded: ReadonlyMap<string, NamedTensor>, see
   );
 }
 
-/** Random values come from one stream for the whole network, which takes seconds, so it is drawn only if the file omits one of them. */
+/** Initializes omitted tensors. The network's random stream takes seconds to draw, so it is drawn only if needed. */
 function omittedValues(network: Network, loaded: TensorMap, seed: number): Map<string, Float32Array> {
   const omitted = network.parameters.filter(({ name }) => !loaded.has(name));
   const isRandom = omitted.some(({ initializer: { kind } }) => kind !== 'constant' && kind !== 'values');

@@ -5,9 +5,9 @@ import type { Caller } from '../caller.ts';
 import { type TaskContext, TaskError } from '../processes/worker-program.ts';
 
 /**
- * Runs an operation that uses a worker process as a command: prints its lines, stops it on Ctrl-C, and returns the exit code.
+ * Runs a worker process's operation as a CLI command: prints its lines, stops it on Ctrl-C, and returns the exit code.
  *
- * @param caller - A program that receives the events `progress` and `result` instead.
+ * @param caller - A program that uses Circlet as a library. It gets the events `progress` and `result` instead.
  */
 export async function taskCommand(
   operation: (context: TaskContext) => Promise<object | void>,
@@ -35,7 +35,7 @@ export async function taskCommand(
     await operation({ signal: stop.signal, onLine: (text) => process.stdout.write(`${text}\n`), sharesStderr: true });
     return EXIT.OK;
   } catch (error) {
-    // A terminal signals both processes, and the worker may be first.
+    // Ctrl-C signals both processes, and the worker may die first. The error's `cause` is then the signal's name.
     if (stop.signal.aborted || STOP_SIGNALS.some((name) => name === (error as Error).cause)) return EXIT.INTERRUPTED;
     if (!(error instanceof TaskError || error instanceof TensorFlowError)) throw error;
     process.stderr.write(`${errorText(error)}\n`);

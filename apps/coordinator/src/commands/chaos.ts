@@ -70,7 +70,7 @@ export const command: Command<ChaosFlags> = {
   run: chaos,
 };
 
-/** The checked options of a trial. */
+/** The checked options of a trial, which is one training run with injected faults and one without, to compare with. */
 interface Settings {
   readonly workers: number;
   readonly minWorkers: number;
@@ -81,12 +81,12 @@ interface Settings {
 }
 
 const MAX_CHAOS_WORKERS = 64;
-/** Once a silent worker is lost, its replacement trains within this time. */
+/** After a worker is declared lost for not answering, its replacement must be training within this time. */
 const REPLACEMENT_MS = 150_000;
 /** The time between two progress lines. */
 const PROGRESS_MS = 10_000;
 
-/** Trains under a schedule's faults. Returns the exit code, which is 1 if a guarantee is broken. @throws UsageError */
+/** Trains under injected faults. Returns 1 if a fault-tolerance guarantee (promise) is broken. @throws UsageError */
 export async function chaos(flags: ChaosFlags): Promise<number> {
   const asked = parseSettings(flags);
   // To simulate a full disk, the command starts itself again with a private tmpfs, which this variable then names.
@@ -123,6 +123,7 @@ function parseSettings(flags: ChaosFlags): Settings {
   return { workers, minWorkers, steps, seed, timeouts, plan: planFaults(schedule, { seed, steps, workers }) };
 }
 
+/** Runs the trial and prints its result. `ownDisk` is the private tmpfs that a `fill` fault fills, or null. */
 async function tryOut(flags: ChaosFlags, asked: Settings, folder: string, ownDisk: string | null): Promise<number> {
   const { workers, steps, seed, plan } = asked;
   const progress = progressOf(flags, folder, steps);
@@ -165,7 +166,7 @@ async function tryOut(flags: ChaosFlags, asked: Settings, folder: string, ownDis
   return broken.length === 0 ? EXIT.OK : EXIT.FAILURE;
 }
 
-/** Returns whether a recipe gives the same bits with any workers, on one thread each. @throws RecipeInvalidError */
+/** Tells whether a recipe (training config) is bitwise reproducible at any world size. @throws RecipeInvalidError */
 export function keepsBits(recipe: string, set: readonly string[] = []): boolean {
   return overriddenRecipe(readRecipe(recipe), { threads: '1', set }, 'fp32').deterministic;
 }
@@ -199,6 +200,7 @@ function newFolder(keep: string | undefined): string {
   return folder;
 }
 
+/** Prints progress, and logs `vitals` (each process's memory, descriptors and threads), which reveal leaks. */
 function progressOf({ json = false }: ChaosFlags, folder: string, steps: number): TrialProgress {
   const style = styleFor(process.stdout, process.env);
   const say = (text: string): void => {

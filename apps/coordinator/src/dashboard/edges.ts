@@ -18,7 +18,7 @@ export interface RingWatch {
 const EMA_WEIGHT = 0.2;
 
 export function ringWatch(): RingWatch {
-  /** The throughput and the busy fraction of each link, by sending rank. */
+  /** By sending rank: the gradient bytes all-reduced per second, and the fraction of time with data in flight. */
   const rates = new Map<number, number>();
   const busy = new Map<number, number>();
   /** The fraction of time spent waiting on each link, by receiving rank. */

@@ -9,8 +9,8 @@ import {
 } from '../membership/state.ts';
 
 /**
- * The dashboard's table of workers. A lost one stays in it for a while, so that the user notices. The generation is the
- * process group that trains now, and to drain a worker is to let it leave that group after a step.
+ * The dashboard's table of workers. A lost worker stays in it for a while, so that the user notices. A "generation" is
+ * the current process group. To "drain" a worker is to let it leave that group cleanly after a step.
  */
 export interface WorkerList {
   receive(id: string, heartbeat: ControlBodies['heartbeat']): void;
@@ -36,7 +36,7 @@ export function workerList(nowMs: () => number): WorkerList {
       state: stateOf(member, state),
       step: heartbeat?.step ?? 0,
       phase: activity,
-      // A heartbeat's progress applies only to the phase that it names.
+      // `shareDone` is the completed fraction of a phase, and holds only for the phase that the heartbeat names.
       shareDone: heartbeat?.phase === activity ? Math.min(1, heartbeat.shareDone) : 0,
       memoryBytes: heartbeat?.residentBytes ?? 0,
       device: ready?.engine ?? devices.get(id) ?? '',
@@ -52,7 +52,8 @@ export function workerList(nowMs: () => number): WorkerList {
         const row = rowOf(member, before, false);
         heartbeats.delete(member.id);
         devices.delete(member.id);
-        // When the recipe or the memory plan changes, the workers are sent away only to join again with the new one.
+        // A worker that was asked to leave is not lost. That includes a change of the recipe (training config) or of
+        // the memory plan (accumulation and activation checkpointing), after which all workers join again.
         if (member.isLeaving || after.phase === 'ended' || after.settings.recipe !== before.settings.recipe) continue;
         if (after.settings.memoryPlans?.[0] !== before.settings.memoryPlans?.[0]) continue;
         lost = [...lost, { row: { ...row, state: 'lost' as const }, atMs: nowMs() }].slice(-MAX_LOST);

@@ -15,7 +15,7 @@ import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { RunLedger } from './run-ledger.ts';
 
-/** The parts of a job that consume the workers' messages. */
+/** The consumers of the workers' messages. `live` is the dashboard, and `targets` lists the workers for Prometheus. */
 export interface MessageReceivers {
   readonly incarnation: number;
   /** Reports that another coordinator has taken over. */
@@ -40,9 +40,9 @@ export interface MessageReceivers {
 }
 
 /**
- * Returns the handler that passes each worker message to the parts of the job that use it. `membership` decides which
- * workers train, and the ledger logs the trained samples. `incarnation` numbers the run's coordinators, so a higher one
- * in a message means that this one has been replaced.
+ * Returns the handler that passes each worker message to the components that use it. `membership` decides which workers
+ * train, `ledger` logs the trained samples, `observer` prints events and `files` serves the run folder. `incarnation`
+ * numbers the run's coordinators, so a higher one in a message means that this one has been replaced.
  */
 export function messageRouter(receivers: MessageReceivers): ControlHandlers['message'] {
   const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
@@ -54,8 +54,8 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const { sequence } = head;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
     if (!isHeard(membership.state, from, message.kind)) {
-      // The sender is not in the run. If it knows a coordinator's number, it is no intruder but a worker that was
-      // declared lost, and `membership` tells it so.
+      // The sender is not in the run. If its message has an `incarnation`, it has talked to a coordinator before. It is
+      // then no intruder but a worker that was declared lost, and `membership` tells it so.
       if (head.incarnation === 0) onStranger('not-a-member');
       membership.dispatch(event);
       return;
@@ -78,10 +78,11 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
         return;
       case 'metricsText':
         return targets.receivedMetrics(from, message.body.text);
-      // Only the dashboard (`live`) needs these plots.
+      // Only the dashboard (`live`) needs these plots: the similarity histogram and the example retrievals.
       case 'density':
       case 'retrievals':
         return;
+      // A `pace` message holds a rank's step timings.
       case 'pace': {
         const ranks = members.map(({ id, rank, join: { host } }) => ({ id, rank, host }));
         return stragglers.pace(ranks, from, message.body);

@@ -1,6 +1,9 @@
 import { UsageError } from '@circlet/common';
 
-/** The resources of one task (a process that a launcher started), which it sends to the leader at the rendezvous. */
+/**
+ * The resources of one task, which is a process that a launcher such as Slurm started. At the rendezvous, each task
+ * sends this with its Circlet `version`, its index among the tasks (`rank`) and their number (`size`).
+ */
 export interface Offer {
   readonly version: string;
   readonly rank: number;
@@ -9,19 +12,19 @@ export interface Offer {
   /** The CPUs that the task may run on, as Linux lists them. Tasks of one host with the same list share `cores`. */
   readonly cpuSet: string;
   readonly cores: number;
-  /** The launcher's limit for this task alone, or null. */
+  /** The most cores that the launcher allows this task alone, or null. */
   readonly maxCores: number | null;
   /** The visible GPUs. Tasks that see the same ones divide them. */
   readonly gpus: readonly { readonly id: string; readonly uuid: string }[];
   /** The step of the newest checkpoint in this node's `--run-dir`, or -1. */
   readonly savedStep: number;
-  /** The same for the run that `--resume` names. Absent: -1. */
+  /** The step of the newest checkpoint on this node of the run that `--resume` names. Default: -1. */
   readonly resumeStep?: number;
   /** Why the task cannot train, or null. */
   readonly problem: string | null;
 }
 
-/** The workers of one task. Slots number the workers of the whole job. */
+/** The workers that one task starts. A slot is a worker's index in the whole job. */
 export interface Placement {
   readonly rank: number;
   readonly firstSlot: number;
@@ -31,7 +34,7 @@ export interface Placement {
   readonly threads: number;
 }
 
-/** Returns the task that runs the coordinator: the first one whose node holds the newest checkpoint of the run, or else of `--resume`. */
+/** Returns the first task whose node has the newest checkpoint. That task runs the coordinator. */
 export function electLeader(offers: readonly Offer[]): Offer {
   const hasSaved = offers.some(({ savedStep }) => savedStep >= 0);
   const stepOf = ({ savedStep, resumeStep = -1 }: Offer): number => (hasSaved ? savedStep : resumeStep);

@@ -2,9 +2,10 @@ import type { ControlBodies } from '@circlet/protocol';
 import { type Decision, isInGeneration, type MembershipState, type MemberState, send, withMember } from './state.ts';
 
 /**
- * Acts as the barrier before a checkpoint. Each rank of the generation (the current process group) sends `settled`
- * after it has reported all batches so far. When the last has, the ledger (the log of trained samples) is flushed and
- * all ranks may save. Connections keep their order, so no report is still in flight.
+ * Handles the message `settled`, by which a rank says that it has reported all its trained batches. It is the barrier
+ * before a checkpoint: once every rank of the current process group (generation) has sent it, the effect `record`
+ * flushes the log of trained samples, and the answer `recorded` lets all ranks save. Connections keep their order, so
+ * no report is still in flight.
  */
 export function onSettled(
   state: MembershipState,

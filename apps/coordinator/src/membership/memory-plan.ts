@@ -2,9 +2,10 @@ import type { ControlBodies } from '@circlet/protocol';
 import { type Decision, log, type MembershipState, type MemberState, send } from './state.ts';
 
 /**
- * Moves the run to a plan that needs less GPU memory, when a worker finds before the first applied step that the present
- * one does not fit. All workers must use one plan, so all of them are sent away, join again and get the new one. The
- * worker with the least memory therefore decides, whatever the order in which they arrive.
+ * Moves the run to a memory plan that needs less GPU memory, if a worker runs short before the first optimizer step. A
+ * plan sets the number of micro-batches (`numShards`) and activation checkpointing. All workers must use one plan, so
+ * the message `leftBehind` tells each to join again and get the new one. The worker with the least memory therefore
+ * decides, whatever the order in which they arrive.
  *
  * @returns Null if the failure has another cause, or no smaller plan is left.
  */

@@ -1,27 +1,29 @@
 import { type Decision, log, type MembershipSettings, type MembershipState, type MemberState } from './state.ts';
 
 /**
- * Holds a run with a sharded head at `numWorkers`. Every rank has class weights that no other has, so all of them are needed, and a
- * worker that joins later waits as a spare. The user's minimum remains as the limit for re-sharding.
+ * Fixes the world size at `numWorkers` for a classifier head whose class weights are split over the ranks, as in
+ * Partial FC. No rank can be spared then, and a worker that joins later waits as a replacement. The user's `minWorkers`
+ * becomes `minReshardWorkers`, the fewest workers that the head may be split over again after a loss.
  */
 export function withFixedSize(settings: MembershipSettings, numWorkers: number): MembershipSettings {
   const { minWorkers, minReshardWorkers = minWorkers } = settings;
   return { ...settings, isFixed: true, numWorkers, minWorkers: numWorkers, maxWorkers: numWorkers, minReshardWorkers };
 }
 
-/** Tells whether the head can be spread over the `numHere` workers that are left, once no replacement has come. */
+/** Tells whether the head can be split over the `numHere` remaining workers, once no replacement has come. */
 export function canReshard({ settings, phase, stopping, members }: MembershipState, numHere: number): boolean {
   const { isFixed, minWorkers, minReshardWorkers = minWorkers } = settings;
   const isEnding = stopping || members.some(({ finished }) => finished !== null);
   return isFixed && phase === 'forming' && !isEnding && numHere >= minReshardWorkers;
 }
 
-/** Shrinks the run to `numHere` workers. Their class ranges change, so all of them discard their state and restore a checkpoint. */
+/** Shrinks the run to `numHere` workers. Their class ranges change, so all of them must restore a checkpoint. */
 export function reshard(state: MembershipState, numHere: number): Decision {
   const { settings } = state;
   const members = state.members.map((member) => ({
     ...member,
     isOutdated: true,
+    // `standing` is a waiting worker's report of its step and of whether it holds weights.
     standing: member.standing === null ? null : { ...member.standing, hasState: false },
   }));
   const reason = `no replacement came within ${Math.round(settings.waitMs / 1000)} s`;

@@ -25,6 +25,7 @@ export function formatPredictions(
   ].join('\n');
 }
 
+/** Lists the prediction's inputs. `spread` is the relative standard deviation of a rank's compute time. */
 function introduction({ profile, cluster, strategy, spread }: Scenario): string[] {
   const { measured } = profile;
   const { link, laneBytesPerSecond, workersPerHost, localLink } = cluster;

@@ -22,11 +22,11 @@ export interface ProcessTree {
   numOomKills(): number;
 }
 
-/** The run stops when npx, npm, Nx or a shell between them exits. It may outlive the user's own shell. */
+/** Matches the runners npx, npm and Nx. Training stops when one of them exits, but may outlive the user's shell. */
 const RUNNERS = /(?:^|[\s/])(npx|npm|nx)(?:-cli)?(?:\.js)?(?:\s|$)|\/nx\/(?:bin|dist|src)\//;
 const SHELL = /^\S*sh -c /;
 
-/** Returns the processes between this one and the user's shell, nearest first. A direct start has none. */
+/** Returns the runners that started this process and the `sh -c` shells below them, nearest first, or else none. */
 export function ancestorsOf(tree: ProcessTree, parent: number): Ancestor[] {
   const chain: Ancestor[] = [];
   let runners = 0;

@@ -30,7 +30,7 @@ export function readRun(run: string): RunFacts {
   const start = readStoredStart(file('run.json'));
   const report = readStoredReport(file('report.json'));
   const events = readEvents(file('events.jsonl'));
-  // recipe.yaml keeps `head.sharded: auto`, and the event says what the workers made of it.
+  // recipe.yaml may say `head.sharded: auto`. The event shows whether the class weights were split over the ranks.
   const stored = parseStoredRecipe(text);
   const wasSharded = events.some(({ event }) => event === 'head sharded');
   const recipe = wasSharded ? { ...stored, head: { ...stored.head, sharded: true } } : stored;
@@ -58,6 +58,7 @@ export function readRun(run: string): RunFacts {
     steps,
     epochs: report?.epochs ?? epochsOf(steps, recipe.epochs, training),
     curves: curvesOf(history),
+    // `pretrained` and `rawPixels` are baselines: the scores before training, and those of pixels as embeddings.
     scores: report?.scores ?? null,
     pretrained: report?.pretrained ?? null,
     rawPixels: report?.rawPixels ?? null,
@@ -73,7 +74,7 @@ export function readRun(run: string): RunFacts {
   };
 }
 
-/** The model may have been calibrated again since report.json was written. A report needs no model, so a missing or damaged one gives null. */
+/** Reads the model's same-class cosine threshold, which may be newer than report.json's. Any failure gives null. */
 function thresholdOfModel(path: string): Threshold | null {
   try {
     return readModelThreshold(path);
@@ -103,6 +104,7 @@ function epochsOf(steps: number, epochs: number, training: LoggedEvent | undefin
   return typeof total === 'number' && total > 0 ? (steps / total) * epochs : null;
 }
 
+/** Selects the curves. `positive5` is the 5th percentile of positive similarities. A point merges `stride` steps. */
 function curvesOf(history: RunHistory | null): Curves {
   const none: readonly number[] = [];
   const { steps, validations } = history ?? {};
@@ -122,6 +124,7 @@ function curvesOf(history: RunHistory | null): Curves {
   };
 }
 
+/** Sums up the run's compute cost. `limitPerWorker` is one worker's measured peak FLOP/s. */
 function workOf(report: StoredReport | null, history: RunHistory | null): WorkFacts {
   const { work } = history ?? {};
   const trainSeconds = report?.trainSeconds ?? history?.steps.columns.seconds.at(-1) ?? 0;

@@ -26,6 +26,7 @@ import { periodicValidation } from './validation.ts';
 
 const COMPUTING_FEATURES = 'computing features';
 
+/** `welcome` has the run's settings from the coordinator, which `link` connects to. `saves` writes checkpoints. */
 export interface GenerationOptions {
   readonly worker: BuiltWorker;
   readonly trainer: Trainer;
@@ -36,6 +37,7 @@ export interface GenerationOptions {
   readonly saves: BackgroundSaves;
   readonly runFolder: RunFolder;
   readonly group: Group;
+  /** Checks that all ranks have equal weights and optimizer state. */
   readonly replicas: ReplicaCheck;
   /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
   readonly wishes: () => Wishes;
@@ -62,6 +64,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const images = localMicroBatches.count * (recipe.batch.global / welcome.numShards);
   const reporting = stepReporting(link, observers, data, recipe, { images, rank, flops: trainer.flopsPerStep ?? 0 });
   const warn = (text: string): void => link.send('note', { level: 'warn', text });
+  // `density` sends similarity histograms to the dashboard, and `record` collects step timings for profile.json.
   const density = densityReporter({
     send: (message) => link.send('density', message),
     nowMs: () => performance.now(),
@@ -78,6 +81,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     engine: engine.description,
     now: () => new Date(),
   });
+  // Reports the completed fraction of a long phase. `flight` is the flight recorder, by which hangs are diagnosed.
   const onShare = (fraction: number): void => {
     link.setShareDone(fraction);
     observers.flight.markProgress();
@@ -89,7 +93,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     const onEmbedded = heldOut === data.test && !isBaseline ? showRetrievals : undefined;
     return evaluateUnseen(trainer, heldOut, group, dimension, settings, onEmbedded);
   };
-  // The dashboard's example retrievals are optional, so a failure here is only a warning.
+  // Shows nearest neighbors of held-out (`unseen`) images on the dashboard. They are optional, so a failure only warns.
   const showRetrievals = async (all: Embedded): Promise<void> => {
     const { unseen } = data.split;
     if (unseen === null) return;
@@ -116,6 +120,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     flushLedger,
   });
   if (recipe.model.linearProbe === true) {
+    // The backbone is frozen, so its features are computed once. `position` is the index of the next batch.
     link.setPhase(trainer.step, COMPUTING_FEATURES);
     observers.flight.phase(trainer.step, COMPUTING_FEATURES);
     await data.cacheFeatures((pixels, count) => trainer.features(pixels, count), {
@@ -159,6 +164,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       observers.flight.phase(step, phase);
     }, observers.timeline?.phase),
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
+    // Each step all-reduces these flags, so that all ranks act on any rank's `wishes` after the same step.
     nextCommitFlags: () => stepBallot(group.size, trainer, options.wishes),
     replicas,
     validation: periodicValidation({
@@ -171,6 +177,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     }),
     checkpoints,
   });
+  // `drained` means that the ranks stopped after a step, to form the next generation.
   if (ending === 'drained') return null;
   const trainSeconds = (performance.now() - begin) / 1000;
   const { step } = trainer;

@@ -4,8 +4,8 @@ import { probeTensorflow } from './tensorflow.ts';
 import { probeTraining, type TrialSettings } from './training.ts';
 
 /**
- * Runs one of `circlet doctor`'s tests of this host, and sends the parent process the result or the error with its
- * code.
+ * Runs one of `circlet doctor`'s tests of this host (a probe), and sends the parent process the result or the error. In
+ * a test with several ranks, the parent also relays their socket addresses (`rendezvous`).
  *
  * @param settings - The training probe's settings as JSON.
  */

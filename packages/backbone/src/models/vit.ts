@@ -8,7 +8,8 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { ForwardContext, Initializer, Network } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 
-// Shapes: B = images, M = the tokens of all images, D = features. Parameters have timm's names, but q, k and v are separate layers.
+// Shapes: B = images, M = the tokens of all images, D = features, R = register tokens, G = the side of the stored grid
+// of position embeddings. Parameters have timm's names, but q, k and v are separate layers.
 
 const SIZES = {
   tiny: { dimension: 192, depth: 12, numHeads: 3 },
@@ -37,7 +38,7 @@ export interface VitOptions {
   readonly pooling?: 'class' | 'class-and-mean';
   /** A factor on the number of features. The number of heads stays. Default: 1. */
   readonly widthMultiplier?: number;
-  /** The quarters of the blocks, 1 to 4, that use activation checkpointing. Default: none. */
+  /** The stages that use activation checkpointing. Each of stages 1 to 4 is a quarter of the blocks. Default: none. */
   readonly recompute?: readonly number[];
 }
 
@@ -140,7 +141,7 @@ export function vitFeatures(model: { readonly vit?: VitRecipe | undefined; reado
   return SIZES[size].dimension * model.width * (pooling === 'class' ? 1 : 2);
 }
 
-/** The tokens and position embeddings have the role of biases, so that they take no weight decay where biases take none. */
+/** Embeds the patches. Learned tokens and positions have the role `bias`, so weight decay treats them as biases. */
 function tokenEmbedding(
   table: NetworkTable,
   { inputShape: [height, width, channels], patchSize, pretrainedImageSize, registers, dimension }: Settings,

@@ -200,7 +200,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
   };
 }
 
-/** The disk is shared if the coordinator sees what this worker creates. The same path on two hosts proves nothing. */
+/** Tests for a shared disk by making a folder that the coordinator looks for. `url` is the run's S3 URL, or empty. */
 async function probe(runDirectory: string, request: RequestFunction): Promise<{ isShared: boolean; url: string }> {
   const id = randomId();
   const folder = join(runDirectory, probeName(id));

@@ -1,4 +1,4 @@
-/** A node of the fixed binary tree along which micro-batch gradients (leaves) are added. It covers begin … end − 1. */
+/** A node of the fixed binary tree in which micro-batch gradients (leaves) are summed. It spans begin … end − 1. */
 export interface Subtree {
   readonly begin: number;
   readonly end: number;
@@ -41,7 +41,7 @@ export function addUp<T>(
   return addWithin({ begin: 0, end: numLeaves }, sums);
 }
 
-/** Returns the largest complete subtrees of these leaves, in order. A rank can add up each of them by itself. */
+/** Returns, in order, the largest subtrees whose leaves all lie in the ranges `runs`, and so can be summed locally. */
 export function subtreesOf(numLeaves: number, runs: readonly Leaves[]): Subtree[] {
   const leaves = runs.flatMap(({ first, count }) => Array.from({ length: count }, (_, index) => first + index));
   const sums = leaves.map((leaf) => ({ subtree: { begin: leaf, end: leaf + 1 }, sum: null }));

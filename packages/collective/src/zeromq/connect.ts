@@ -21,11 +21,13 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
   };
 
 /**
- * Forms a process group over ZeroMQ, like `init_process_group`. Large all-reduces between the ranks of one host use shared memory
- * where it is available. Unless the options name an algorithm, the ranks measure their network and agree on one for each size.
+ * Forms a process group over ZeroMQ, like `init_process_group`. Large all-reduces between the ranks of one host use
+ * shared memory where it is available. Unless the options name an algorithm, the ranks measure their network and agree
+ * on a plan: an algorithm for each buffer size, and the number of parallel TCP connections (`streams`).
  *
- * @param bound - This rank's sockets, from {@link bindLanes}.
- * @param options - `endpoints` lists those of every rank, in rank order. All ranks must pass the same `job` and `generation`.
+ * @param bound - This rank's sockets, from {@link bindLanes}. A lane is an ordered queue of ops, like a CUDA stream.
+ * @param options - `endpoints` lists the addresses of every rank's sockets and shared memory (region), in rank order.
+ * All ranks must pass the same `job` and `generation`, which numbers the job's successive process groups.
  * @throws ConnectError, or CollectiveArgumentError if the ranks passed different options
  * @example
  * const lanes = await bindLanes();

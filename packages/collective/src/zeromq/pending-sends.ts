@@ -1,7 +1,7 @@
 import type { FrameHeader } from '@circlet/protocol';
 import type { PushLane } from './push-lane.ts';
 
-/** Tracks a group's pending sends and rejects them when it fails, because a send to a dead rank waits forever. */
+/** Rejects a process group's unfinished ZeroMQ sends when it fails, because a send to a dead rank waits forever. */
 export class PendingSends {
   readonly #rejects = new Set<(error: Error) => void>();
   #failure: Error | undefined;

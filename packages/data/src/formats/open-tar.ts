@@ -40,7 +40,7 @@ export async function openTar(path: string, options: TarOptions): Promise<ImageD
   const dataset = (await isWebDatasetShard(tar))
     ? await openWebDataset(tar, options)
     : await openPackedFolder(path, tar, options).catch((error: unknown) => {
-        // The images are in no folders, so the archive may be a shard with a fault.
+        // No images were found in class folders, so the archive may be a malformed WebDataset shard.
         if (error instanceof NoImagesError) return openWebDataset(tar, options);
         throw error;
       });

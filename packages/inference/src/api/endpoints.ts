@@ -34,7 +34,7 @@ export interface ServedModel {
 const NO_THRESHOLD =
   "The model has no threshold. Pass the option threshold, or calibrate the server's model with: circlet evaluate --model=RUN --save-threshold";
 
-/** Returns embed, compare and search by their paths. Their images share the batches of one model. */
+/** Returns the HTTP endpoints by path. Concurrent requests share batches. The option `far` is a false accept rate. */
 export function modelEndpoints(model: ServedModel, metrics: ApiMetrics): Readonly<Record<string, Endpoint>> {
   const { trainer, decoder, shape, dimension, index, batchSizes } = model;
   const forward = batcher(batchSizes, async (images: readonly Uint8Array[]) => {
@@ -52,8 +52,10 @@ export function modelEndpoints(model: ServedModel, metrics: ApiMetrics): Readonl
   });
 
   /**
-   * Decodes all images before any joins a batch, so a corrupt one fails only its own request. Search queries are
-   * decoded and flipped as the images of the index `like` were, which may be by the older rules of `version-1`.
+   * Embeds image files. All are decoded before any joins a batch, so a corrupt one fails only its own request.
+   *
+   * @param like - The index to search. Queries are prepared as its images were: decoded by the same rules (`viewer`
+   * applies the EXIF orientation, and the older `version-1` does not), and summed with their flip if it is `mirrored`.
    */
   async function embed(files: readonly Buffer[], signal: AbortSignal, like?: ResidentIndex): Promise<Float32Array[]> {
     const decoding = like?.readerVersion === 1 ? 'version-1' : 'viewer';

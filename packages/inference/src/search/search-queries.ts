@@ -4,7 +4,7 @@ import type { EmbeddedItem } from '../embed/layout.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import type { EmbeddingIndex } from './embedding-index.ts';
 
-// Shapes: Q = queries, D = dimension, K = neighbours.
+// Shapes: Q = queries, B = the images of one block, D = dimension, K = neighbours.
 
 /** A query and its neighbours, nearest first. */
 export interface SearchResult {
@@ -40,7 +40,7 @@ export async function collect(blocks: AsyncIterable<EmbeddedBlock>): Promise<Que
   return { items, embeddings_QD };
 }
 
-/** Searches the whole index for every query, with TensorFlow's matrix product. */
+/** Finds each query's nearest neighbours in an index, the saved embeddings of a gallery, by TensorFlow's matmul. */
 export async function searchQueries(
   index: EmbeddingIndex,
   { items, embeddings_QD: queries }: Queries,

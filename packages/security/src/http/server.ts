@@ -51,7 +51,7 @@ interface UploadRoute {
   readonly post: PageHandler;
 }
 
-/** The handler of each path, such as `/metrics`. */
+/** The handler of each path, such as `/metrics`. A `PageAction` takes a JSON POST, as from a dashboard button. */
 export type PageRoutes = Readonly<Record<string, PageHandler | OpenRoute | UploadRoute | PageAction>>;
 
 export interface PageOptions extends PageAccess {
@@ -62,7 +62,7 @@ export interface PageOptions extends PageAccess {
   readonly sendRefusal?: (response: ServerResponse, refusal: Refusal, headers: Record<string, string>) => void;
 }
 
-/** A running HTTP server. */
+/** A running HTTP server. The names in this file call such a server a "page". */
 export interface Page extends AsyncDisposable {
   /** The server's URL without a path, such as `http://127.0.0.1:9464`. */
   readonly origin: string;

@@ -87,7 +87,7 @@ export class Recomputation {
   }
 }
 
-/** Vectors such as a batch norm's statistics are kept too: they are small, and no op need run again just for them. */
+/** A section's output is kept, not recomputed. So are vectors such as batch norm statistics, because they are small. */
 function isKept({ output, shape, isStatic }: GraphNode, { result }: SectionState): boolean {
   const isVector = isStatic && shape.length <= 1;
   return isVector || (output.oper === result?.output.oper && output.index === result.output.index);

@@ -20,7 +20,7 @@ export interface TracedProgram {
    */
   readonly inputs: readonly GraphNode[];
   readonly ports: readonly PortNode[];
-  /** Whether the graph has ops that check for cancellation, by passing a dummy token through a queue. */
+  /** Whether the graph has cancellation points: ops that pass a dummy token through a queue, to allow an abort. */
   readonly hasCancellationPoints: boolean;
   readonly updatesVariables: boolean;
   /** Whether TensorFlow's layout optimizer should convert the graph from NHWC to NCHW. */
@@ -41,9 +41,9 @@ export interface TracedProgram {
 export interface Retrace {
   readonly directConvolutions: ReadonlySet<string>;
   /**
-   * The first trace, which used Winograd's algorithm throughout. Its hash and its order of ports are kept, so that they
-   * are equal on workers that choose differently. That order cannot deadlock, because a direct convolution has fewer
-   * dependencies than the Winograd one that it replaces.
+   * The first trace, which used Winograd's algorithm throughout. Its hash and its order of ports are reused, so that
+   * they stay equal on workers that choose different convolution algorithms. That order cannot deadlock, because a
+   * direct convolution has fewer dependencies than the Winograd one that it replaces.
    */
   readonly first?: Pick<TracedProgram, 'hash' | 'portOrder'>;
 }
@@ -108,6 +108,7 @@ export function traceProgram(
         [...Object.entries(variables), ...Object.entries(inputs)].map(([name, { id }]) => [id, name]),
       );
       const returned = guarded(position, names, () => tf.tidy(() => assertTensors(definition, definition.body(scope))));
+      // The body tried to read a symbolic tensor's values. An asynchronous read could not throw inside the body.
       if (trace.refusedRead !== undefined) {
         throw trace.refusedRead;
       }
@@ -159,8 +160,9 @@ const UNWANTED_TF32 =
   'XLA would compute float32 products in TF32 on this GPU, because this build of TensorFlow does not export the switch that turns it off. Add --set=xla=false, accept TF32 with --set=tf32=true, or use the GPU build that Circlet downloads.';
 
 /**
- * Graphs are traced in NHWC, in which GPUs compute 16-bit convolutions. In float32, TensorFlow's GPU kernels for convolutions and batch
- * norm compute in NCHW, and each would transpose its input and its output. XLA chooses the layout of its convolutions itself.
+ * Graphs are traced in NHWC, which suits 16-bit convolutions on a GPU. Float32 graphs prefer NCHW, because each
+ * convolution and batch norm would otherwise transpose its input and its output. If XLA compiles the convolutions and
+ * matrix products (`compilesProducts`), it chooses their layout itself.
  */
 function prefersChannelsFirst({ convolutionTypes, xla }: Trace): boolean {
   return convolutionTypes.size === 1 && convolutionTypes.has(DT.FLOAT) && !xla.compilesProducts;

@@ -4,8 +4,9 @@ import * as tf from '@tensorflow/tfjs-core';
 import { pack, unpack } from '../step/packing.ts';
 import type { MatrixStack } from './matrix-stacks.ts';
 
-// PowerSGD with error feedback and warm start: Vogels, Karimireddy and Jaggi, NeurIPS 2019, algorithms 1 and 2.
-// Shapes: K = matrices of a stack, M = rows, N = columns, R = rank. A matrix is approximated by Qᵀ P, with P [R, N] and Q [R, M].
+// PowerSGD with error feedback and warm start: Vogels, Karimireddy and Jaggi, NeurIPS 2019, algorithms 1 and 2. A stack
+// is a batch of gradient matrices of one shape. Each is approximated by Qᵀ P, with P [R, N] and Q [R, M]. Shapes: K =
+// matrices of a stack, M = rows, N = columns, R = rank of the approximation, J = basis vectors so far.
 
 /** The rank R of the approximation, and the gradients that are compressed. */
 export interface Compression {
@@ -15,7 +16,7 @@ export interface Compression {
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
-/** This scalar input holds 1 / world size. It is an input so that a resize needs no new graph. */
+/** Names the graph's scalar input 1 / world size. It is an input so that a change of world size needs no new graph. */
 export const INVERSE_WORLD_SIZE = 'powersgd/share';
 
 /** Names the input and output that holds a stack's error buffer, [K, M, N]: the part of the gradients not yet sent. */
@@ -100,7 +101,7 @@ export function reproducibleProduct(q_KRM: tf.Tensor, p_KRN: tf.Tensor): tf.Tens
   return tf.add(tf.add(product(qHigh, pLow), product(qLow, pHigh)), product(qHigh, pHigh));
 }
 
-/** Rounds each column to integer multiples, at most 2^bits, of one power of two. Adding and subtracting a large offset does that. */
+/** Rounds each column to a fixed-point grid with `bits` bits, by adding and subtracting a large offset. */
 function roundColumns(x_KRN: tf.Tensor, bits: number): tf.Tensor {
   const offset_K1N = tf.mul(tf.max(tf.abs(x_KRN), 1, true), 2 ** (25 - bits));
   return tf.sub(tf.add(x_KRN, offset_K1N), offset_K1N);

@@ -48,6 +48,7 @@ export function buildModel(
     trainable: spec.trainable,
   }));
   const statistics = network.buffers.map(({ name, shape }) => ({ name, shape }));
+  // `probe` is set for linear probing, in which the whole backbone is frozen.
   const areFrozen = batchNorm === 'frozen' || network.probe !== undefined;
   if (areFrozen) {
     parameters.push(...statistics.map((each) => ({ ...each, group: 'norm-scale' as const, trainable: false })));

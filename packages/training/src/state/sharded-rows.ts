@@ -3,7 +3,7 @@ import type { Group } from '@circlet/collective';
 import { classRange } from '@circlet/loss';
 import type { StateTensor } from '../trainer.ts';
 
-/** Returns a tensor's complete shape. If its rows are sharded over the ranks, `part` says which this rank has. */
+/** Returns a tensor's full shape. If it is split by class over the ranks (Partial FC), `part` has this rank's rows. */
 export function fullShape({ shape, part }: Pick<StateTensor, 'shape' | 'part'>): readonly number[] {
   return part === undefined ? shape : [part.totalRows, ...shape.slice(1)];
 }

@@ -6,8 +6,9 @@ import type { Constant, GraphValue } from './graph.ts';
 const BACKEND = 'circlet-recorder';
 
 /**
- * Runs `body` on a tracing backend, whose ops build a graph instead of computing. Tensors that the body creates from
- * numbers become constants. The previous backend is restored afterwards.
+ * Runs `body` on a tracing backend, whose ops build a graph for export instead of computing, like `torch.fx`. The body
+ * gets functions that create a symbolic input or a named constant, and that return a tensor's graph node. Tensors that
+ * it creates from numbers become constants. The previous backend is restored afterwards.
  */
 export async function recording<T>(
   body: (make: {

@@ -24,8 +24,8 @@ export interface OnnxOptions {
 }
 
 /**
- * Writes a network as ONNX, from normalized `images` [N, C, H, W] to `embeddings` [N, D] with a dynamic batch size. The
- * weights have PyTorch's layouts and are stored in the file, which is limited to 2 GiB.
+ * Writes a traced network, given as its graph's `output` node, as ONNX. It maps normalized `images` [N, C, H, W] to
+ * `embeddings` [N, D] for any N. The weights have PyTorch's layouts and are stored in the file, of at most 2 GiB.
  *
  * @throws WeightsWriteError
  */
@@ -113,6 +113,7 @@ const ELEMENTWISE = {
   power: 'Pow',
 } as const;
 
+/** Converts one op. If a linear layer reads a flattened feature map, `flattenedChannels` is its C, and else 0. */
 function onnxNode(
   op: GraphOp,
   nameOf: (value: GraphValue) => string,

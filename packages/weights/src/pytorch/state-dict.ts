@@ -43,7 +43,7 @@ interface Found {
 
 interface Search {
   visits: number;
-  /** The names of the objects that were not interpreted. */
+  /** The class names of the pickled objects that the reader does not know (`OpaqueObject`), for the error message. */
   readonly classes: Set<string>;
 }
 

@@ -43,7 +43,7 @@ type Convolution = Extract<GraphOp, { kind: 'convolution' }>;
 /** The target runtime. tfjs has PReLU and explicit padding. TensorFlow lacks PReLU, and is slow with such padding. */
 export type Dialect = 'tfjs' | 'tensorflow';
 
-/** Converts a graph to TensorFlow nodes, from `images` [N, H, W, C] to `embeddings` [N, D], in the same layouts. */
+/** Converts a traced network, given as its `output` node, to a GraphDef from `images` [N, H, W, C] to `embeddings`. */
 export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowGraph {
   const nodes: TensorflowNode[] = [];
   const constants: TensorflowConstant[] = [];
@@ -96,7 +96,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     const [top, bottom, left, right] = op.padding;
     const [height = 0, width = 0, inputsPerGroup = 1, numOut = 0] = filter.shape;
     const outputsPerGroup = numOut / groups;
-    // [cell, input, group, output] becomes [cell, group, input, output].
+    // The filter's layout [kernel position (`cell`), input, group, output] becomes [cell, group, input, output].
     const values = filter.values.map((_, at) => {
       const channel = Math.floor(at / outputsPerGroup) % (groups * inputsPerGroup);
       const [cell, group] = [Math.floor(at / (inputsPerGroup * numOut)), Math.floor(channel / inputsPerGroup)];

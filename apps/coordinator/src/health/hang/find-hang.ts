@@ -2,6 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { isEvaluating } from '../../membership/timeouts.ts';
 import { FLOOR_SECONDS } from './deadline.ts';
 
+/** A rank's wait for `peer` (negative: for all ranks) in collective op number `sequence` of the stream `lane`. */
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
 
 /** A rank's last status report (`whereabouts`): its phase, its step and the collective ops that it waits in. */
@@ -71,8 +72,8 @@ export function sameCause(a: Hang['cause'], b: Hang['cause']): boolean {
 }
 
 /**
- * Silence is normal while a worker evaluates or compiles. In any other phase its event loop is stuck, so the floor
- * applies.
+ * Returns how long a cause may last before it is a hang. A worker may stop reporting while it evaluates or compiles. In
+ * any other phase silence means that its event loop is stuck, so the minimum deadline `floorSeconds` applies.
  */
 function deadlineOf({ cause }: Hang, deadlineSeconds: (phase: string) => number, floorSeconds: number): number {
   if (cause.kind === 'silent' && !isEvaluating(cause.phase) && cause.phase !== 'compiling') return floorSeconds;

@@ -4,11 +4,12 @@ import type { PendingStep } from '@circlet/training';
 import type { HostLoad } from './host-load.ts';
 import type { SendQueues } from './send-queues.ts';
 
+/** The report: timings summed since the last one, the host's load, and how busy each TCP link was (`edges`). */
 type Pace = ControlBodies['pace'];
 
 /** Reports this rank's step timings every second, from which the coordinator finds stragglers and their causes. */
 export interface StepTimingReporter {
-  /** Adds the timings of an applied step. */
+  /** Adds an optimizer step. `seconds` has its time by phase, and `pending` the timings of its gradient computation. */
   step(
     step: number,
     seconds: Readonly<Record<string, number>>,
@@ -35,7 +36,8 @@ export function reportStepTiming(dependencies: StepTimingDependencies): StepTimi
     step(step, seconds, pending) {
       const { exchanges } = pending;
       const { forwardBackward, gatherWait } = pending.seconds;
-      // `exchanges` are the step's collective ops, and those of the `bulk` lane all-reduce the gradients.
+      // `exchanges` are the step's collective ops, and those on the `bulk` stream all-reduce the gradients.
+      // `gatherWait` is the wait for other ranks' embeddings, and `apply` is the optimizer's update.
       const bulk = exchanges.filter(({ lane }) => lane === 'bulk');
       const computeSeconds =
         Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (seconds['apply'] ?? 0);

@@ -29,6 +29,9 @@ export interface ShardAccess {
  * Opens a prepared set, the sharded format of `circlet prepare`. It keeps the class names and 32 bytes per image in
  * memory, and image names stay in the shards. Its fingerprint covers the images' contents, not just names and sizes.
  *
+ * An image's `source` is its camera, and its `part` is its split, such as train or query. `lists` are a benchmark's
+ * metadata files, and `ignored` counts the files that were skipped in the original data set.
+ *
  * @param remote - Reads the shards if they are not in the folder.
  * @throws DataMissingError, DataUnreadableError, FormatError, FormatUnsupportedError, NoImagesError, OutsideLinkError
  */

@@ -27,10 +27,10 @@ const METADATA = /^metadata\.\w+$/i;
 const SHARD = /-\d+-of-\d+/;
 
 /**
- * Opens a folder whose labels may be in its subfolders and file names, or in tables. If both have labels and disagree, the user
- * has to choose.
+ * Opens a folder whose labels may be in its subfolders and file names, or in tables such as CSV files. If both have
+ * labels and disagree, the error asks the user to choose.
  *
- * @param isTableRequired - Whether the user asked for a table, by its kind or by naming its columns.
+ * @param isTableRequired - Whether the user asked for a table, by the data format or by naming its columns.
  * @throws DataLayoutError, and the errors of the chosen reader
  */
 export async function openFolderOrTables<File extends FoundFile>(
@@ -40,7 +40,7 @@ export async function openFolderOrTables<File extends FoundFile>(
 ): Promise<ImageDataset> {
   const { root } = listing;
   const { labeled, unlabeled, certain } = await findTables(listing, options);
-  // Reading by folders adds to the listing's log, and those entries do not hold for the tables.
+  // Reading by folders adds to the log of skipped files. Those entries do not apply to tables, which get a copy.
   const untouched = { ...listing, skipLog: listing.skipLog.copy() };
   const readTables = (names: readonly string[]): Promise<ImageDataset> => {
     assertSingleDataset(root, names);
@@ -108,7 +108,7 @@ async function findTables(
   return { labeled, unlabeled, certain };
 }
 
-/** Several tables make one data set if each has a split or a folder of its own, or if they are shards. */
+/** Several tables make one data set if each has a split (`part`) or a folder of its own, or if they are shards. */
 function assertSingleDataset(root: string, names: readonly string[]): void {
   const tables = [...new Set(names.map((name) => name.replace(SHARD, '')))];
   const parts = new Set(tables.flatMap((name) => partOfTable(name) ?? []));

@@ -16,6 +16,7 @@ export interface GuestOptions {
   readonly peer: string;
   /** This host's address for the others. The default is the local address of the route to the first host. */
   readonly host: string | undefined;
+  /** How long to keep trying to reach the first host. */
   readonly patienceMs: number;
   /** This host's name, versions, devices and local findings, which the leader compares between hosts. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
@@ -25,8 +26,9 @@ export interface GuestOptions {
 const RESOLVE_AGAIN_MS = 1_000;
 
 /**
- * Runs the network checks on any host but the first (a guest). It registers with the first host's doctor, tests the
- * connections that this one assigns, and returns the combined findings.
+ * Runs the network checks on any host but the first (a guest). It registers with the leader, the doctor on the first
+ * host, and starts an echo server for the others to test against. It tests each address that the leader sends (`try`),
+ * and returns the combined findings (`verdict`), which it acknowledges with `heard`.
  *
  * @throws PeerUnreachableError, or PortInUseError if `host` is not an address of this host.
  */
@@ -49,6 +51,7 @@ export async function beGuest({ peer, host, patienceMs, card }: GuestOptions): P
     });
     gone.catch(() => undefined);
     const send = (message: DoctorMessage): Promise<void> => socket.send(encodeMessage(message));
+    // `isGiven` says whether the user chose the address. `dialled` is the name by which this host reached the leader.
     const hostCard = { ...card, ...ownAddress(address), isGiven: host !== undefined };
     await send({ kind: 'hello', card: hostCard, echoPort: echo.port, dialled });
     for (;;) {

@@ -17,6 +17,7 @@ export interface LeadOptions {
   readonly bind: string;
   /** The number of hosts, including this one. */
   readonly numHosts: number;
+  /** How long to wait for the other hosts to join. */
   readonly patienceMs: number;
   /** This host's name, versions, devices and local findings, which are compared between hosts. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
@@ -27,8 +28,9 @@ export interface LeadOptions {
 const ACKNOWLEDGE_MS = 5_000;
 
 /**
- * Leads the network checks from the first host. It waits for the doctors on the other hosts (guests), has every pair
- * test its connection in both directions, and sends all of them the findings.
+ * Leads `circlet doctor`'s network checks from the first host. It waits for a `hello` from each other host (guest), and
+ * has every host test the echo server of every other (`try`, answered by `tried`). It then sends all of them the
+ * findings (`verdict`, answered by `heard`).
  *
  * @throws PortInUseError
  */
@@ -48,7 +50,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   const shown = hostForOthers(host);
   const self: Host = {
     card: { ...card, ...ownAddress(shown), isGiven: true },
-    // If this host listens on all addresses, each guest reaches it by the name that the guest has already used.
+    // If this host listens on all addresses, a guest reaches its echo server by the name that the guest has `dialled`.
     echoFor: ({ dialled }) => tcpAddress(shown === host ? host : dialled, echo.port),
     try: (address) => tryEdge(address),
     dialled: '',
