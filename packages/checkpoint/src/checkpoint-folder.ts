@@ -11,7 +11,6 @@ export interface CheckpointReference {
   /** The name is like `step-000120`. */
   readonly name: string;
   readonly step: number;
-  /** This is the path of the checkpoint's folder. */
   readonly path: string;
 }
 

@@ -23,13 +23,14 @@ export interface AbeLossOptions {
 }
 
 /**
- * Creates the loss of the attention-based ensemble (Kim et al., ECCV 2018, sections 3.4 and 4). Each learner has a contrastive
- * loss, and a divergence loss keeps the learners apart. For one anchor x, with distances d between unit vectors:
+ * Creates the loss of the attention-based ensemble (Kim et al., ECCV 2018, sections 3.4 and 4). Each learner (a branch
+ * of the network) has a contrastive loss, and a divergence loss keeps the learners apart. For one anchor x, with
+ * distances d between unit vectors, and learner p's embedding B_p(x):
  *
  *     L = Σ_m ½ (mean d_p² + mean [m_c − d_n²]₊) + λ_div Σ_{p<q} [m_div − d(B_p(x), B_q(x))²]₊
  *
- * The paper samples equally many positive and negative pairs. This version uses all pairs and gives each type half of the weight.
- * The statistics are means over the learners.
+ * The paper samples equally many positive and negative pairs. This version uses all pairs and gives each type half of
+ * the weight. The statistics are means over the learners. `memory` is an optional cross-batch memory.
  *
  * @throws LossOptionsError
  * @example

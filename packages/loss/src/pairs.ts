@@ -2,7 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { detached } from './custom-gradient.ts';
 import type { Tallies } from './result.ts';
 
-// Shapes: B = batch size, R = the anchors' partners (the batch, then the cross-batch memory if any). Rows are anchors.
+// Shapes: B = batch size, M = size of the cross-batch memory, R = B + M. Rows are anchors, and columns their partners.
 
 /** Which entries of a B × R matrix are positive and negative pairs: float32, 1 or 0. */
 export interface PairMasks {
@@ -18,8 +18,8 @@ export interface PairMasks {
  * Returns the masks of positive and negative pairs. They are computed by ops, so a traced graph holds B labels instead
  * of B² flags.
  *
- * @param nonzero_B 0 for the samples to leave out, both as anchors and as partners.
- * @param memory Further partners, which are never anchors.
+ * @param nonzero_B 0 for samples with an all-zero embedding, which are left out as anchors and as partners.
+ * @param memory The cross-batch memory. Its samples are further partners, and never anchors.
  */
 export function pairMasks(
   labels_B: tf.Tensor1D,
@@ -61,7 +61,11 @@ export function upperTriangle(numAnchors: number, numPartners: number): tf.Tenso
 const SAMPLE_ENTRIES = 4_096;
 const MIN_ANCHORS = 8;
 
-/** Sums up the statistics of a batch. `separated_BR` is true for negatives beyond the loss's decision boundary. */
+/**
+ * Sums up a batch's statistics for the logs. `separated_BR` is true for negatives that already satisfy the loss's
+ * margin, which `pastBoundary` counts. `sample` is for plots: the first rows of the cosines, and whether each pair is
+ * positive (1), negative (−1) or neither (0). In its suffix `_RK`, R counts those rows and K the partners.
+ */
 export function pairTallies(
   masks: PairMasks,
   cosines_BR: tf.Tensor2D,

@@ -6,7 +6,7 @@ import { labelTensor } from './inputs.ts';
 import { pairLoss } from './pair-loss.ts';
 import { meanOverAnchors, tidyResult } from './result.ts';
 
-// Shapes: B = samples, C = classes, D = embedding dimension, N = any rows.
+// Shapes: B = samples, C = classes, D = embedding dimension, M = rows of the cross-batch memory, N = any rows.
 
 /** The layout of an embedding that concatenates several parts, such as the body stripes of a re-ID network. */
 export interface EmbeddingParts {
@@ -37,7 +37,7 @@ export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassH
 }
 
 /**
- * Applies a pair-level loss to each part of the embedding, and of its memory. Loss and statistics are the parts' means.
+ * Applies a loss on pairs to each part of the embeddings and of the cross-batch memory, and averages the results.
  *
  * @throws LossOptionsError
  * @example
@@ -77,7 +77,11 @@ export function splitBySizes(argument: string, x_ND: tf.Tensor2D, sizes: readonl
   return sizes.map((size, part) => tf.slice2d(x_ND, [0, unit * sumOf(sizes.slice(0, part))], [numRows, unit * size]));
 }
 
-/** Averages the parts' results. An anchor is valid if it is valid in any part. */
+/**
+ * Averages the parts' results. An anchor is valid (counts towards the loss) if it is valid in any part. `pastBoundary`
+ * is the fraction of negatives that satisfy the margin, and `zeroVectors` counts all-zero embeddings. `sample_2RK`, an
+ * excerpt of R × K similarities and their pair types for plots, is the first part's.
+ */
 export function meanOfParts(results: readonly LossResult[]): LossResult {
   const mean = <T extends tf.Tensor>(pick: (result: LossResult) => T): T =>
     tf.div<T>(tf.addN(results.map(pick)), results.length);

@@ -14,5 +14,6 @@ export function secondsUntil(x: tf.Tensor): tf.Scalar {
 
 const SECONDS_UNTIL: KernelDefinition<'x'> = {
   name: 'CircletSecondsUntil',
+  // This fallback runs on backends that have no kernel of this name.
   composed: () => [tf.scalar(NaN)],
 };

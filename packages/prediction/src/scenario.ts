@@ -12,12 +12,10 @@ export interface Scenario {
   readonly spread: number;
 }
 
-/**
- * From this scaling efficiency on (a worker's speed relative to training alone), computation is the only bottleneck.
- */
+/** A cluster scales well if each worker reaches this fraction of the speed that it has when it trains alone. */
 export const GOOD_EFFICIENCY = 0.95;
 
-/** Simulates a step with every rank as slow as the slowest is expected to be, because the all-reduce waits for it. */
+/** Simulates a step. Collective ops (`exchanges`) wait for the slowest rank, so every rank gets its expected speed. */
 export function stepOf(scenario: Scenario): SimulatedStep {
   const { profile, cluster, strategy } = scenario;
   const slowness = slownessOf(scenario);
@@ -26,7 +24,7 @@ export function stepOf(scenario: Scenario): SimulatedStep {
   return simulate(slowed, cluster, strategy);
 }
 
-/** Returns the step time of a single worker with the same gradient accumulation. */
+/** Returns one worker's step time alone. `settleSeconds` covers the weights' hash and the gradient norm. */
 export function aloneSeconds({ profile, strategy }: Pick<Scenario, 'profile' | 'strategy'>): number {
   const { dataSeconds, computeSeconds, settleSeconds, applySeconds } = profile;
   return strategy.accumulation * (dataSeconds + computeSeconds) + settleSeconds + applySeconds;

@@ -9,13 +9,13 @@ import type { Recipe, WrittenRecipe } from './recipe.ts';
  */
 const LARGE_HEAD_WEIGHTS = 2 ** 24;
 
-/** Tells whether the recipe needs its head (the class weights) split over the workers, whatever their number. */
+/** Tells whether the head must be sharded: the config samples classes (Partial FC), or a loss requires it. */
 export function needsShardedHead({ head, losses }: WrittenRecipe): boolean {
   const isSampled = head.sampleRate < 1 && !losses.every(isPairLevel);
   return isSampled || losses.some(({ kind }) => builtInLoss(kind)?.needsShardedHead !== undefined);
 }
 
-/** Tells whether `head.sharded` is `auto` and the head could be sharded or replicated, so that its size decides. */
+/** Tells whether the choice is undecided: `head.sharded` is `auto` and both layouts work, so the size decides. */
 export function isHeadLayoutOpen(written: WrittenRecipe): boolean {
   const { head, losses, deterministic } = written;
   const canShard = !losses.every(isPairLevel) && !deterministic && !needsWholeHead(written);

@@ -30,7 +30,7 @@ function schemaWithoutAliases(): Schema {
   return z.toJSONSchema(recipeSchema, { io: 'input' }) as Schema;
 }
 
-/** The schema is cached, because each of a recipe's problems looks keys up in it. */
+/** The schema is cached, because every validation error of a recipe (a training config) looks keys up in it. */
 let rootSchema: Schema | undefined;
 
 /**
@@ -49,7 +49,7 @@ export function keysAt(path: readonly PropertyKey[], kind?: string): Map<string,
   return keys;
 }
 
-/** Tells whether the value at a path is free text, such as a path or a pattern, or else null. */
+/** Tells whether the schema at a path allows only free text, such as a file name or a pattern, and possibly `null`. */
 export function isTextAt(path: readonly PropertyKey[]): boolean {
   const branches = branchesAt(path).filter(({ type }) => type !== 'null');
   const isText = (schema: Schema): boolean =>

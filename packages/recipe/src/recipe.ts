@@ -68,10 +68,12 @@ export interface ModelRecipe {
   readonly inputShape: readonly [number, number, 1 | 3];
   readonly embeddingDimension: number;
   readonly dropout: number;
+  /** The stride of an IResNet's first stage. 1 keeps the resolution of small images. */
   readonly firstStageStride: 1 | 2;
   /** Statistics come from each micro-batch, from the global batch (SyncBatchNorm), or from the buffers. */
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
   readonly lastStride: 1 | 2;
+  /** A ResNet's first max pooling uses padding, as in torchvision, or `ceil_mode`, as in fast-reid. */
   readonly stemPool: 'padded' | 'ceil';
   readonly pooling: 'average' | 'maximum' | 'gem' | 'gem-learned' | null;
   /** The stages that use activation checkpointing. */
@@ -112,6 +114,7 @@ export const RESIZE_KERNELS = ['linear', 'cubic', 'lanczos3', 'pil-bilinear', 'p
 
 export type ResizeKernel = (typeof RESIZE_KERNELS)[number];
 
+/** In P × K batches, `cameras` mixes a class's cameras, and `everyImage` visits each image once an epoch. */
 export type SamplerRecipe =
   | 'shuffled'
   | 'class-balanced'
@@ -159,6 +162,7 @@ export interface DataRecipe {
       Readonly<Record<'scale' | 'ratio', readonly [min: number, max: number]>> | null | undefined;
     readonly colorJitter?:
       Readonly<Record<'brightness' | 'contrast' | 'saturation' | 'hue' | 'probability', number>> | null | undefined;
+    /** `rotation` is in degrees and `scale` is the largest zoom. `flip`, `grey` and `erase` are probabilities. */
     readonly rotation: number;
     readonly scale: number;
     readonly flip: number;
@@ -193,7 +197,7 @@ export type OptimizerRecipe = CommonOptimizerKeys &
 interface Warmup {
   readonly warmupEpochs: number;
   readonly warmupSteps: number;
-  /** The first learning rate, as a fraction of the peak. So is `final` below, for the last one. */
+  /** The first learning rate, as a fraction of the peak. The cosine schedule's `final` is the last one, likewise. */
   readonly warmupFrom: number;
 }
 
@@ -210,7 +214,7 @@ export interface ValidationRecipe {
   readonly everyEpochs: number;
   readonly bestCheckpoint: boolean;
   readonly metric?: 'recallAt1' | 'map' | 'mapAtR' | undefined;
-  /** Validation takes every n-th training class, so that the held-out classes do not pick the best checkpoint. */
+  /** Validation holds out every n-th training class, so that the test classes do not pick the best checkpoint. */
   readonly classEvery?: number | undefined;
   /** Whether the pretrained weights are evaluated too, and kept if they beat the trained ones. */
   readonly keepPretrained?: boolean | undefined;

@@ -35,7 +35,7 @@ export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[]
   return [roc(known), cmc(known), ...[...kinds.values()].flat()];
 }
 
-/** Plots one model's maps, retrievals and distributions. `mark` makes its sprite sheets' IDs unique in the page. */
+/** Plots one model's 2-D projections (`map`), retrievals and histograms. `mark` makes its SVG IDs unique. */
 function picturesOf({ scores, untrained, map, gallery }: ModelSummary, mark: string): Picture[] {
   // Figures of equal height share a row, and the odd one comes last.
   return [
@@ -67,7 +67,7 @@ function cmc(runs: readonly Summarised[]): Picture {
   };
 }
 
-/** Returns a line for each run and for the raw-pixel baseline. */
+/** Returns a line for each run and for the raw-pixel baseline. `recall`, `loss` and `muted` name palette colors. */
 function linesOf(runs: readonly Summarised[], of: (scores: PairScores) => Pick<Line, 'x' | 'y'>): Line[] {
   const models = runs.map(({ name, summary }, index): Line => {
     const style = runs.length === 1 ? { name: 'this model' } : SERIES_STYLES[index % SERIES_STYLES.length];

@@ -43,7 +43,7 @@ export interface ProgramScope {
   readonly variables: Readonly<Record<string, Tensor>>;
   /** Replaces a variable's value when the run succeeds. `variables` keeps showing the old value. */
   assign(variable: string, value: Tensor): void;
-  /** Reads rows (int32 indices along axis 0) of a variable as they were at the run's start, touching no others. */
+  /** Reads K rows (int32 indices along axis 0) of a variable as they were at the run's start, touching no others. */
   rowsOf(variable: string, rows_K: Tensor1D): Tensor;
   /** Replaces rows of a variable in place. `rows_K` holds int32 indices, each at most once. */
   assignRows(variable: string, rows_K: Tensor1D, value: Tensor): void;
@@ -113,7 +113,7 @@ export interface ProgramDefinition {
   readonly body: (scope: ProgramScope) => Readonly<Record<string, Tensor>>;
 }
 
-/** A collective op in a compiled graph. Its tensors leave the running graph, and the results return to it. */
+/** A port is a collective op in a compiled graph. Its tensors leave the running graph, and the results return. */
 export interface Port {
   readonly name: string;
   readonly kind: 'allReduce' | 'allGather';

@@ -31,8 +31,7 @@ export interface Trainer extends AsyncDisposable {
    * In fp16, a step whose gradients overflow is repeated with half the loss scale, on all ranks alike.
    *
    * @param shards - This rank's micro-batches, in their order in the global batch.
-   * @param ballot - The commit flags, which are summed together with the last bucket. Either all ranks pass them or
-   * none does.
+   * @param ballot - Flags that are all-reduced with the last gradient bucket. Either all ranks pass them or none does.
    */
   gradients(shards: readonly TrainingBatch[], signal?: AbortSignal, ballot?: Ballot): Promise<PendingStep>;
   /** Updates the weights, running statistics and EMA. After an error the state is undefined; the worker must exit. */
@@ -73,7 +72,7 @@ export interface Trainer extends AsyncDisposable {
    * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this world size
    */
   regroup(group: Group | null): void;
-  /** Compiles one missing graph of this world size, so that a resize is fast. Returns whether one was missing. */
+  /** Compiles one graph that is missing for this world size, to speed up a later `regroup`. Returns whether it did. */
   compileAhead(numRanks: number): boolean;
 }
 
@@ -82,7 +81,7 @@ export interface TrainingBatch extends Omit<ImageBatch, 'images'> {
   readonly images: Uint8Array | Float32Array;
 }
 
-/** A rank's commit flags for one step, such as "stop after it". The all-reduce combines them with a logical OR. */
+/** A rank's votes on one step, as flags such as "stop after it". The all-reduce combines them with a logical OR. */
 export interface Ballot {
   /**
    * Each flag is 0 or 1, and all ranks have equally many. After the all-reduce, a flag is above 0 if any rank set it.
@@ -103,7 +102,7 @@ export interface PendingStep {
   /** If the loss or a gradient is not finite, the step must be discarded. This value is the same on all ranks. */
   readonly finite: boolean;
   readonly learningRate: number;
-  /** The mean positive and negative similarity, the fraction beyond the loss's decision boundary, and the number of valid anchors. */
+  /** `pastBoundary` is the fraction of negatives that satisfy the margin. `validAnchors` count towards the loss. */
   readonly statistics: {
     readonly meanPositive: number;
     readonly meanNegative: number;

@@ -6,7 +6,7 @@ import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 
 type Renames = readonly (readonly [ours: string, theirs: string])[];
 
-/** The names of transformers, without the index of the block. */
+/** The names of Hugging Face's `transformers` library, without the index of the block. */
 const TRANSFORMERS: Renames = [
   ['patch_embed.proj', 'embeddings.patch_embeddings.projection'],
   ['cls_token', 'embeddings.cls_token'],
@@ -39,7 +39,7 @@ const TRANSFORMERS_IN_MEMORY: Renames = [
   ['attn.proj', 'attention.o_proj'],
 ];
 
-/** The mask token serves only pretraining, and the pooler of transformers comes after the class token. */
+/** Neither is loaded: the mask token serves only pretraining, and the embedding is taken before the pooler. */
 const UNUSED = /^(mask_token$|pooler\.)/;
 
 export function isVit(network: Network): boolean {
@@ -51,7 +51,7 @@ export function guessVitNames(names: readonly string[]): 'transformers' | 'dinov
   return names.includes('mask_token') || names.includes('register_tokens') ? 'dinov2' : 'timm';
 }
 
-/** Returns the map for files whose fused layers {@link splitVitTensors} has split. */
+/** Returns the name translation for the library `names`. It expects `qkv` layers to be split already. */
 export function vitNameMap(
   network: Network,
   names: string,

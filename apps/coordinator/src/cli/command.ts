@@ -19,7 +19,7 @@ export interface Command<Flags = never> {
   readonly flags: readonly Flag[];
   /** Command lines without the program's name. A line that begins with `#` is a comment. */
   readonly examples: readonly string[];
-  /** Runs the command with its parsed flags, and returns the exit code. */
+  /** Runs the command and returns its exit code. `caller` is set when a program runs it through the library. */
   run(flags: Flags, args: readonly string[], caller?: Caller): Promise<number>;
 }
 
@@ -49,7 +49,7 @@ export function parserOf(name: string, command: Command): Parser {
 /**
  * Returns the typed options of a command, and leaves its positional arguments in `parser.args`.
  *
- * @param given - The options of a program, in camel case. The flags in `args` override them.
+ * @param given - The options that a library caller passed, in camel case. The flags in `args` override them.
  * @throws UsageError, WorkerUsageError
  */
 export function parseOptions<Options>(

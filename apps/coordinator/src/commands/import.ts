@@ -99,7 +99,7 @@ export async function importWeights(flags: ImportFlags): Promise<number> {
 
 const log: HubOptions['log'] = (level, text) => process.stderr.write(`${level === 'warn' ? 'warning: ' : ''}${text}\n`);
 
-/** Returns the recipe to store beside the model. For a model from the hub, `model.initialWeights` records its commit. */
+/** Returns the training config to store with the model. For a hub model, `model.initialWeights` has its commit. */
 async function recipeOfWeights(flags: ImportFlags): Promise<Recipe> {
   const options = { log, withWeights: false };
   let written: WrittenRecipe;

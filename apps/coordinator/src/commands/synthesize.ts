@@ -63,7 +63,7 @@ export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promis
   return EXIT.OK;
 }
 
-/** Returns the smallest data set that fills one batch. */
+/** Returns the smallest data set that fills one batch: P training classes of K images, and 4 held-out classes. */
 function sizeFor({ batch, data: { sampler } }: Recipe): SyntheticSize {
   const { P, K } = typeof sampler === 'object' ? sampler : { P: Math.ceil(batch.global / 4), K: 4 };
   return { train: P, unseen: 4, imagesPerClass: K };

@@ -27,7 +27,7 @@ export interface StepTimelinesDependencies {
 }
 
 const INTERVAL_MS = 3_000;
-/** A requested step may never come, because its process group (generation) ends when a worker is lost. */
+/** The wait for a requested step is limited, because its process group (`generation`) may end before that step. */
 const MAX_WAIT_MS = 60_000;
 /** Readings compare a worker's clock with the coordinator's. This many of them cover two minutes. */
 const MAX_CLOCK_READINGS = 64;
@@ -106,8 +106,9 @@ function buildTimeline(
 }
 
 /**
- * Classifies a span, or returns null if it is not drawn, like the whole step or a wait inside a collective op. The
- * track `ports` holds collective ops, and `sums not hidden` is all-reduce time that the backward pass did not overlap.
+ * Classifies a span, or returns null if it is not drawn, like the whole step or a wait inside a collective op. A track
+ * is one row of a trace: `step` holds the step's phases, and `ports` its collective ops, such as the all-reduce of a
+ * gradient bucket. The phase `sums not hidden` is all-reduce time that the backward pass did not overlap.
  */
 function kindOf(track: string, name: string): TimelineSpan['kind'] | null {
   if (track === 'ports') return name.startsWith('bucket') ? 'bucket' : 'other';

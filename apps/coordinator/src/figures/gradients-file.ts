@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_GRADIENTS_BYTES } from './limits.ts';
 
-/** Holds the losses' gradients in the figures' folder. A worker writes it, as the coordinator has no TensorFlow. */
+/** This file holds the gradients that `circlet figures` plots. A worker, which has TensorFlow, writes it. */
 export const GRADIENTS_FILE = 'gradients.json';
 
 /** Reads and validates that file. @throws UsageError */
@@ -12,8 +12,8 @@ export function readGradients(path: string): GradientFacts {
   return readJsonFile(path, { what: "the losses' gradients", maxBytes: MAX_GRADIENTS_BYTES, schema, remedy });
 }
 
-// A loss's gradients by the positive and the negative similarity are given on a grid (`map`) and at a few marked
-// points (`states`).
+// Each loss has gradients with respect to the positive and the negative similarity. `map` holds them on a grid of the
+// two similarities, and `atStates` at the named points that `states` lists.
 const number = z.number();
 const values = z.object({ positive: z.array(number), negative: z.array(number) });
 

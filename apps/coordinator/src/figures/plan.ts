@@ -11,7 +11,7 @@ export interface PlannedRun {
 
 /** The runs to train, and the names of those that each figure uses. */
 export interface FigurePlan {
-  /** Every run once. Those of `panels` come first, because few runs complete that figure. */
+  /** Each run is listed once. Those of `panels` come first, because that figure needs only a few runs. */
   readonly runs: readonly PlannedRun[];
   /** Each sweep plots Recall@1 over one hyperparameter, with a line for each loss. */
   readonly sweeps: readonly PlannedSweep[];

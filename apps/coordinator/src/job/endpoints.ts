@@ -10,7 +10,7 @@ import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-target
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
 import type { Job, JobContext } from './job.ts';
 
-/** Creates or inherits the keys that secure the job's connections, and saves them whenever a join token is issued. */
+/** Creates the job's keys, or takes those of a failed coordinator (`predecessor`). Each new token saves them. */
 export function openSecurity(context: JobContext): Promise<JobSecurity> {
   const { options, predecessor, onStranger, warn } = context;
   const { mode, tokenMs } = options.access;
@@ -27,7 +27,7 @@ export function openSecurity(context: JobContext): Promise<JobSecurity> {
   });
 }
 
-/** Serves the dashboard, and Prometheus's `/metrics` and service discovery (`/sd`). @throws PortInUseError */
+/** Serves the dashboard, Prometheus's `/metrics` and `/sd`, and the workers' metrics. @throws PortInUseError */
 export function openDashboard(context: JobContext, { token }: PageToken): ReturnType<typeof serveRun> {
   const { options, reporter, predecessor, metrics, targets, onStranger, timeMs } = context;
   const actions = actionRoutes({
@@ -54,8 +54,8 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
 }
 
 /**
- * Opens the socket for the workers' messages. `membership` is the state machine that decides which workers train, and
- * `onStranger` counts unauthorized peers.
+ * Opens the socket for the workers' messages. `membership` is the state machine that decides which workers train,
+ * `onStranger` counts unauthorized peers, and `incarnation` grows each time a new coordinator takes the run over.
  * @throws PortInUseError while another coordinator holds the address
  */
 export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
@@ -67,7 +67,7 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
     unreachable(id) {
       const { membership } = jobOf(context);
       membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
-      // Connections that one network failure cuts all close within this time, so the loss is judged again after it.
+      // One network failure closes all its connections within this time. `membership` is asked again after it.
       setTimeout(() => membership.dispatch({ kind: 'tick', nowMs: timeMs() }), ALL_CUT_MS).unref();
     },
     disconnected: () => sendHeartbeats(jobOf(context)),
@@ -75,7 +75,7 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
   return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs);
 }
 
-/** A failed send is how the coordinator notices a worker that disconnected without a message. */
+/** Sends a heartbeat to each connected worker. A failed send reveals one that disconnected without a message. */
 export function sendHeartbeats({ membership, control }: Job): void {
   const { members, step, phase } = membership.state;
   for (const { id, isAway } of members) {

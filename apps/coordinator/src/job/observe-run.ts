@@ -28,6 +28,7 @@ export interface RunObserver {
   versionMismatch(error: Error): void;
   /** Reports an unauthorized peer. It is called for the 1st, 10th, 100th … with the same reason. */
   unauthorized(reason: StrangerReason, numSoFar: number): void;
+  /** Handles a change of the membership state, which says which workers train. */
   changed(before: MembershipState, after: MembershipState): void;
   failed(error: Error): void;
   /** The collected data, which is saved for a failover. */
@@ -44,6 +45,7 @@ export interface RunObserver {
   readonly rawPixels: ControlBodies['evaluation'] | null;
   /** The checks that found different weights on different ranks. */
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
+  /** `leftOut` counts the checkpoints that were skipped because the previous one was still being written. */
   readonly checkpoints: Report['checkpoints'];
   /** The number of non-finite batches that were skipped. */
   readonly refusedBatches: number;

@@ -13,13 +13,14 @@ import {
 } from '../membership/state.ts';
 
 /**
- * Passes a run's events to the ledger, the append-only record of which samples were trained in which step. A generation
- * is one process group, and a position is an index into the sampler's stream of samples.
+ * Passes a run's events to the ledger, the append-only record of which samples were trained in which step. An audit
+ * reads it to find samples that were lost or repeated. A generation is one process group, and the membership state says
+ * which workers form it.
  */
 export interface LedgerEvents {
   message(message: ControlMessage): void;
   changed(before: MembershipState, after: MembershipState): void;
-  /** Adds the steps that a surviving worker has trained but that were never reported. */
+  /** Adds the steps that a surviving worker has trained but that were never reported. `standing` is its progress. */
   account(standing: ControlBodies['available']): void;
   tick(): void;
   /** Flushes all reported steps to disk. */
@@ -42,7 +43,7 @@ export interface RunLedgerOptions {
   readonly takenOver?: MembershipState | null;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
-  /** Receives the ledger's position and the number of applied steps that were just abandoned. */
+  /** Receives how many samples the ledger has counted, and how many applied steps were just rolled back. */
   readonly onPosition?: (position: number, abandonedSteps: number) => void;
 }
 

@@ -10,11 +10,11 @@ import { type Channel, connectToTask, type TaskMessage } from './channel.ts';
 import type { Offer } from './placement.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 
-/** The process of a multi-node job that runs the coordinator. The other processes (followers) connect to it. */
+/** The process of a multi-node job that runs the coordinator, which directs the workers. The others connect to it. */
 export interface Leader {
   readonly rank: number;
   readonly host: string;
-  /** Whether the leader is on another node than the process that elected it. Only that process knows this. */
+  /** Whether the leader is on another node than the process that chose it as leader. Only that process sets this. */
   readonly isOnOtherNode?: boolean;
 }
 
@@ -22,8 +22,9 @@ export interface FollowOptions {
   readonly port: number;
   /** This process's rank, GPUs and cores, which it sends to the leader. */
   readonly offer: Offer;
+  /** The key that authenticates the job's processes. It comes from a shared file or an environment variable. */
   readonly secret: JobSecret;
-  /** The plugin files that were named on this node. Those of the leader's message are never loaded. */
+  /** The user's code files (plugins) that this node was given. Those that the leader names are never loaded. */
   readonly plugins?: readonly string[];
   readonly timeoutMs: number;
   readonly stop: AbortSignal;

@@ -20,6 +20,7 @@ export interface LauncherHint {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** Describes a launcher. `rank`, `worldSize`, `localRank` and `localSize` name the variables that hold them. */
 interface Launcher {
   readonly name: string;
   /** The launcher is detected when any of these variables is set. */
@@ -142,7 +143,7 @@ const LAUNCHERS: readonly Launcher[] = [
   },
 ];
 
-/** Detects launchers from the environment, innermost first. A variable that one has claimed detects no later one. */
+/** Detects launchers, innermost first. A variable that belongs to one is not taken as a sign of a later one. */
 export function launcherHints(environment: Environment): LauncherHint[] {
   const claimed = new Set<string>();
   return LAUNCHERS.flatMap((launcher) => {
@@ -177,7 +178,7 @@ export function launcherHints(environment: Environment): LauncherHint[] {
   });
 }
 
-/** Slurm numbers the batch script, the external step and salloc's shell from here on. */
+/** Step IDs from this one on are not `srun` steps: they mean the batch script, the external step or salloc's shell. */
 const FIRST_SPECIAL_STEP = 0xffff_fff0;
 
 /** SLURM_NTASKS describes the allocation. A batch script is always a single process, and a step may be smaller. */

@@ -19,6 +19,10 @@ import {
   withoutMember,
 } from './state.ts';
 
+// These functions decide what an elastic run does when it loses a worker. Each returns the next state and the effects
+// to perform. A `place` is a local worker's index (slot) or a remote worker's host. A place that fails repeatedly is
+// quarantined ("set aside"), which keeps it out of training for a while.
+
 /** A silent worker whose process still exists has this long to return before it is replaced. */
 export const RETURN_MS = 30_000;
 /** A worker is quarantined after the others have failed to connect to it this many times in a row. */
@@ -119,7 +123,7 @@ function isLostAgain({ hasTrained, lostAtStart }: MembershipState, slot: number)
   return !hasTrained && lostAtStart.includes(slot);
 }
 
-/** Handles the exit of a process that is not a member: it never joined, or was already declared lost. */
+/** Handles the exit of a process that is not a member: it never joined, was lost, or was asked to leave (`letGo`). */
 function onLostProcess(state: MembershipState, slot: number, how: string, nowMs: number): Decision {
   if (state.letGo.includes(slot)) {
     return { state: { ...state, letGo: state.letGo.filter((other) => other !== slot) }, effects: [] };
@@ -142,7 +146,7 @@ function onLostProcess(state: MembershipState, slot: number, how: string, nowMs:
   };
 }
 
-/** Handles the first report of a failed process group. All members abandon it at once, without a timeout. */
+/** Abandons at once a group that a member reports as failed. A rank that stays unreachable is quarantined. */
 export function onSuspect(
   state: MembershipState,
   member: MemberState,
@@ -198,7 +202,7 @@ const FATAL_CODES = [
   'CIRCLET_WORKER_REPLICAS_UNSTEADY',
 ];
 
-/** All workers share the recipe and the weights. A data error after the start comes from one host's disk or memory. */
+/** A user error affects all workers, which share the config and weights. A later data error is one host's fault. */
 function affectsAllWorkers(code: string, userError: boolean): boolean {
   return FATAL_CODES.includes(code) || (userError && !code.startsWith('CIRCLET_DATA_'));
 }

@@ -2,9 +2,11 @@ import type { ControlBodies, ControlKind } from '@circlet/protocol';
 import type { FailureRecord } from './quarantine.ts';
 
 /**
- * The coordinator's record of one worker, from its join on. A generation is a process group with fixed members. A slot
- * is the index of a worker that the coordinator started, which it keeps across restarts. The ledger is the log of
- * trained samples.
+ * The coordinator's record of one worker (a member), from the time it joins. `ControlBodies['x']` is the content of the
+ * message `x` between them.
+ *
+ * A generation is a process group with fixed members. A slot is the index of a worker that the coordinator started,
+ * which it keeps across restarts. The ledger is the log of trained samples.
  */
 export interface MemberState {
   /** The identity of the worker's connection. */
@@ -14,7 +16,7 @@ export interface MemberState {
   readonly join: ControlBodies['join'];
   /** The worker's step and whether it has weights. It is set only while the worker waits for the next generation. */
   readonly standing: ControlBodies['available'] | null;
-  /** The worker's answer to the last `prepare` message. */
+  /** The worker's answer to the last `prepare` message, which invites it into a generation. */
   readonly ready: ControlBodies['ready'] | null;
   readonly finished: ControlBodies['finished'] | null;
   /** Whether it has been a member of a generation that trained. */
@@ -39,6 +41,9 @@ export interface MemberState {
 }
 
 /**
+ * A generation waits for workers (forming), connects them (preparing), trains (running), and may finish its current
+ * step to let workers join or leave (draining).
+ *
  *     forming ──▶ preparing ──▶ running ──▶ draining
  *        ▲            │            │            │        a member is lost: the generation is abandoned
  *        └────────────┴────────────┴────────────┘        drained: its members go on in the next one
@@ -56,7 +61,7 @@ export interface MembershipState {
   readonly generation: number;
   /** The last `prepare` message, or null before the first. */
   readonly prepared: Omit<ControlBodies['prepare'], 'rank'> | null;
-  /** The number of batches that the ledger had on disk at the last checkpoint barrier, or null before the first. */
+  /** The number of batches that the ledger had on disk when a checkpoint last waited for it, or null until then. */
   readonly recorded: ControlBodies['recorded'] | null;
   readonly members: readonly MemberState[];
   /** Whether a generation has begun to train. */
@@ -81,17 +86,17 @@ export interface MembershipState {
   readonly lostAtStart: readonly number[];
   /** The ids of workers that wait because the generation is full. */
   readonly spares: readonly string[];
-  /** The slots of released workers whose processes have not exited yet. */
+  /** The slots of workers that were asked to leave, and whose processes have not exited yet. */
   readonly letGo: readonly number[];
   /** The worker that the others could not reach while forming a generation, and how many times in a row. */
   readonly blamed: { readonly id: string; readonly times: number } | null;
-  /** The step that last hung without a late rank, and how many times in a row. */
+  /** The step that last hung although no rank was blocking it, and how many times in a row. */
   readonly standstill: { readonly step: number; readonly times: number } | null;
   /** Since when there have been too few workers, counting those being restarted. It is null while there are enough. */
   readonly tooFewSinceMs: number | null;
   /** The run's outcome, and the reason that its workers are sent. */
   readonly ended: { readonly outcome: Outcome; readonly reason: string } | null;
-  /** The numerics that all workers must share. It is null until one reports them, and outside deterministic mode. */
+  /** The hardware and settings that decide a result's bits. It is set in deterministic mode, by the first worker. */
   readonly arithmetic: Arithmetic | null;
 }
 
@@ -122,9 +127,9 @@ export interface MembershipSettings {
   /** This many failures within ten minutes quarantine a host or slot for five. The default is 3, and 0 turns it off. */
   readonly mostFailures?: number;
   /**
-   * Whether the head is sharded, so that each rank has class weights that no other has. Workers then keep their ranks,
-   * and all restore the last checkpoint when one is lost. The size changes only by re-sharding, when no replacement has
-   * come within `waitMs`.
+   * Whether the classifier's weights (the head) are sharded, so that each rank has rows that no other has. Workers then
+   * keep their ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding,
+   * when no replacement has come within `waitMs`.
    */
   readonly isFixed: boolean;
   /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
@@ -134,7 +139,7 @@ export interface MembershipSettings {
   readonly circletVersion: string;
   readonly job: string;
   readonly recipe: string;
-  /** The recipe in each precision that `auto` may become. Absent when the precision does not depend on who joins. */
+  /** The training config (`recipe`) for each value of `precision: auto`. Absent if the workers do not decide it. */
   readonly autoRecipes?: Readonly<Record<'bf16' | 'fp32', string>>;
   /** The kind of device that every worker must use. Absent: either. */
   readonly device?: 'cpu' | 'gpu';
@@ -147,7 +152,7 @@ export interface MembershipSettings {
   readonly resumePath: string;
   /** The number of micro-batches in a global batch. */
   readonly numShards: number;
-  /** The memory plan in force, followed by the smaller ones that the run may move to until its first step. */
+  /** The micro-batch count and activation checkpointing in use, then leaner ones to try until the first step. */
   readonly memoryPlans?: ControlBodies['welcome']['memoryPlans'];
   /** Whether workers send a trace of every step. */
   readonly trace: boolean;
@@ -356,7 +361,7 @@ export function andThen(first: Decision, next: (state: MembershipState) => Decis
   return { state: second.state, effects: [...first.effects, ...second.effects] };
 }
 
-/** The numerics of the first worker, which all others must match in deterministic mode. */
+/** The first worker's hardware and numerical settings, which all others must match in deterministic mode. */
 export interface Arithmetic {
   readonly host: string;
   /** Each line has the form `name: value`. */

@@ -30,7 +30,7 @@ export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFA
 
 export const DEFAULT_MODEL = 'hf://facebook/dinov2-small';
 
-/** Chooses a recipe for the data and this machine, and trains with it. Returns the exit code. */
+/** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */
 export async function train(flags: TrainOptions, caller?: Caller): Promise<number> {
   const { data } = flags;
   if (data === undefined) throw new UsageError(`Name the photos to train on, as in: ${commandLine('train')} photos`);
@@ -126,7 +126,7 @@ async function choose(source: string, flags: TrainOptions, log: PretrainedOption
 
 type Overrides = ReturnType<typeof overridesOf>;
 
-/** Setting `model.linearProbe` chooses the mode too, because the rate and the augmentation must follow it. @throws UsageError */
+/** `model.linearProbe` sets the mode too, as the learning rate and augmentation depend on it. @throws UsageError */
 function modeOf({ mode }: TrainOptions, overrides: Overrides): Mode | undefined {
   const named = MODES.find((name) => name === mode);
   if (named === undefined && mode !== undefined) {

@@ -6,7 +6,6 @@ import type { Report } from './report.ts';
 export interface Reporter extends Disposable {
   /** Reports an event of events.jsonl. */
   event(event: string, fields?: Readonly<Record<string, unknown>>): void;
-  /** Prints an informational sentence. */
   note(text: string): void;
   warn(text: string): void;
   /** Reports an applied step. */

@@ -6,7 +6,13 @@ import type { Report } from '../output/report.ts';
 import { readJsonFile } from '../run-folder/json-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
-/** The fields of report.json, a run's results, that the HTML report uses. Files of earlier releases lack some. */
+/**
+ * The fields of report.json, a run's results, that the HTML report uses. Files of earlier releases lack some.
+ *
+ * `scores`, `pretrained` and `rawPixels` are the held-out metrics of the trained model, of its initial weights and of
+ * raw pixels as embeddings. `conventions` says how they were computed, `threshold` is the similarity from which two
+ * images count as the same, and `modelStep` is the step of the saved weights.
+ */
 export type StoredReport = Pick<
   Report,
   | 'complete'
@@ -28,14 +34,14 @@ export type StoredReport = Pick<
   | 'data'
 > & { readonly modelStep: number | null };
 
-/** The fields of run.json, which records how a run was started, that the HTML report uses. */
+/** The fields of run.json, which records a run's start, that the report uses. `circlet` and `node` are versions. */
 export interface StoredStart {
   readonly circlet: string;
   readonly node: string;
   readonly workers: number;
   readonly threadsPerWorker: number | null;
   readonly gpus: readonly (string | number)[];
-  /** Absent in runs that did not record it. */
+  /** Each worker's hardware, if recorded. `decoders` are image-decoding processes; `untilStep` is when it left. */
   readonly devices?: readonly WorkerDevice[] | undefined;
   readonly resumedFrom: string | null;
   readonly startedAt: string;

@@ -8,7 +8,7 @@ import {
   tokenMint,
 } from '@circlet/security';
 
-/** The settings that control which workers may join a job. */
+/** The settings that control which workers may join a job. The mode `plain` admits all, and the others need a token. */
 export interface AccessOptions {
   readonly mode: SecurityMode;
   /** The file from which `circlet join` reads the token, or undefined for the default. */
@@ -20,7 +20,7 @@ export interface AccessOptions {
 /** The keys and tokens that authenticate workers to the coordinator of one job. */
 export interface JobSecurity extends Disposable {
   readonly mode: SecurityMode;
-  /** The options of the control socket. */
+  /** The options of the ZeroMQ socket on which the coordinator talks to the workers. */
   readonly socketOptions: object;
   /** Returns a join token with at least half of its lifetime left, or null in plain mode. */
   joinToken(): string | null;

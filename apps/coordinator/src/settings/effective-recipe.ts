@@ -42,7 +42,7 @@ export interface RecipeFlags extends LabelFlags {
   readonly check?: boolean | undefined;
 }
 
-/** Reads a preset or a file. `auto` replaces `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
+/** Reads a recipe, with `auto` as the value of `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
 export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
   return parseRecipe(recipeText(name), auto);
 }
@@ -53,7 +53,7 @@ export function readStoredRecipe(path: string): Recipe {
 }
 
 /**
- * Reads a preset or a recipe file and applies the flags. The result is "written": its `auto` values are unresolved.
+ * Reads a built-in recipe (preset) or a recipe file and applies the flags. Its `auto` values stay unresolved.
  *
  * @param resumed - The recipe file of the run that is resumed. Its `data.readerVersion`, the version of the rules that
  * turn files into classes and splits, holds unless `--set` changes it.
@@ -112,7 +112,7 @@ function withFlags(recipe: WrittenRecipe, flags: RecipeFlags): WrittenRecipe {
   });
 }
 
-/** A P×K sampler keeps its K and draws as many classes as fill the batch. @throws UsageError */
+/** Applies --batch-size. A sampler of P classes × K images keeps its K and changes P. @throws UsageError */
 function batchOverrides({ data: { sampler } }: WrittenRecipe, global: number | undefined): Record<string, number> {
   if (global === undefined) return {};
   if (typeof sampler === 'string') return { 'batch.global': global };
@@ -158,7 +158,7 @@ export function shardsFor(recipe: Recipe, numWorkers: number, resumed: number | 
   return numShards;
 }
 
-/** These keys and the data determine the order of the samples. */
+/** These keys and the data determine the order of the samples. The `unseen…` keys choose the held-out images. */
 const SAMPLE_ORDER_KEYS = /^(seed|batch\.global|data\.(sampler|unseenEvery|unseenBy))\b/;
 
 /** Lists the changes that give a run another sample order than the run that it resumes, each as `key old → new`. */
@@ -233,7 +233,7 @@ function assertHasData({ name, data }: Recipe, flag: string | undefined): void {
   if (data.source === null) {
     throw new UsageError(`recipe ${name} names no data. Pass a folder or file of images with --data=PATH.`);
   }
-  // A range of shards is a pattern; the worker looks for each.
+  // `emoji` is the built-in data set. A range such as `{0..9}` stands for several files, which the worker checks.
   const isPath = data.source !== 'emoji' && !isS3Url(data.source) && !/\{\d+\.\.\d+\}/.test(data.source);
   if (isPath && !existsSync(data.source)) {
     const where = flag === undefined ? 'data.source' : '--data';

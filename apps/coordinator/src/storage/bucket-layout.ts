@@ -12,8 +12,9 @@ export const TENSOR_FILES: readonly string[] = ['model.safetensors', 'optimizer.
 export const MIRRORED_FOLDERS: readonly string[] = ['report', TENSORBOARD_FOLDER];
 
 /**
- * Tells whether a file outside `checkpoints/` is kept in the bucket. It is an allow-list, so keys, tokens and unfinished files never
- * leave the host. The failover state stays too, because it describes the processes of this host.
+ * Tells whether a file outside `checkpoints/` is kept in the bucket. It is an allow-list, so keys, tokens and
+ * unfinished files never leave the host. Nor does the state for restarting the coordinator, which describes this host's
+ * processes.
  */
 export function isMirrored(name: string): boolean {
   if (name.split('/').some((part) => part.startsWith('.')) || name.endsWith('.partial')) return false;

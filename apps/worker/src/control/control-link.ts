@@ -20,7 +20,7 @@ export interface ControlLink extends ControlInbox, AsyncDisposable {
   setPhase(step: number, phase: string): void;
   /** Sets the completed fraction of that phase, from 0 to 1. */
   setShareDone(share: number): void;
-  /** Sets the function that returns how far this worker has trained, which `comeBack` reports on reconnecting. */
+  /** Sets the function that returns how far this worker has trained, for the `comeBack` message on reconnecting. */
   onComeBack(listener: () => Omit<ControlBodies['comeBack'], 'job'>): void;
   /** Sets the listener for a reopened connection. Messages outside `RELIABLE_KINDS` may have been lost. */
   onReconnected(listener: () => void): void;
@@ -36,7 +36,7 @@ const GOODBYE_MS = 30_000;
 /** The worker waits this long before it reconnects. */
 const RECONNECT_MS = 100;
 
-/** These messages must arrive exactly once. Any other is replaced by the next one of its kind or by `comeBack`. */
+/** These messages must arrive exactly once. Others may be lost, because a later message supersedes them. */
 const RELIABLE_KINDS: readonly ControlKind[] = [
   'available',
   'ready',
@@ -55,11 +55,9 @@ const RELIABLE_KINDS: readonly ControlKind[] = [
 ];
 
 /**
- * The states of the connection:
- *
- *     joining ─▶ open ─▶ away ─▶ returning
- *                 ▲                 │        `comeBack` was sent; new messages queue behind the unacknowledged ones
- *                 └─────────────────┘        `welcomeBack` names the last message that arrived
+ * The worker is `joining` until its first `welcome`, and `away` while it is disconnected. After it reconnects, it sends
+ * `comeBack` and is `returning`: new messages queue behind the unacknowledged ones. The coordinator answers with
+ * `welcomeBack`, which names the last message that arrived, and the link is `open` again.
  */
 type Stage = 'joining' | 'open' | 'away' | 'returning';
 
@@ -119,7 +117,7 @@ export async function joinCoordinator(
       const encode = (sequence: number): Uint8Array => encodeControl(kind, body, { incarnation, sequence });
       const message = isReliable ? unacknowledged.add(encode) : { sequence: 0, bytes: encode(0) };
       if (stage === 'open') connection?.send(message.bytes);
-      // A file request is repeated by its sender, in order with the earlier ones.
+      // A request for a checkpoint's file is not queued, because its sender repeats all such requests in order.
       else if (stage === 'returning' && kind !== 'fileRequest') backlog.push(message);
       hasSentFinalMessage ||= kind === 'failed' || kind === 'finished';
     },

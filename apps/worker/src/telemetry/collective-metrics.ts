@@ -16,7 +16,8 @@ const BUCKETS = [0.0001, 0.0004, 0.0016, 0.0064, 0.0256, 0.1024, 0.4096, 1.6384,
 /** Registers the metrics. `rank` returns the worker's current rank, which can change when workers join or leave. */
 export function collectiveMetrics(registry: Registry, rank: () => number): CollectiveMetrics {
   const registers = [registry];
-  // The label has few values, because the recipe fixes the gradient buckets and the other ops.
+  // The label `bucket` names the gradient bucket or other op, and has few values because every step runs the same ops.
+  // `lane` is the connection that carried the op: `bulk` for gradients, `urgent` for the forward pass.
   const durations = new Histogram({
     name: 'circlet_collective_duration_seconds',
     help: 'Duration of one collective op by bucket or op name, including the wait for peers.',

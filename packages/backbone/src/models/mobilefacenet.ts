@@ -31,7 +31,7 @@ export interface MobileFaceNetOptions {
   readonly recompute?: readonly number[];
 }
 
-/** Stages 2 to 4. Each halves the map in its first block, which has `firstInner` channels inside; its other blocks have `inner`. */
+/** Stages 2 to 4. The first block has stride 2 and expands to `firstInner` channels, and the others to `inner`. */
 const STAGES = [
   { channels: 128, firstInner: 128, inner: 128, numResiduals: 4 },
   { channels: 256, firstInner: 256, inner: 256, numResiduals: 6 },
@@ -60,6 +60,7 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
   }
   if (problems.length > 0) throw new BackboneOptionsError('mobilefacenet', problems);
 
+  // The table registers parameters by name. Shapes: B = images, H × W = map, C = channels, D = embedding dimension.
   const table = networkTable();
   const inStage = (stage: number, layer: Layer): Layer => (recompute.includes(stage) ? checkpointed(layer) : layer);
   let channels = 128 * widthMultiplier;

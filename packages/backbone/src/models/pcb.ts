@@ -10,6 +10,8 @@ import { dropoutOption, partsProblems, sharedProblems } from '../option-checks.t
 import { ops, tf } from '../runtime.ts';
 import { resnetTrunk, trunkChannels } from './resnet.ts';
 
+// Shapes: B = images, H × W = feature map, C = channels, S = stripes, D = embedding dimension.
+
 const NUM_STRIPES = 6;
 
 export interface PcbOptions {

@@ -5,15 +5,18 @@ import { ringAllGather } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import { addUp, type Leaves, type SubtreeSum, subtreesOf } from './subtree.ts';
 
-/** This rank's input to an all-reduce that adds micro-batch gradients (the leaves) along a fixed binary tree. */
+/**
+ * This rank's input to an all-reduce that adds along a fixed binary tree. The tree's leaves are the gradients of the
+ * global batch's micro-batches, and each rank holds a consecutive range of them.
+ */
 export interface TreeInput {
   /** The leaves of every rank, in rank order. */
   readonly leaves: readonly Leaves[];
-  /** The equally long sums of this rank's largest whole subtrees. All are overwritten, the last with the result. */
+  /** The sum of each maximal subtree of this rank's leaves. All are overwritten, the last one with the result. */
   readonly localSums: readonly TensorList[];
 }
 
-/** One chunk of a subtree's sum, in this rank's buffer or in a received message. Only the former may be added to. */
+/** One chunk of a subtree's sum. It is in this rank's buffer (`isLocal`), or in a message, which is read-only. */
 interface Piece {
   readonly values: Float32Array;
   readonly isLocal: boolean;
@@ -35,8 +38,8 @@ export async function treeAllReduce(context: RingContext, input: TreeInput, code
 }
 
 /**
- * Leaves the sum of segment r in the last buffer of rank r. Like `ringReduceScatter` it sends without copying, because
- * a segment is next written when its finished sum, which includes the sent chunk, comes around.
+ * Leaves the sum of segment r in the last buffer of rank r. Chunks are sent without a copy. That is safe because a
+ * segment is overwritten only by its finished sum, which cannot arrive before the chunk has been sent.
  */
 async function treeReduceScatter(
   context: RingContext,
@@ -61,7 +64,7 @@ async function treeReduceScatter(
   context.setPhase('reduce-scatter');
   for (const chunk of chunksAt(rank - 1)) send(0, chunk, localSumsAt(chunk));
   for (let step = 0; step < size - 1; step++) {
-    // The frames of this step carry the leaves of the `step + 1` preceding ranks.
+    // The messages (frames) of this step carry the sums over the leaves of the `step + 1` preceding ranks.
     const preceding = Array.from({ length: step + 1 }, (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves);
     const incoming = subtreesOf(numLeaves, preceding);
     for (const chunk of chunksAt(rank - step - 2)) {

@@ -24,15 +24,15 @@ export interface LaneSocket {
 /** A rank's receiving sockets. They are bound before it joins a run, because it must announce their addresses. */
 export interface BoundLanes extends Disposable {
   /**
-   * The list begins with the addresses of the ring's sockets and then of the direct links', each in the order of LANES. REGION_INDEX, KEY_INDEX,
-   * LIVENESS_INDEX and STREAMS_FROM are the indices of the remaining entries.
+   * This rank's addresses, for the other ranks. The first are those of `sockets` and then of `direct`, each in the
+   * order of LANES. REGION_INDEX, KEY_INDEX, LIVENESS_INDEX and STREAMS_FROM are the indices of the remaining entries.
    */
   readonly endpoints: readonly string[];
   /** This rank's shared memory, or null if it has none. */
   readonly region: Region | null;
   /** These sockets receive from the predecessor on the ring. */
   readonly sockets: Readonly<Record<Lane, LaneSocket>>;
-  /** These sockets receive from the peers of the other algorithms. */
+  /** These sockets receive from other peers, for all-reduce algorithms that do not use the ring. */
   readonly direct: Readonly<Record<Lane, LaneSocket>>;
   /** These sockets receive the bulk lane's additional parallel connections from the predecessor. */
   readonly streams: readonly LaneSocket[];
@@ -62,7 +62,7 @@ export interface BindOptions {
   readonly sharedMemory?: boolean;
   /** The maximum number of the bulk lane's parallel connections. The default is one per four cores, from 1 to 4. */
   readonly maxStreams?: number;
-  /** All ranks must use the same mode. The default is `plain`, without counting rejected peers. */
+  /** All ranks must use the same mode. The default is `plain`, which neither authenticates nor encrypts. */
   readonly security?: LaneSecurity;
   /** A peer that answers no heartbeat for this long is lost. Default 5 s. */
   readonly peerTimeoutMs?: number;

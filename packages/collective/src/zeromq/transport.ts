@@ -52,13 +52,17 @@ const ABORT_GRACE_MS = { predecessor: 250, successor: 2_000 };
 export interface ZeromqTransport extends Transport {
   /** The number of parallel connections that all ranks offer for the bulk lane, which carries gradient buckets. */
   readonly maxStreams: number;
-  /** Sets how many of them are used. All ranks must call it between the same two messages (frames). */
+  /** Sets how many of them are used. All ranks must call it at the same point in their sequence of messages. */
   useStreams(count: number): void;
 }
 
 /**
- * Forms the ring. For each lane (an ordered stream of collective ops) it connects a PUSH socket to the next rank, and
- * waits for the previous rank's HELLO message. The transport takes ownership of the bound sockets.
+ * Connects the ranks in a ring of ZeroMQ sockets, over which collective ops send messages (frames). For each lane, an
+ * ordered stream of such ops, it connects a PUSH socket to the next rank and waits for the previous rank's HELLO. The
+ * `bulk` lane carries gradients, and `urgent` the ops of the forward pass. The transport takes over the bound sockets.
+ *
+ * `direct` links reach peers that are not neighbors, and `liveness` detects a peer whose encrypted frames do not
+ * arrive.
  *
  * @throws ConnectError if a neighbor does not connect in time or belongs to another job or generation, or
  * CollectiveArgumentError if the ranks were bound with different security modes
@@ -223,7 +227,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   }
 }
 
-/** @throws CollectiveArgumentError */
+/** Lets the group's ranks connect, and returns what signs or encrypts their frames. @throws CollectiveArgumentError */
 function admitMembers({ guard }: BoundLanes, identity: Parameters<BoundLanes['guard']['admit']>[0]): GroupGuard {
   const groupGuard = guard.admit(identity);
   if (groupGuard !== null) return groupGuard;

@@ -40,7 +40,6 @@ export interface LoaderDependencies {
 }
 
 export interface ImageLoader extends Loader {
-  /** These are the IDs of the running decoder processes. */
   readonly processIds: readonly number[];
 }
 

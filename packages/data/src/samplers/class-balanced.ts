@@ -41,7 +41,7 @@ export function classBalancedSampler(
   const imageAt = (epoch: number, position: number): number => {
     const classIndex = nonEmptyClasses[orderOf(epoch)[position] as number] as number;
     const numImages = itemsOfClass(byClass, classIndex).length;
-    // Every cycle visits every class once.
+    // `position` is the sample's index in the epoch. A cycle visits each class once, so its number counts the visits.
     const visit = Math.floor(position / nonEmptyClasses.length);
     return imagesOf(epoch, classIndex, Math.floor(visit / numImages))[visit % numImages] as number;
   };

@@ -3,11 +3,11 @@ import type { Fault } from './schedule.ts';
 
 /** The recovery times after one fault, in milliseconds since its injection. A time is null if that stage never came. */
 export interface Recovery {
-  /** The other workers had noticed the fault and abandoned the step. */
+  /** The time until the other workers had noticed the fault and abandoned the step. */
   readonly noticedMs: number | null;
-  /** The remaining workers had applied a step. */
+  /** The time until the remaining workers had applied a step. */
   readonly resumedMs: number | null;
-  /** All workers had applied a step together again. */
+  /** The time until the run had its full number of workers again and had applied a step. */
   readonly wholeMs: number | null;
 }
 
@@ -17,7 +17,7 @@ export interface RecoveryWatch {
   /** Whether the run has recovered as far as it can from this fault. */
   readonly isDone: boolean;
   event(event: RunEvent, view: RunView, nowMs: number): void;
-  /** Signals that the fault's duration has passed. */
+  /** Signals that the fault has ended: its duration (`forMs`) has passed, or a new coordinator has started. */
   over(): void;
 }
 
@@ -30,7 +30,7 @@ export interface RecoveryWatch {
  */
 export function watchRecovery(fault: Fault, workers: number, generation: number, begunMs: number): RecoveryWatch {
   let recovery: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
-  // After a coordinator is killed, its remaining events are ignored until its successor logs one.
+  // A fault without a duration is over at once. A killed coordinator's is over when its successor logs an event.
   let isOver = fault.kind !== 'coordinator' && (!('forMs' in fault) || fault.forMs === null);
   // A worker that is stopped indefinitely is not awaited. It may be replaced later, or continued by another fault.
   const expectsAllWorkers = !(fault.kind === 'stop' && fault.forMs === null);
@@ -43,7 +43,7 @@ export function watchRecovery(fault: Fault, workers: number, generation: number,
     },
     event(event, view, nowMs) {
       const ms = nowMs - begunMs;
-      // Generations are compared, because another fault may have kept this abandonment from being logged.
+      // Generation numbers are compared, because another fault may have kept the abandonment out of the log.
       const isFormedAgain = view.generation > generation;
       if (event.event === 'generation abandoned') {
         // A resumption that was seen earlier belongs to the abandoned generation.
@@ -67,7 +67,7 @@ export function watchRecovery(fault: Fault, workers: number, generation: number,
   };
 }
 
-/** Returns whether a fault always ends the current process group. */
+/** Returns whether a fault always ends the process group. `corrupt` damages a message, `drop` cuts a connection. */
 export function breaksGeneration(fault: Fault): boolean {
   if (fault.kind === 'stop') return fault.forMs === null;
   return fault.kind === 'kill' || fault.kind === 'corrupt' || fault.kind === 'drop';

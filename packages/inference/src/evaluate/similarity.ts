@@ -1,7 +1,7 @@
 import type { SimilarityBlock } from '@circlet/evaluation';
 import * as tf from '@tensorflow/tfjs-core';
 
-/** Returns a function that computes query-by-gallery cosines in TensorFlow, and caches galleries until disposed. */
+/** Returns a function for the cosines of Q queries and G gallery rows of D dimensions. It caches galleries. */
 export function engineSimilarity(): SimilarityBlock & Disposable {
   const galleries = new Map<Float32Array, tf.Tensor2D>();
   const similarityBlock: SimilarityBlock = async (queries_QD, gallery_GD, dimension) => {

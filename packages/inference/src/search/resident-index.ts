@@ -15,7 +15,7 @@ export interface ResidentIndex extends Disposable {
   readonly mirrored: boolean;
   /** The version of the rules by which the index's images were decoded. Queries must be decoded by the same. */
   readonly readerVersion: ReaderVersion;
-  /** Returns the `k` nearest images of each query, nearest first. */
+  /** Returns the `k` nearest images of each of Q queries of D dimensions, nearest first. */
   search(queries_QD: Float32Array, k: number): Promise<Neighbour[][]>;
 }
 

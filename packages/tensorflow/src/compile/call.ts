@@ -28,7 +28,7 @@ export async function callAsync(
   const status = api.TF_NewStatus();
   const op = createOp(runtime, name, inputs, options);
   try {
-    // koffi writes the results into these arrays, and needs one slot even for a function without results.
+    // koffi (the C FFI) writes the results into these arrays, and needs one slot even if there is no result.
     const results: (Pointer | null)[] = new Array<Pointer | null>(Math.max(numOutputs, 1)).fill(null);
     const count: [number] = [numOutputs];
     await new Promise<void>((resolve, reject) => {

@@ -52,13 +52,14 @@ const LOW_PRECISION_INPUTS: Readonly<Record<string, readonly number[]>> = {
 };
 
 /**
- * Applies the rules of mixed precision, as `torch.autocast` does: returns the type to which each input of an op is cast, or null for
- * an input that is not floating point. Statistics, reductions and everything inside `fp32(() => …)` stay in fp32.
+ * Applies the rules of mixed precision, as `torch.autocast` does: returns the type to which each input of an op is
+ * cast, or null for an input that is not floating point. Statistics and reductions stay in fp32.
  *
- * TensorFlow's own rewrite is not used, because it exists only for x86 CPUs and also casts the class head (an error of 5.5e-2
- * instead of 3e-6).
+ * TensorFlow's own rewrite is not used, because it exists only for x86 CPUs and also casts the classifier's logits (an
+ * error of 5.5e-2 instead of 3e-6).
  *
  * @param lowType - The graph's 16-bit type.
+ * @param fp32Scope - Whether the op is inside `fp32(() => …)`, which acts like `autocast(enabled=False)`.
  */
 export function inputTypes(
   op: string,

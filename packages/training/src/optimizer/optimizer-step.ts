@@ -56,7 +56,8 @@ export function optimizerStep(engine: Engine, plan: TrainingPlan, variables: Tra
     async run(inputs, values) {
       const { step } = values;
       const update = updateHead !== null && step < freezeBackbone.steps ? updateHead : updateAll;
-      // Like PyTorch, Adam counts each parameter's own updates. A frozen backbone's count starts when it is unfrozen.
+      // Like PyTorch, Adam counts each parameter's own updates. The classifier (`head`) is updated in every step, and a
+      // frozen backbone's count starts when it is unfrozen.
       const [head, backbone] = [step + 1, Math.max(1, step + 1 - freezeBackbone.steps)];
       const scalars = Float32Array.from([head, backbone].flatMap((count) => scalarValues(optimizer, values, count)));
       await update.run({ ...inputs, scalars });
@@ -79,7 +80,7 @@ function scalarValues(optimizer: OptimizerRecipe, { learningRate, gradientNorm }
   return [learningRate, gradientScale, count, ...corrections];
 }
 
-/** Compiles the update of some parameter groups and of the running statistics. */
+/** Compiles the update of parameter groups and running statistics. `rows_K` lists the K sampled classifier rows. */
 function compileUpdate(
   engine: Engine,
   name: string,

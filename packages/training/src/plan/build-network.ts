@@ -8,11 +8,11 @@ import {
 import { findDefinition, optionsFor } from '@circlet/plugins';
 import type { ModelRecipe } from '@circlet/recipe';
 
-/** Every resize builds a new training plan, and a plugin's `build` may allocate a whole tfjs model, so its last network is kept. */
+/** Caches user-defined (plugin) networks, which are costly to build and are requested at every world size change. */
 const lastBuilt = new WeakMap<BackboneDefinition, { readonly key: string; readonly network: Network }>();
 
 /**
- * Returns the network that a recipe describes, built in or of an active plugin.
+ * Returns the network that a training config (recipe) describes, with a built-in backbone or a plugin's.
  *
  * @param seed The recipe's seed. It decides the weights of a tfjs model that a plugin creates.
  * @throws BackboneOptionsError, PluginError

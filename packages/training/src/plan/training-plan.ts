@@ -19,7 +19,7 @@ export type Place = Pick<Group, 'rank' | 'size'>;
 export interface TrainerOptions {
   /** The engine compiles traced functions into TensorFlow graphs, like `torch.compile`. */
   readonly engine: Engine;
-  /** The process group. With null, this rank trains alone, or waits for `regroup` as `place` describes. */
+  /** The process group. With null, this rank trains alone, or gets its group later from `Trainer.regroup`. */
   readonly group: Group | null;
   /** Without a group, graphs are built for this rank and world size until `regroup` is called. Default: rank 0 of 1. */
   readonly place?: Place;
@@ -33,16 +33,17 @@ export interface TrainerOptions {
   /** The length of the learning rate schedule. */
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
-  /** The consistency check hashes one of this many slices of the weights in each step. Default: enough to be cheap. */
+  /** To compare the ranks' weights, each step hashes 1/n of them. This is n, by default large enough to be cheap. */
   readonly numReplicaSlices?: number;
 }
 
 /**
- * How the losses over the global batch (pair-level ones, and class-level ones with a sharded head) get all embeddings.
+ * How the losses over the global batch get all embeddings. These are the losses on pairs of samples (pair-level), and
+ * the classification losses (class-level) if the head, their matrix of class weights, is sharded over the ranks.
  *
  * - `direct`: each rank executes one graph in a step, with an all-gather inside it.
  * - `cached`: some rank accumulates gradients, so all ranks use gradient caching. They compute the embeddings first,
- * and feed the loss's gradient into a second forward and backward pass.
+ *   and feed the loss's gradient into a second forward and backward pass.
  * - `none`: there is no such loss.
  */
 export type Gathering = 'none' | 'direct' | 'cached';
@@ -196,7 +197,7 @@ export function planHash({ recipe, numShards, model, head }: TrainingPlan, lastO
   return hash.digest('hex');
 }
 
-/** Returns the network outputs that the losses over the global batch take. */
+/** Returns the outputs that the losses over the global batch take: `embeddings`, or `features` before a BNNeck. */
 export function batchLossInputs({ losses, head }: Pick<TrainingPlan, 'losses' | 'head'>): LossInput[] {
   const weighted = [...losses.pairLevel, ...(head?.sharded === true ? losses.classLevel : [])];
   return [...new Set(weighted.map(({ input }) => input))];

@@ -8,12 +8,12 @@ export function isPerChannel(constant: Constant): boolean {
   return sizeOf(constant) === (constant.shape.at(-1) ?? 1);
 }
 
-/** Counts by the shape, because a network that is recorded to match an ONNX graph has no values yet. */
+/** Counts a constant's elements by its shape, because a network that is traced to import ONNX has no values yet. */
 export function sizeOf({ shape }: Constant): number {
   return numElements(shape);
 }
 
-/** Returns the axes of an attribute in a form that can be compared: `1,2`. */
+/** Turns an op's axis or list of axes, which may be negative, into a sorted key for comparisons, such as `1,2`. */
 export function axesOf(given: unknown, rank: number): string {
   return ([given ?? []].flat() as number[])
     .map((axis) => (axis + rank) % rank)

@@ -27,10 +27,13 @@ type AxisPadding = readonly [number, number];
 type Padding4D = readonly [AxisPadding, AxisPadding, AxisPadding, AxisPadding];
 
 /**
- * Returns the tfjs kernels of the tracing backend, each of which adds an op to the graph. Padding is fused into the
- * convolution after it, and a per-channel addition into the layer before it as a bias. Reshapes that only add or remove
- * axes of size 1 add no op. A plugin may call a kernel in a form that the graph cannot express, so each kernel checks
- * its arguments.
+ * Returns the tfjs kernels that trace a network for export. Instead of computing, each adds an op to the graph. Padding
+ * is fused into the convolution after it, and a per-channel addition into the layer before it as a bias. Reshapes that
+ * only add or remove axes of size 1 add no op.
+ *
+ * A kernel reads its inputs with `value` (any input), `map` (a BHWC feature map) and `constant` (a weight), and returns
+ * its result with `computed(op, shape)`. A user's network may call it in a form that the graph cannot express, so
+ * `only(condition, form)` throws unless the condition holds, and `form` describes the unsupported use.
  */
 export function recordedKernels(recorder: Recorder): ReadonlyMap<string, tf.KernelFunc> {
   const table = kernelTable(recorder);

@@ -9,8 +9,9 @@ import { signatureOf, tensorflowNodes } from './tensorflow-nodes.ts';
 const SHARD_BYTES = 4 * 2 ** 20;
 
 /**
- * Writes a network as a graph model of TensorFlow.js: a folder with model.json and weights, for `loadGraphModel` in browsers and Node.
- * `images` [N, H, W, C], normalised as in training, to `embeddings` [N, D]. model.json is written last.
+ * Writes a network as a graph model of TensorFlow.js: a folder with model.json and weights, for `loadGraphModel` in
+ * browsers and Node. The model maps `images` [N, H, W, C], normalised as in training, to `embeddings` [N, D]. `output`
+ * is the last node of the traced graph. model.json is written last.
  * @throws WeightsWriteError
  */
 export async function writeGraphModel(folder: string, output: Computed, options: OnnxOptions): Promise<void> {

@@ -6,7 +6,7 @@ import { bytes, integer } from '../format.ts';
 
 const HEADS = ['Rank', 'State', 'Step', 'Activity', 'Memory', 'Device', 'Process', ''];
 
-/** Rows are laid out and observed in groups of this size, because observing hundreds of single rows is slow. */
+/** Rows are grouped by this many, because an IntersectionObserver on hundreds of single rows is slow. */
 const GROUP = 8;
 
 /** Each update also refreshes this many off-screen rows, the most outdated first. */
@@ -22,7 +22,7 @@ interface WorkerRow {
   readonly drain: HTMLButtonElement;
 }
 
-/** Shows a table with a row for each worker, or a card for each on a narrow screen. */
+/** Shows a row for each training worker, or a card on a narrow screen. Its Drain button asks it to leave the run. */
 export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageState) => void {
   // The ARIA roles are explicit, because some browsers stop treating a table as one when its rows are CSS grids.
   const count = element('p', { class: 'aside' });

@@ -1,4 +1,4 @@
-/** This describes one vendor's icon set. The built-in `emoji` data set has a class for each emoji that they draw. */
+/** One vendor's icon set. In the built-in `emoji` data set, a class is one emoji as the different sets draw it. */
 export interface EmojiSet {
   /** The set's npm package is `@iconify-json/<name>`. */
   readonly name: string;

@@ -14,8 +14,9 @@ import { encodeRecord, NO_SOURCE, type StoredImage } from './record.ts';
 const BATCH_SIZE = 64;
 
 /**
- * Packs any data set into a prepared set: shard files with an index. Every image is decoded once, so corrupt ones are
- * left out. Identical files are counted and kept. The same call resumes after an abort, a kill or an I/O error.
+ * Packs any data set into a prepared set: shard files with an index. Every image is decoded once, `atOnce` at a time,
+ * and corrupt ones are left out. Identical files are counted and kept. Repeating the call resumes after an abort, a
+ * kill or an I/O error.
  *
  * Besides the original index, it needs 16 bytes of memory for each image, and twice that while its tables grow.
  *
@@ -106,6 +107,7 @@ async function writeBatch(dataset: ImageDataset, images: Batch, preparation: Pre
   }
   for (const [itemIndex, image] of images) {
     if (image instanceof Error) continue;
+    // `sourceIndex` is the image's camera, and `part` its split.
     const { id, classIndex, sourceIndex, part } = itemAt(itemIndex);
     await preparation.addRecord(encodeRecord({ name: id, image, place: itemIndex, classIndex, sourceIndex, part }));
   }

@@ -24,7 +24,8 @@ const RECORDS_PER_YIELD = 1024;
 const HEAD_BYTES = IMAGE_HEADER_BYTES + 16;
 
 /**
- * Yields all records of a RecordIO file in order, reading only their headers.
+ * Yields all records of an MXNet RecordIO file in order, reading only their headers. A record is stored as one or more
+ * chunks, which each begin with a magic number. `isWithin` is true while a record has further chunks to come.
  * @throws FormatError, DataMissingError, DataUnreadableError
  */
 export async function* walkRecords(path: string): AsyncGenerator<readonly WalkedRecord[]> {

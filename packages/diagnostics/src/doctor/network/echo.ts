@@ -3,7 +3,7 @@ import { isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { Router } from 'zeromq';
 import { MAX_ECHO_BYTES } from '../limits.ts';
 
-/** The first frame of a request is `ASK` for a clock query or `DATA` for the bandwidth test. */
+/** A request to `circlet doctor`'s network test starts with `ASK` (clock query) or `DATA` (bandwidth test). */
 export const ASK = 'ask';
 export const DATA = 'data';
 
@@ -32,7 +32,7 @@ export async function startEcho(host: string, wallMs: () => number): Promise<Ech
   const answer = async (): Promise<void> => {
     for await (const [identity, kind, number = Buffer.alloc(0)] of socket) {
       const name = kind?.toString();
-      if (name !== ASK && name !== DATA) continue; // The sender is not a doctor.
+      if (name !== ASK && name !== DATA) continue; // The sender is some other program.
       // A peer that has left, or does not read, gets no answer.
       await socket.send([identity as Buffer, number, String(wallMs())]).catch(() => undefined);
     }
