@@ -7,7 +7,7 @@ import { type FinishContext, finishTraining } from '../src/loop/finish.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
 /** A run of one worker with 12 steps, whose folder is not there. */
-function finishing(runDirectory: string, tell: FinishContext['log'], wantsToStop: () => boolean): FinishContext {
+function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop: () => boolean): FinishContext {
   const held = { step: 12, tensors: new Map(), [Symbol.dispose]: () => undefined };
   const link = {
     setPhase: () => undefined,
@@ -22,7 +22,7 @@ function finishing(runDirectory: string, tell: FinishContext['log'], wantsToStop
     ...{
       link,
       runFolder: sharedRunFolder(runDirectory),
-      tell,
+      log,
       complete: true,
       recipe: { validation: { bestCheckpoint: false } },
       signal: new AbortController().signal,
@@ -37,23 +37,23 @@ afterEach(() => rmSync(root, { recursive: true }));
 describe('a model that cannot be written', () => {
   it('is retried until the write succeeds', async () => {
     const folder = join(root, 'run');
-    const told: string[] = [];
-    const tell = (_level: string, text: string): void => {
-      told.push(text);
+    const logged: string[] = [];
+    const log = (_level: string, text: string): void => {
+      logged.push(text);
       mkdirSync(folder);
     };
-    const model = await finishTraining(finishing(folder, tell, () => false));
+    const model = await finishTraining(finishing(folder, log, () => false));
     expect(model).toBe(join(folder, 'model.safetensors'));
     expect(readdirSync(folder)).toEqual(['model.safetensors']);
-    expect(told).toEqual([naming(join(folder, 'model.safetensors'), '1 s')]);
+    expect(logged).toEqual([naming(join(folder, 'model.safetensors'), '1 s')]);
   });
 
   it('is given up with a warning when the run is stopped', async () => {
-    const told: string[] = [];
-    const tell = (_level: string, text: string): void => void told.push(text);
-    const finish = finishing(join(root, 'run'), tell, () => told.length > 0);
+    const logged: string[] = [];
+    const log = (_level: string, text: string): void => void logged.push(text);
+    const finish = finishing(join(root, 'run'), log, () => logged.length > 0);
     await expect(finishTraining(finish)).rejects.toMatchObject({ code: 'CIRCLET_CHECKPOINT_WRITE' });
-    expect(told.at(-1)).toEqual(naming('step 12'));
+    expect(logged.at(-1)).toEqual(naming('step 12'));
   });
 });
 

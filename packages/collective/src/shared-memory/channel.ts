@@ -109,7 +109,8 @@ export class Channel implements Disposable {
    * @throws if the job is cancelled while it waits
    */
   run(job: ChannelJob): number {
-    const { reduceScatter, allGather, tensors, segments, bf16Pairs, factor, pieceLength, numChannels, slotLength } = job;
+    const { reduceScatter, allGather, tensors, segments, bf16Pairs, factor, pieceLength, numChannels, slotLength } =
+      job;
     const { rank, index } = this.#options;
     const size = segments.length;
     const slotOf = (owner: number, round: number): number =>
