@@ -11,7 +11,8 @@ function milestones(): string[] {
   const files = readdirSync(root, { recursive: true, withFileTypes: true }).filter(({ name }) => name.endsWith('.ts'));
   const found = files.flatMap((file) => {
     const text = readFileSync(join(file.parentPath, file.name), 'utf8');
-    return [...text.matchAll(/\blog\('([^']+)'/g)].map(([, event = '']) => event);
+    // Other functions named `log` take a level instead of an event.
+    return [...text.matchAll(/\blog\('(?!info'|warn')([^']+)'/g)].map(([, event = '']) => event);
   });
   return [...new Set(found)].sort();
 }

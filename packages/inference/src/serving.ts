@@ -1,4 +1,6 @@
-// This entry point has what a server needs to run a model on images that arrive one at a time.
+// This entry point has what a server needs to run a model on images that arrive one at a time. `decide` compares a
+// similarity with the threshold for "same", `shapeOf` gives a model's input size, `decodersThatFit` counts the image
+// decoder processes that fit the host, and a `ResidentIndex` holds a gallery's embeddings in memory for searching.
 export { type Comparison, decide, type DecisionRule, decisionRule, type ThresholdChoice } from './compare/decide.ts';
 export { mirrorImages } from './embed/mirror-images.ts';
 export { shapeOf } from '@circlet/training/loader';

@@ -174,7 +174,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'max-failures',
         value: 'N',
-        help: 'Failures in ten minutes that quarantine a host or slot for five; 0 always restarts it after 2 s',
+        help: 'Quarantine a host or worker for 5 minutes after N failures in 10; with 0 it always restarts after 2 s',
         default: String(LAUNCH_DEFAULTS.maxFailures),
         parse: integer(0),
       },

@@ -107,7 +107,7 @@ describe('the straggler detector', () => {
     next = addTimings(next.state, members, 'id2', pace(2, 0.6, { steps: 1, seconds: 1, computeSeconds: 0.6 }));
     expect(next.change).toBeNull();
     next = addTimings(next.state, members, 'id2', pace(2, 0.6, { steps: 4, seconds: 4, computeSeconds: 2.4 }));
-    expect(next.change).toMatchObject({ kind: 'began', standing: { straggler: { rank: 1 } } });
+    expect(next.change).toMatchObject({ kind: 'began', announced: { straggler: { rank: 1 } } });
   });
 
   it('restarts the round when the ranks change, and ignores non-members', () => {

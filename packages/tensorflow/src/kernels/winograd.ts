@@ -110,9 +110,9 @@ function winogradConvolution(
   const size = [images, height, width, channels, outputs] as const;
   const key = size.join('x');
   const hasGradients = kernel !== KERNELS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
-  // The caller times both algorithms for these sizes, and lists in `directConvolutions` where direct was faster.
+  // Sizes that Winograd can tile are timed with both algorithms later. `directConvolutions` lists where direct won.
   trace.tileableConvolutions.set(key, { size, hasGradients });
-  // Both algorithms split the batch alike, so that the graph's checks for an aborted step stay in the same places.
+  // A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups.
   const computeDirect = ([first, second]: Operands): tf.Tensor =>
     direct({
       inputs: { [kernel.operands[0]]: first, [kernel.operands[1]]: second },
@@ -136,7 +136,7 @@ function winogradConvolution(
     if (groups.length === 1) return computeGroup(operands);
     return kernel.combine(groups.map(([begin, count]) => computeGroup(kernel.sliceImages(operands, begin, count))));
   };
-  // The count is that of a direct convolution, so that it does not depend on the algorithm.
+  // The trace counts the FLOPs of a direct convolution, so that its total does not depend on the algorithm.
   const flops =
     (2 * numElements(tensorOperands[0].shape) * numElements(filterShape)) / (tensorOperands[0].shape[3] ?? 1);
   return tf.tidy(() => trace.countedAs(flops, () => trace.fp32Scope(compute)));

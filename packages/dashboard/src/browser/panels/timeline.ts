@@ -51,9 +51,9 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     if (shownStep === null) return;
     const { context, width } = canvas.clear();
     const { rows, lengthMs } = shownStep;
-    const tall = rowHeight();
+    const rowPx = rowHeight();
     const isTall = rows.length <= MAX_TALL_ROWS;
-    const bottom = rows.length * tall;
+    const bottom = rows.length * rowPx;
     const x = (ms: number): number => LEFT + ((width - LEFT - RIGHT) * ms) / lengthMs;
     context.font = '11px Inter, system-ui, sans-serif';
     context.textBaseline = 'middle';
@@ -68,22 +68,22 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
       context.fillText(tickText(tick, lengthMs), x(tick), bottom + 15);
     }
     rows.forEach(({ rank, spans }, index) => {
-      const top = index * tall;
-      if (isTall || index % Math.ceil(14 / tall) === 0) {
+      const top = index * rowPx;
+      if (isTall || index % Math.ceil(14 / rowPx) === 0) {
         context.fillStyle = colours.of('muted');
         context.textAlign = 'right';
         // With thin rows, the first label would be cut off at the top.
-        context.fillText(isTall ? `rank ${rank}` : String(rank), LEFT - 8, Math.max(6, top + tall / 2));
+        context.fillText(isTall ? `rank ${rank}` : String(rank), LEFT - 8, Math.max(6, top + rowPx / 2));
       }
       for (const { kind, beginMs, endMs } of spans) {
         const isBucket = kind === 'bucket' || kind === 'other';
         if (isBucket && !isTall) continue;
         context.fillStyle = colours.of(isBucket ? 'span-bucket' : `span-${kind}`);
         const [begin, end] = [x(beginMs), x(endMs)];
-        const long = Math.max(1, end - begin - (end - begin > 3 ? 1 : 0));
+        const barPx = Math.max(1, end - begin - (end - begin > 3 ? 1 : 0));
         context.beginPath();
-        if (isBucket) context.roundRect(begin, top + 24, long, 5, 2);
-        else context.roundRect(begin, top + (isTall ? 5 : 0.5), long, isTall ? 16 : tall - 1, isTall ? 4 : 0);
+        if (isBucket) context.roundRect(begin, top + 24, barPx, 5, 2);
+        else context.roundRect(begin, top + (isTall ? 5 : 0.5), barPx, isTall ? 16 : rowPx - 1, isTall ? 4 : 0);
         context.globalAlpha = isBucket ? 0.75 : 1;
         context.fill();
         context.globalAlpha = 1;
@@ -93,12 +93,13 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
   const hoverText = (): string => {
     if (shownStep === null || pointer === null) return '';
     const { x, y } = pointer;
-    const tall = rowHeight();
-    const row = shownStep.rows[Math.floor(y / tall)];
+    const rowPx = rowHeight();
+    const row = shownStep.rows[Math.floor(y / rowPx)];
     const ms = ((x - LEFT) / (picture.clientWidth - LEFT - RIGHT)) * shownStep.lengthMs;
-    const isLow = shownStep.rows.length <= MAX_TALL_ROWS && y % tall > 22;
+    const isOnBuckets = shownStep.rows.length <= MAX_TALL_ROWS && y % rowPx > 22;
     const span = row?.spans.find(
-      ({ kind, beginMs, endMs }) => (kind === 'bucket' || kind === 'other') === isLow && beginMs <= ms && ms <= endMs,
+      ({ kind, beginMs, endMs }) =>
+        (kind === 'bucket' || kind === 'other') === isOnBuckets && beginMs <= ms && ms <= endMs,
     );
     return row === undefined || span === undefined
       ? ''
@@ -128,11 +129,11 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
       for (const part of [caption, picture, legend, note, descriptions]) part.hidden = shownStep === null;
       if (shownStep === null) return;
       const drawn = new Set(shownStep.rows.flatMap(({ spans }) => spans.map(({ kind }) => kind)));
-      const leavesOut = shownStep.rows.length > MAX_TALL_ROWS && drawn.delete('bucket');
+      const hidesBuckets = shownStep.rows.length > MAX_TALL_ROWS && drawn.delete('bucket');
       for (const { kind, item } of entries) item.hidden = !drawn.has(kind);
       const notes = [
         drawn.has('passes') ? 'Forward and backward are one bar on a GPU and in the deterministic mode.' : '',
-        leavesOut ? `Gradient buckets are drawn for up to ${MAX_TALL_ROWS} ranks.` : '',
+        hidesBuckets ? `Gradient buckets are drawn for up to ${MAX_TALL_ROWS} ranks.` : '',
       ];
       setText(note, notes.join(' ').trim());
       picture.style.height = `${shownStep.rows.length * rowHeight() + BOTTOM}px`;
@@ -166,8 +167,8 @@ function tickText(ms: number, lengthMs: number): string {
 
 /** Returns round tick times that are at least 90 pixels apart. */
 function ticks(lengthMs: number, width: number): number[] {
-  const room = (lengthMs * 90) / Math.max(90, width - LEFT - RIGHT);
-  const power = 10 ** Math.floor(Math.log10(room));
-  const step = [1, 2, 5, 10].map((factor) => factor * power).find((value) => value >= room) ?? 10 * power;
+  const minGapMs = (lengthMs * 90) / Math.max(90, width - LEFT - RIGHT);
+  const power = 10 ** Math.floor(Math.log10(minGapMs));
+  const step = [1, 2, 5, 10].map((factor) => factor * power).find((value) => value >= minGapMs) ?? 10 * power;
   return Array.from({ length: Math.floor(lengthMs / step) + 1 }, (_, index) => index * step);
 }
