@@ -24,7 +24,7 @@ function codesInSources(): Map<string, string> {
   for (const project of projects()) {
     for (const file of sourceFiles(join(root, project, 'src'))) {
       for (const [, code] of readFileSync(file, 'utf8').matchAll(
-        /(?:code(?:: string)? =|code:|\d{3}:|\?\?) '(CIRCLET_[A-Z0-9_]+)'/g,
+        /(?:code(?:: string)? =|code:|refuse\(.*,|\d{3}:|\?\?) '(CIRCLET_[A-Z0-9_]+)'/g,
       )) {
         codes.set(code ?? '', file);
       }

@@ -86,5 +86,7 @@ it('the JSON log says why a run failed', async () => {
   await using program = launch(place, [`--recipe=${place.recipe({ steps: 3 })}`, '--data=recipe-0.yaml']);
   const { stderr, code } = await program.ended;
   expect(code).toBe(2);
-  expect(program.log.at(-1)).toMatchObject({ event: 'failed', level: 50, name: 'UsageError', text: stderr.trimEnd() });
+  const failed = program.log.at(-1);
+  expect(failed).toMatchObject({ event: 'failed', level: 50, name: 'UsageError' });
+  expect(stderr.trimEnd()).toBe(`error CIRCLET_COORDINATOR_USAGE: ${String(failed?.text)}`);
 });
