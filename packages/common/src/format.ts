@@ -25,7 +25,13 @@ export function duration(seconds: number): string {
   return minutes > 0 ? `${minutes} min ${rounded % 60} s` : `${rounded} s`;
 }
 
-const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' };
+const ENTITIES: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '"': '&quot;',
+  "'": '&#39;',
+};
 
 /** Escapes text for use between HTML or XML tags, or in a quoted attribute. */
 export function escapeHtml(text: string): string {

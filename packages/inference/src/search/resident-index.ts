@@ -5,7 +5,7 @@ import { type LinkFlags, openImages } from '../embed/open-images.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { type EmbeddingIndex, openIndex } from './embedding-index.ts';
 import { embedIndex, type IndexOptions } from './image-index.ts';
-import { assertSameModel } from './search.ts';
+import { mustHaveMade } from './search.ts';
 import { type Neighbour, neighboursOf } from './search-queries.ts';
 
 /** The embeddings of the images to search. They are read and normalised once and stay in memory for many searches. */
@@ -25,7 +25,7 @@ export interface ResidentIndex extends Disposable {
  */
 export async function loadResidentIndex(path: string, options: IndexOptions & LinkFlags): Promise<ResidentIndex> {
   const stored = maybeLayoutOf(path) === null ? null : openIndex(path);
-  if (stored !== null) assertSameModel(stored, options.model, options.tensors);
+  if (stored !== null) mustHaveMade(stored, options.model, options.tensors);
   const index = stored ?? (await embedFolder(path, options));
   const { rows, dimension, mirrored } = index.about;
   const blocks: Float32Array[] = [];

@@ -88,7 +88,7 @@ async function searchIndex(index: StoredIndex, request: Search): Promise<SearchR
   const { flags } = request;
   const model = findModel(flags.model ?? index.about.model.path);
   const tensors = await readEmbeddingTensors(model.path);
-  assertSameModel(index, model, tensors);
+  mustHaveMade(index, model, tensors);
   await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
   await using trainer = await startModel(model, tensors, request);
   return await runQueries(index, images, { recipe: model.recipe, trainer }, request);
@@ -140,7 +140,7 @@ async function runQueries(
 }
 
 /** Cosines between two models' embeddings mean nothing. @throws WorkerUsageError unless this model made the index */
-export function assertSameModel({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
+export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
   const hash = modelHash(model.recipe, tensors);
   if (hash === about.model.sha256) return;
   const short = (sha256: string): string => sha256.slice(0, 12);
