@@ -114,7 +114,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
       metricsPort: 0,
     };
     const child = startWorker('join', task, {
-      label: ['--slot', String(slot)],
+      label: ['--coordinator', coordinatorAddress, '--slot', String(slot)],
       detached: true,
       stdio: ['ignore', ...WORKER_PIPES],
       env: {
