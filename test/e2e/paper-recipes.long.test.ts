@@ -49,7 +49,7 @@ describe.concurrent('recipes of the paper’s tables', () => {
     using place = temporaryPlace();
     await using made = circlet(['synthesize', `--recipe=${recipe}`, '--out=data'], { cwd: place.path });
     const { stdout: told } = await made.ended;
-    const [, classes = '', each = ''] = /(\d+) classes\D+(\d+) images/.exec(told) ?? [];
+    const [, classes = '', each = ''] = /(\d+) synthetic training classes\D+(\d+) images/.exec(told) ?? [];
 
     const args = [`--recipe=${recipe}`, '--data=data', '--steps=3', '--workers=1', '--precision=fp32'];
     const sizes = SIZES.find(([names]) => names.test(recipe))?.[1] ?? [];
