@@ -1,0 +1,71 @@
+import { createHash } from 'node:crypto';
+import type { ImageDataset } from '../core/image-dataset.ts';
+import { DataStorageError } from '../errors.ts';
+import type { StoredImage } from '../formats/prepared/record.ts';
+import { imageReader } from './read-image.ts';
+
+/** This many images are read at once, so that the waits for a disk or a network overlap. */
+const CONCURRENT_READS = 16;
+
+/** The parts of a location that select or turn what the model sees of an image. */
+export interface ImageRegion {
+  readonly quarterTurns?: number | undefined;
+  readonly landmarks?: readonly number[] | undefined;
+  readonly box?: readonly number[] | undefined;
+}
+
+/**
+ * Identifies an image by its content and its crop, in 32 hex digits. For a whole file they are the first digits that
+ * `sha256sum` prints, whatever its name and whichever archive or prepared set holds it.
+ */
+export function imageDigest(image: Uint8Array | StoredImage, region: ImageRegion = {}): string {
+  const hash = createHash('sha256');
+  if (image instanceof Uint8Array) hash.update(image);
+  else if (image.kind === 'encoded') hash.update(image.bytes);
+  else hash.update(image.pixels.values).update(`\0${image.pixels.height} ${image.pixels.width}`);
+  const { landmarks, box, quarterTurns } = region;
+  if ((landmarks ?? box ?? quarterTurns) !== undefined) hash.update(JSON.stringify({ landmarks, box, quarterTurns }));
+  return hash.digest().toString('hex', 0, 16);
+}
+
+export interface DigestOptions {
+  /** The indices of the images to read. The default is all. */
+  readonly items?: ArrayLike<number> | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Receives the number of images that have been read. */
+  readonly onProgress?: ((numDone: number) => void) | undefined;
+}
+
+/**
+ * Returns the {@link imageDigest} of each image, or null for one that cannot be read. It reads every byte, since a name,
+ * a size and a modification time all survive a replacement, but it decodes nothing.
+ *
+ * @throws DataStorageError
+ */
+export async function imageDigests(
+  dataset: Pick<ImageDataset, 'items' | 'locate'>,
+  { items, signal, onProgress }: DigestOptions = {},
+): Promise<(string | null)[]> {
+  const digests = new Array<string | null>(items?.length ?? dataset.items.length).fill(null);
+  using reader = imageReader({});
+  const digestAt = async (position: number): Promise<void> => {
+    const location = dataset.locate(items?.[position] ?? position);
+    try {
+      digests[position] = imageDigest(await reader.stored(location), location);
+    } catch (error) {
+      if (error instanceof DataStorageError) throw error;
+    }
+  };
+  let turnMs = performance.now();
+  for (let begin = 0; begin < digests.length; begin += CONCURRENT_READS) {
+    const length = Math.min(CONCURRENT_READS, digests.length - begin);
+    await Promise.all(Array.from({ length }, (_, offset) => digestAt(begin + offset)));
+    if (performance.now() - turnMs < 100) continue;
+    // Reads from the page cache are synchronous, and would starve signals and heartbeats.
+    await new Promise(setImmediate);
+    signal?.throwIfAborted();
+    onProgress?.(begin + length);
+    turnMs = performance.now();
+  }
+  return digests;
+}
