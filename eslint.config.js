@@ -24,6 +24,7 @@ const mayImport = {
   storage: [],
   embedder: ['pixels'],
   data: ['storage', 'pixels'],
+  index: ['data'],
   ledger: ['protocol', 'recipe'],
   collective: ['protocol', 'security'],
   backbone: ['ops'],
@@ -37,6 +38,7 @@ const mayImport = {
     'recipe',
     'data',
     'evaluation',
+    'index',
     'loss',
     'tensorflow',
     'training',
@@ -71,12 +73,13 @@ const mayImport = {
     'training',
     'weights',
     'embedder',
+    'index',
     'checkpoint',
     'ledger',
     'diagnostics',
     'storage',
   ],
-  circlet: ['coordinator', 'worker', 'recipe', 'backbone', 'loss', 'data', 'ops', 'training'],
+  circlet: ['coordinator', 'worker', 'recipe', 'backbone', 'loss', 'data', 'index', 'ops', 'training'],
 };
 
 /** The folders and files of apps/coordinator/src, from top to bottom. Each may import only those below it, types included. */

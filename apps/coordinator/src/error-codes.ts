@@ -350,6 +350,34 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     cause: 'The hub cannot be reached, and the cache lacks a file of the model.',
     remedy: 'Check the network, HTTPS_PROXY and HF_ENDPOINT. The same command resumes the download.',
   },
+  CIRCLET_INDEX_BUSY: {
+    cause: 'Another process kept the index locked for a minute.',
+    remedy: 'Try again when it has finished.',
+  },
+  CIRCLET_INDEX_FORMAT: {
+    cause: 'The location holds no index, a damaged one, or one of a newer release.',
+    remedy: 'Correct the location, restore a backup, or upgrade Circlet.',
+  },
+  CIRCLET_INDEX_IMAGES: {
+    cause: 'The index cannot be embedded again, because some images have gone or changed. It is unchanged.',
+    remedy: 'Restore the files that the message names, or remove their items.',
+  },
+  CIRCLET_INDEX_INPUT: {
+    cause: 'An image, vector, label, id or option for an index is invalid.',
+    remedy: 'Correct what the message names.',
+  },
+  CIRCLET_INDEX_MODEL: {
+    cause: 'The index holds the embeddings of another model.',
+    remedy: 'Use that model, or switch to the new one with `circlet index reembed`.',
+  },
+  CIRCLET_INDEX_STORAGE: {
+    cause: 'The index cannot be written, because the disk is full or permission is missing. It is unchanged.',
+    remedy: 'Free some space or fix the permissions, then try again.',
+  },
+  CIRCLET_INDEX_UNAVAILABLE: {
+    cause: 'PostgreSQL cannot be reached or refuses the login, or pgvector or the `pg` package is missing.',
+    remedy: 'Check the URL and the server, or install what the message names.',
+  },
   CIRCLET_LOSS_INPUT: {
     cause: 'The shapes of the embeddings, logits or labels do not match.',
     remedy: 'Pass a matrix with one row per sample, and one int32 label per sample.',

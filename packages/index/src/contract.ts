@@ -1,0 +1,132 @@
+import type { Threshold } from '@circlet/common/threshold';
+
+/** An image file, as its path or its bytes. */
+export type ImageSource = string | URL | Uint8Array | ArrayBuffer | Blob;
+
+/** An image, or its embedding by the index's model. */
+export type Query = ImageSource | Float32Array | readonly number[];
+
+/** What an index needs of a model. The result of `loadModel` has it all. */
+export interface IndexModel {
+  /** The hash of everything that decides the model's embeddings. */
+  readonly sha256: string;
+  readonly dimension: number;
+  /** The path or URL from which the commands load the model again. */
+  readonly source?: string;
+  /** The model's threshold for pairs. It helps while the index is too small to calibrate on. */
+  readonly threshold?: Threshold | null;
+  /** The names of the classes that the model was trained on. Error rates that are measured on them are optimistic. */
+  readonly trainedClasses?: readonly string[];
+  embed(images: readonly (Uint8Array | string)[]): Promise<Float32Array[]>;
+}
+
+/** What is stored with an item. */
+export interface AddOptions {
+  /** The name that `identify` answers with. */
+  readonly label: string;
+  /** Any JSON object. */
+  readonly metadata?: Readonly<Record<string, unknown>> | undefined;
+  /**
+   * Whether the index keeps a copy of the image file. By default it keeps bytes, and only refers to a path. An item
+   * without an image cannot be shown or embedded again.
+   */
+  readonly keepImage?: boolean | undefined;
+}
+
+/** An item to add. It needs an image, its embedding, or both. */
+export interface NewItem extends AddOptions {
+  readonly image?: ImageSource | undefined;
+  readonly vector?: Float32Array | readonly number[] | undefined;
+}
+
+/** An enrolled image or vector. */
+export interface IndexItem {
+  /** Ids ascend, and are never used again. */
+  readonly id: number;
+  readonly label: string;
+  readonly metadata: Readonly<Record<string, unknown>>;
+  /** The absolute path of the image, if it was added as a path. */
+  readonly path: string | null;
+}
+
+/** An item that a search found. */
+export interface Match extends IndexItem {
+  /** The cosine similarity to the query. */
+  readonly similarity: number;
+}
+
+/** Selects a page of items. */
+export interface ListOptions {
+  readonly label?: string | undefined;
+  /** The last id of the previous page. */
+  readonly after?: number | undefined;
+  /** The most items to return. By default there is no limit. */
+  readonly limit?: number | undefined;
+}
+
+/** The options of a search. */
+export interface SearchOptions {
+  /** The most neighbours to return. The default is 10. */
+  readonly k?: number | undefined;
+  /** The lowest cosine similarity that counts as a match. */
+  readonly threshold?: number | undefined;
+}
+
+/** Chooses when `identify` says "unknown": by a target rate, or by a `threshold` of your own. */
+export interface IdentifyOptions extends SearchOptions {
+  /** The fraction of strangers that may get a label. The default is the index's, which starts at 0.01. */
+  readonly falseIdentificationRate?: number | undefined;
+}
+
+/** The threshold of `identify`, with the error rates that it has on the index's own items. */
+export interface Calibration {
+  /** The nearest item gives its label if its similarity is at least this. */
+  readonly threshold: number;
+  /**
+   * Where the threshold comes from: the enrolled items (`index`), the trend of their scores when they are too few for
+   * the target (`extrapolated`), a rule for indexes of very few labels (`fallback`), or the caller (`given`).
+   */
+  readonly basis: 'index' | 'extrapolated' | 'fallback' | 'given';
+  /** The expected fraction of strangers that get a label (FPIR). It is null if the index has too few labels to tell. */
+  readonly falseIdentificationRate: number | null;
+  /** The expected fraction of photos of enrolled labels that get none or a wrong one (FNIR). It is null if no label has two photos. */
+  readonly missRate: number | null;
+  /** The reasons to distrust the rates, and what to do about them. */
+  readonly warnings: readonly string[];
+}
+
+/** The answer of `identify`. */
+export interface Identification extends Calibration {
+  /** The label of the nearest item, or null for a stranger. */
+  readonly label: string | null;
+  /** The cosine similarity to the nearest item, also for a stranger. It is null if the index is empty. */
+  readonly similarity: number | null;
+  /** The nearest items, also those below the threshold. */
+  readonly neighbours: readonly Match[];
+}
+
+/** Labelled embeddings on disk or in PostgreSQL. A change has been stored for good when its promise resolves. */
+export interface ImageIndex extends AsyncDisposable {
+  /** The folder, or the URL without its password. */
+  readonly location: string;
+  /** Enrols an image or a vector, and returns its id. */
+  add(item: Query, options: AddOptions): Promise<number>;
+  /** Enrols all of the items or none, and returns their ids. */
+  addAll(items: readonly NewItem[]): Promise<number[]>;
+  /** Erases items by their ids or their label, and returns how many there were. */
+  remove(which: number | readonly number[] | { readonly label: string }): Promise<number>;
+  /** Returns items in the order of their ids. */
+  list(options?: ListOptions): Promise<IndexItem[]>;
+  /** Returns the number of items. */
+  count(): Promise<number>;
+  /** Returns an item's image file, or null if the index has none, or the file at its path has changed or gone. */
+  image(id: number): Promise<Buffer | null>;
+  /** Returns the nearest items, nearest first. */
+  search(query: Query, options?: SearchOptions): Promise<Match[]>;
+  /** Names what an image shows, or says that it is unknown. */
+  identify(query: Query, options?: IdentifyOptions): Promise<Identification>;
+  /** Measures the error rates now. A given rate becomes the index's default. `identify` calibrates by itself as the index changes. */
+  calibrate(options?: Pick<IdentifyOptions, 'falseIdentificationRate'>): Promise<Calibration>;
+  /** Ends the use of the index, after the calls that are under way. The model stays open. */
+  close(): Promise<void>;
+}

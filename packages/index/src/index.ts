@@ -1,0 +1,8 @@
+/**
+ * An index of labelled embeddings that changes and lasts. It never loads TensorFlow.
+ *
+ * @module @circlet/index
+ */
+
+export type * from './contract.ts';
+export { IndexError } from './errors.ts';
