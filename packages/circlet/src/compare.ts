@@ -1,7 +1,8 @@
 import { type CallOptions, loadCore, optionsOf, withNotes } from './call.ts';
+import type { PrecisionOption } from './model-options.ts';
 
 /** The options of {@link compare}. */
-export interface CompareOptions extends CallOptions {
+export interface CompareOptions extends CallOptions, PrecisionOption {
   /** The paths of the two image files. */
   readonly images: readonly [string, string];
   /** A model file, or the folder of the run that trained it. The default is `runs/latest`. */

@@ -5,6 +5,7 @@ import { readable, WorkerUsageError } from '@circlet/common';
 import { activePlugins } from '@circlet/plugins';
 import { applyOverrides, MAX_RECIPE_BYTES, mustBeDefined, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
+import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
 import {
   createTrainer,
   type ExpectedTensor,
@@ -19,18 +20,37 @@ import {
 /** A model file, with the recipe (training configuration) that a training run saves beside it. */
 export interface FoundModel {
   readonly path: string;
+  /** Its `precision` is the one that the model computes in here, whichever it was trained in. */
   readonly recipe: Recipe;
+  /** The warnings that a user of the model must see. */
+  readonly caveats: readonly string[];
+}
+
+export interface PrecisionFlag {
+  /** The default is fp32, in which all doors and exports agree. `auto` is bf16 on a device that has it. */
+  readonly precision?: Recipe['precision'] | 'auto' | undefined;
 }
 
 /** The tensors of a model that its embeddings depend on, by name. */
 export type EmbeddingTensors = SafetensorsFile['tensors'];
 
 /** Finds a model file, or the one in a run's folder, and reads its recipe. @throws WorkerUsageError, PluginError */
-export function findModel(given: string): FoundModel {
+export function findModel(given: string, { precision = 'fp32' }: PrecisionFlag = {}): FoundModel {
   const path = modelFile(given);
-  const recipe = recipeOf(path);
+  const recipe = recipeOf(path, precision === 'auto' ? fastestPrecision() : precision);
   mustBeDefined(recipe, activePlugins(), 'backbone', recipe.model.backbone);
-  return { path, recipe };
+  const { files, hash } = activePlugins();
+  // A run's hash covers all its plugins, so it says nothing about fewer files, such as the backbone's alone.
+  const isEdited =
+    backbonePlugin(recipe) !== undefined && files.length === recipe.plugins?.length && hash !== recipe.pluginsHash;
+  const edited =
+    'The plugins have changed since the model was trained. If its backbone now computes anything else, its stored scores, threshold and embeddings do not hold; restore the plugins, or train again.';
+  return { path, recipe, caveats: isEdited ? [edited] : [] };
+}
+
+function fastestPrecision(): Recipe['precision'] {
+  const gpu = selectedDevice()?.gpu ?? null;
+  return hasNativeBf16(gpu === null ? [] : [gpu]) ? 'bf16' : 'fp32';
 }
 
 /** @throws CheckpointMissingError, CheckpointDamagedError */
@@ -53,9 +73,10 @@ export async function loadModel(model: FoundModel, tensors: EmbeddingTensors, en
 
 /** Starts TensorFlow, and builds the network with the random weights of the recipe's seed. */
 export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOptions): Trainer {
-  const engine = tensorflowEngine(startTensorflow({ directory, threads, tf32: recipe.tf32 }));
+  const engine = tensorflowEngine(startTensorflow({ directory, threads }));
   // The trainer is only used for inference here, so its classes, process group and schedule are placeholders.
-  return createTrainer({ engine, group: null, recipe, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 });
+  const placeholders = { group: null, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
+  return createTrainer({ engine, recipe, embedPrecision: recipe.precision, ...placeholders });
 }
 
 /** Loads the weights of the file `path` into a trainer. @throws CheckpointArchitectureError if they do not fit */
@@ -68,9 +89,25 @@ export async function loadWeights(trainer: Trainer, path: string, tensors: Embed
 
 /**
  * Returns a SHA-256 of everything that determines an embedding, apart from rounding: the names, shapes and bits of the
- * weights, the architecture and the preprocessing. Embeddings are comparable if their models have the same hash.
+ * weights, the architecture, the source of a plugin's backbone and the preprocessing. Embeddings are comparable if their
+ * models have the same hash.
  */
-export function modelHash({ model, data }: Recipe, tensors: EmbeddingTensors): string {
+export function modelHash(recipe: Recipe, tensors: EmbeddingTensors): string {
+  return hashWith(backbonePlugin(recipe), recipe, tensors);
+}
+
+/** Returns the hash that older embeddings files hold. It differs from {@link modelHash} only for a plugin's backbone. */
+export function hashWithoutPlugin(recipe: Recipe, tensors: EmbeddingTensors): string {
+  return hashWith(undefined, recipe, tensors);
+}
+
+/** Returns the hash of the source that defines the recipe's backbone, or undefined if that is built in. */
+function backbonePlugin({ model }: Recipe): string | undefined {
+  const { definitions } = activePlugins();
+  return definitions.find(({ defines, name }) => defines === 'backbone' && name === model.backbone)?.sourceHash;
+}
+
+function hashWith(plugin: string | undefined, { model, data }: Recipe, tensors: EmbeddingTensors): string {
   const { backbone, depth, width, inputShape, embeddingDimension, firstStageStride } = model;
   const { lastStride, stemPool, pooling } = model;
   const network = {
@@ -81,6 +118,7 @@ export function modelHash({ model, data }: Recipe, tensors: EmbeddingTensors): s
     ...(pooling === null ? {} : { pooling }),
     ...(model.vit === undefined ? {} : { vit: model.vit }),
     ...(Object.keys(model.options ?? {}).length === 0 ? {} : { options: model.options }),
+    ...(plugin === undefined ? {} : { plugin }),
   };
   const { normalization, resize } = data;
   const hash = createHash('sha256').update(`circlet-model-1\n${JSON.stringify({ network, normalization, resize })}\n`);
@@ -116,7 +154,7 @@ function modelFile(path: string): string {
  * Reads the recipe beside a model, or two folders up for a checkpoint, and turns off training-only settings. The model
  * file already holds the moving average of the weights, so no further average is kept.
  */
-function recipeOf(model: string): Recipe {
+function recipeOf(model: string, precision: Recipe['precision']): Recipe {
   const path = [dirname(model), join(dirname(model), '../..')]
     .map((folder) => join(folder, 'recipe.yaml'))
     .find((candidate) => existsSync(candidate));
@@ -135,5 +173,7 @@ function recipeOf(model: string): Recipe {
     movingAverage: null,
     'batch.shardSize': null,
     deterministic: false,
+    precision,
+    tf32: false,
   });
 }

@@ -12,6 +12,8 @@ export interface Definition {
   readonly options?: object;
   /** The plugin file that exports it. The loader sets this; built-in definitions have none. */
   readonly file?: string;
+  /** The hash of that file and of the local files that it imports, as they were when they were loaded. */
+  readonly sourceHash?: string;
 }
 
 /** The query parameter that marks the URLs of a plugin's own modules. Its value is the hash of their source. */

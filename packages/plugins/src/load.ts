@@ -7,7 +7,7 @@ import { type Definition, isDefinition, locationInPlugin, PLUGIN_MARK } from './
 import { isPluginError, PluginDefinitionError, PluginLoadError } from './errors.ts';
 import { seedMathRandom } from './seeded-random.ts';
 import { shareModulesWith } from './shared-modules.ts';
-import { hashOf, sourceHash } from './source-hash.ts';
+import { fullSourceHash, hashOf, sourceHash } from './source-hash.ts';
 
 /** Some plugin files and what they define. */
 export interface Plugins {
@@ -47,7 +47,7 @@ export async function loadPlugins(named: readonly string[]): Promise<Plugins> {
           `the ${defines} ${name} is defined twice, in ${other.file ?? ''} and in ${file}. Rename one, or pass only one of them.`,
         );
       }
-      definitions.push({ ...definition, file });
+      definitions.push({ ...definition, file, sourceHash: fullSourceHash(file) });
     }
   }
   return { files, hash: hashOf(hashes.sort()), definitions };

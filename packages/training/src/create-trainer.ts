@@ -50,7 +50,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   let currentGroup = group;
   const gradients = (): GradientStep => (compiled ??= gradientStep(store, plan, programsOf(plan), currentGroup));
   const optimizer = optimizerStep(engine, plan, variables);
-  const embed = embedder(engine, recipe, plan.model, variables);
+  const embed = embedder(engine, { ...recipe, precision: options.embedPrecision ?? 'fp32' }, plan.model, variables);
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
   const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
   const replicated = variables.all().filter(({ name }) => !isSharded(name));

@@ -72,6 +72,11 @@ export function parseOptions<Options>(
       const expected = isSwitch ? 'true or false' : `a value (${flag.value})`;
       throw new UsageError(`${parser.name()}: option '${key}' expects ${expected}, got ${JSON.stringify(value)}`);
     }
+    if (typeof value === 'object' && value !== null && !flag.isRepeatable && /^(PATH|FILE)$/.test(flag.value ?? '')) {
+      const got = Array.isArray(value) ? `a list of ${value.length}` : 'an object';
+      const remedy = flag.value === 'PATH' ? ' Name a folder of the images, or a table that lists them.' : '';
+      throw new UsageError(`${parser.name()}: option '${key}' expects one path as a string, got ${got}.${remedy}`);
+    }
     // A null must not pass for an absent option.
     parser.setOptionValue(optionKey(flag), flag.isRepeatable === true ? [value].flat() : (value ?? 'null'));
   }

@@ -73,6 +73,17 @@ export const DEVICE: Flag = {
   default: 'auto',
 };
 
+const PRECISION: Flag = {
+  name: 'precision',
+  value: 'fp32|bf16|fp16|auto',
+  help: 'Precision to compute in; bf16 is faster on hardware that has it, and changes embeddings by about 0.01. auto is bf16 there',
+  default: 'fp32',
+  parse(flag, value) {
+    if (['fp32', 'bf16', 'fp16', 'auto'].includes(value as string)) return value;
+    throw new WorkerUsageError(`${flag}: expected fp32, bf16, fp16 or auto, got '${String(value)}'`);
+  },
+};
+
 export const THREADS: Flag = {
   name: 'threads',
   value: 'N',
@@ -188,6 +199,7 @@ export const EVALUATE_FLAGS: readonly Flag[] = [
   { name: 'json', help: 'Print the metrics as one JSON object on the last line' },
   TASK_THREADS,
   DEVICE,
+  PRECISION,
   ...LABEL_FLAGS,
 ];
 
@@ -222,6 +234,7 @@ export const EMBED_FLAGS: readonly Flag[] = [
   },
   TASK_THREADS,
   DEVICE,
+  PRECISION,
   ...LABEL_FLAGS,
 ];
 
@@ -250,6 +263,7 @@ export const SEARCH_FLAGS: readonly Flag[] = [
   PLUGIN,
   TASK_THREADS,
   DEVICE,
+  PRECISION,
 ];
 
 export const COMPARE_FLAGS: readonly Flag[] = [
@@ -270,6 +284,7 @@ export const COMPARE_FLAGS: readonly Flag[] = [
   PLUGIN,
   TASK_THREADS,
   DEVICE,
+  PRECISION,
 ];
 
 export const API_FLAGS: readonly Flag[] = [
@@ -283,6 +298,7 @@ export const API_FLAGS: readonly Flag[] = [
   PLUGIN,
   TASK_THREADS,
   DEVICE,
+  PRECISION,
   ...section('Access', [
     {
       name: 'host',

@@ -5,7 +5,7 @@ import type { LabelFlags } from '@circlet/data';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf } from '@circlet/training/loader';
 import { optionalInteger } from '../integer-flag.ts';
-import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
+import { findModel, loadModel, modelHash, type PrecisionFlag, readEmbeddingTensors } from '../open-model.ts';
 import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
 import { embedDataset } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
@@ -17,7 +17,7 @@ import { openEmbeddings, readerVersionOfOutput } from './unfinished.ts';
 export type { EmbedProgress };
 
 /** The options of `circlet embed`. Numbers may be given as text. */
-export interface EmbedFlags extends LinkFlags, LabelFlags {
+export interface EmbedFlags extends LinkFlags, LabelFlags, PrecisionFlag {
   readonly model: string;
   readonly images: string;
   readonly output: string;
@@ -69,7 +69,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const kind = dataKind(flags.kind);
   const threads = optionalInteger('--threads', flags.threads, 1);
   const brokenLimit = optionalInteger('--max-broken', flags.maxBroken, 0);
-  const model = findModel(flags.model);
+  const model = findModel(flags.model, flags);
   const { recipe } = model;
   const { directory } = locateTensorflow();
   // A resumed output must list and decode its images by the same version of the rules that it was begun with.

@@ -8,7 +8,7 @@ import { shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
 import { withMirrorImages } from '../embed/mirror-images.ts';
 import { type EmbedProgress, progressLine } from '../embed/progress-line.ts';
-import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
+import { findModel, loadModel, modelHash, type PrecisionFlag, readEmbeddingTensors } from '../open-model.ts';
 import { assertCalibratable, saveThreshold } from './calibrate.ts';
 import { writeCurve } from './curve-file.ts';
 import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
@@ -17,7 +17,7 @@ import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
 
 /** The options of `circlet evaluate`, and the receivers of its output. */
-export interface EvaluateOptions extends DataSelection, DistractorOptions {
+export interface EvaluateOptions extends DataSelection, DistractorOptions, PrecisionFlag {
   /** A model file, or the folder of a run. */
   readonly model: string;
   /** The default is the data that the model was trained on. */
@@ -59,7 +59,8 @@ export interface Evaluation {
 export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
   const { print, threads, flip = false, singleShot = false } = options;
   const [ks, reRanking] = [kList(options.ks), reRankingOf(options.reRank)];
-  const model = findModel(options.model);
+  const model = findModel(options.model, options);
+  model.caveats.forEach((caveat) => print(caveat));
   const { recipe } = model;
   const source = options.data ?? recipe.data.source ?? '';
   const protocol = protocolOf({

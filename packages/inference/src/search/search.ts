@@ -15,8 +15,10 @@ import {
   type EmbeddingTensors,
   findModel,
   type FoundModel,
+  hashWithoutPlugin,
   loadModel,
   modelHash,
+  type PrecisionFlag,
   readEmbeddingTensors,
 } from '../open-model.ts';
 import { type EmbeddingIndex, openIndex, type StoredIndex } from './embedding-index.ts';
@@ -26,7 +28,7 @@ import { collect, searchQueries, type SearchResult } from './search-queries.ts';
 import { writeGallery } from './write-gallery.ts';
 
 /** The options of `circlet search`. Numbers may be given as text. */
-export interface SearchFlags extends LinkFlags {
+export interface SearchFlags extends LinkFlags, PrecisionFlag {
   /** The images to search: an embeddings file that `circlet embed` wrote, or a data set, which is embedded first. */
   readonly index: string;
   readonly query: string;
@@ -86,7 +88,8 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
 
 async function searchIndex(index: StoredIndex, request: Search): Promise<SearchResults> {
   const { flags } = request;
-  const model = findModel(flags.model ?? index.about.model.path);
+  const model = findModel(flags.model ?? index.about.model.path, flags);
+  model.caveats.forEach((caveat) => request.print(caveat));
   const tensors = await readEmbeddingTensors(model.path);
   mustHaveMade(index, model, tensors);
   await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
@@ -101,7 +104,8 @@ async function searchImages(request: Search): Promise<SearchResults> {
       `--model is needed to embed the images of ${flags.index}; pass it, or give --index a file that circlet embed wrote`,
     );
   }
-  const model = findModel(flags.model);
+  const model = findModel(flags.model, flags);
+  model.caveats.forEach((caveat) => print(caveat));
   await using images = await openImages(flags.index, 'auto', flags);
   images.caveats.forEach((caveat) => print(`${images.name}: ${caveat}`));
   const tensors = await readEmbeddingTensors(model.path);
@@ -143,6 +147,7 @@ async function runQueries(
 export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
   const hash = modelHash(model.recipe, tensors);
   if (hash === about.model.sha256) return;
+  if (hashWithoutPlugin(model.recipe, tensors) === about.model.sha256) return;
   const short = (sha256: string): string => sha256.slice(0, 12);
   throw new WorkerUsageError(
     `--model: ${path} was made by model ${short(about.model.sha256)} (then at ${about.model.path}), not by model ${short(hash)} (at ${model.path}); use the original model, or embed the images again with this one`,

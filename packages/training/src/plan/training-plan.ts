@@ -24,6 +24,8 @@ export interface TrainerOptions {
   /** Without a group, graphs are built for this rank and world size until `regroup` is called. Default: rank 0 of 1. */
   readonly place?: Place;
   readonly recipe: Recipe;
+  /** The precision of `embed` and `features`. Default: fp32, so that scores and thresholds hold for the exports too. */
+  readonly embedPrecision?: Recipe['precision'];
   /** The caller's own backbone, which replaces the one that `recipe.model` names. */
   readonly network?: Network;
   /** The number of classes in the training data. */
