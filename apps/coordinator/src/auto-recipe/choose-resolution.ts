@@ -1,5 +1,6 @@
 import type { ImageSize } from '@circlet/data';
 import { type DataRecipe, type ModelRecipe, vitFeatures } from '@circlet/recipe';
+import { describeFraming, wholePicture } from '../pretrained/framing.ts';
 import type { PretrainedSections } from '../pretrained/pretrained-model.ts';
 import type { Situation } from './situation.ts';
 
@@ -17,7 +18,7 @@ export const BUDGET_SECONDS: number = 12 * 60;
 const FLOPS_PER_CORE = 50e9;
 /** A CPU that computes in bf16 is about this many times as fast. */
 const BF16_SPEEDUP = 1.75;
-/** Images this elongated, such as standing people, would lose most of their content to a square crop. */
+/** Images this elongated, such as standing people, get an input of their own shape instead of a square. */
 const ELONGATED_ASPECT = 1.9;
 const MAX_ASPECT = 4;
 /** The operations of a forward pass at 224×224. Other convolutional networks count as a ResNet50. */
@@ -27,7 +28,7 @@ const RESNET50_FLOPS = 8.2e9;
 export interface Resolution {
   readonly inputShape: ModelRecipe['inputShape'];
   readonly resize: DataRecipe['resize'];
-  /** The options of the random resized crop, whose aspect ratios follow the input's. */
+  /** The options of the random resized crop, whose aspect ratios follow the images', so that it stretches them as evaluation does. */
   readonly crop: { readonly scale: readonly [number, number]; readonly ratio: readonly [number, number] };
   readonly reason: string;
 }
@@ -60,11 +61,10 @@ export function chooseResolution(
   let side = maxUsefulSide;
   while (isSlow(side) && side - unit >= minSide) side -= unit;
   const inputShape = fixed ?? shapeOf(side);
-  const ratio = inputShape[1] / inputShape[0];
+  const ratio = width / height;
   // libvips shrinks a large JPEG while it decodes it, which PIL's exact kernels cannot.
   const kernel = data.resize.kernel === 'pil-bicubic' ? 'cubic' : data.resize.kernel;
-  const hasPretrainedAspect = ratio === model.inputShape[1] / model.inputShape[0];
-  const resize = hasPretrainedAspect ? { ...data.resize, kernel } : ({ kernel, fit: 'fill' } as const);
+  const resize = wholePicture({ ...data.resize, kernel });
   const because =
     fixed !== undefined
       ? ''
@@ -77,7 +77,7 @@ export function chooseResolution(
     inputShape,
     resize,
     crop: { scale: [0.3, 1], ratio: [(3 / 4) * ratio, (4 / 3) * ratio] },
-    reason: `Typical images have ${height}×${width} pixels (height × width) and are resized to ${inputShape[0]}×${inputShape[1]}${because}.`,
+    reason: `Typical images have ${height}×${width} pixels (height × width) and are resized to ${inputShape[0]}×${inputShape[1]}${because}. The model sees ${describeFraming(resize, inputShape, { height, width })}.`,
   };
 }
 

@@ -18,6 +18,7 @@ import { withPlugins } from '../settings/recipe-plugins.ts';
 import { PLUGIN, SET } from '../cli/shared-flags.ts';
 import { oneOf } from '../settings/parse-values.ts';
 import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
+import { cropNote } from '../pretrained/framing.ts';
 import { isDescribed, pretrainedSections } from '../pretrained/pretrained-model.ts';
 
 /** Flags of `import`, as text. */
@@ -114,6 +115,8 @@ async function recipeOfWeights(flags: ImportFlags): Promise<Recipe> {
       data: { ...preset.data, ...data },
     };
     written = writtenRecipeOf(JSON.stringify({ ...preset, ...sections }), flags);
+    const crop = cropNote(written.data.resize, written.model.inputShape);
+    if (crop !== null) log('note', crop);
   } else if (isDescribed(flags.weights)) {
     const set = [...(flags.set ?? []), `model.initialWeights=${flags.weights}`];
     written = await recipeWithPretrained(recipeText(flags.recipe), { ...flags, set }, options);

@@ -12,6 +12,7 @@ import {
 } from '@circlet/recipe';
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
 import { overridesOf, readStoredRecipe, type RecipeFlags, writtenRecipeOf } from '../settings/effective-recipe.ts';
+import { cropNote, keepsWholePicture } from './framing.ts';
 import type { Preprocessing } from './preprocessing.ts';
 import { isDescribed, openPretrained, type PretrainedModel, type PretrainedOptions } from './pretrained-model.ts';
 
@@ -119,7 +120,8 @@ function reportDifferences(
   compare('data.normalization.mean', data.normalization.mean, normalization.mean, isNear);
   compare('data.normalization.deviation', data.normalization.deviation, normalization.deviation, isNear);
   compare('data.resize.kernel', data.resize.kernel, resize.kernel, (a, b) => filterOf(a) === filterOf(b));
-  if (hasAspectRatioOf(preprocessing, recipe)) {
+  // Showing the network the whole picture is a free choice, and only another crop is likely to be a mistake.
+  if (hasAspectRatioOf(preprocessing, recipe) && !keepsWholePicture(data.resize)) {
     compare('data.resize.fit', data.resize.fit, resize.fit);
     compare('data.resize.cropFraction', data.resize.cropFraction ?? 1, resize.cropFraction ?? 1);
   }
@@ -128,6 +130,8 @@ function reportDifferences(
       `The recipe contradicts ${source}: ${differences.join('; ')}. The recipe's values are used. Remove these keys to take those of the weights.`,
     );
   }
+  const crop = cropNote(data.resize, model.inputShape);
+  if (crop !== null) log('note', crop);
   const [inRecipe, inWeights] = [model.inputShape, inputShape].map(([height, width]) => `${height}×${width}`);
   if (inRecipe !== inWeights)
     log('note', `The weights were trained on images of ${inWeights} pixels, and this recipe uses ${inRecipe}.`);

@@ -80,9 +80,9 @@ describe('recipeWithPretrained', () => {
 
   it('keeps what the recipe and the flags set, and warns of each contradiction', async () => {
     const text = `${TRAINING}data: { normalization: { mean: [127.5] } }`;
-    const { data } = await fill(text, { set: ['data.resize.fit=fill'] });
+    const { data } = await fill(text, { set: ['data.resize.cropFraction=0.5'] });
     expect(data.normalization).toEqual({ mean: [127.5], deviation: IMAGENET.deviation });
-    expect(data.resize).toEqual({ kernel: 'pil-bicubic', fit: 'fill' });
+    expect(data.resize).toEqual({ kernel: 'pil-bicubic', fit: 'fill', cropFraction: 0.5 });
     expect(warnings).toEqual([expect.stringMatching(/data\.normalization\.mean.*data\.resize\.fit/)]);
   });
 
