@@ -4,7 +4,7 @@ import { TrainingPlanError } from './errors.ts';
 import { optimizerStep } from './optimizer/optimizer-step.ts';
 import { assertRateFactorsNameLayers } from './optimizer/parameter-groups.ts';
 import { scheduleFactor } from './optimizer/schedule.ts';
-import { numValues } from './plan/model.ts';
+import { numValues, withFrozenBackbone } from './plan/model.ts';
 import { allReducedParameters, planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
 import { replicaHashes } from './replica/replica-hashes.ts';
 import { withViews } from './state/flat-variables.ts';
@@ -58,19 +58,21 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const replica = replicaHashes(engine, replicated, options.numReplicaSlices);
   const scaling = lossScaling(variables.scaling[LOSS_SCALING]);
   const compression = compressionState(engine, recipe.seed);
-  // PowerSGD starts after the backbone is unfrozen, or unapplied gradients would enter its error-feedback buffers.
-  const firstCompressedStep = Math.max(
-    recipe.collective.powerSGD?.startStep ?? defaultStartStep(totalSteps),
-    recipe.freezeBackbone.steps,
-  );
+  const firstCompressedStep = recipe.collective.powerSGD?.startStep ?? defaultStartStep(totalSteps);
   let step = 0;
 
-  /** Returns the plan for the next step, which has no compression before PowerSGD's first step. */
-  const activePlan = (planned: TrainingPlan): TrainingPlan =>
-    planned.compression !== null && step < firstCompressedStep ? { ...planned, compression: null } : planned;
-  let uncompressed: GradientStep | null = null;
-  const gradientStepFor = (active: TrainingPlan): GradientStep =>
-    active === plan ? gradients() : (uncompressed ??= gradientStep(store, active, programsOf(active), currentGroup));
+  /** Returns the plan for the next step. The first steps may have a frozen backbone, and no compression. */
+  const activePlan = (planned: TrainingPlan): TrainingPlan => {
+    if (step < recipe.freezeBackbone.steps)
+      return { ...planned, model: withFrozenBackbone(planned.model), compression: null };
+    return planned.compression !== null && step < firstCompressedStep ? { ...planned, compression: null } : planned;
+  };
+  let earlySteps: { frozen?: GradientStep; uncompressed?: GradientStep } = {};
+  const gradientStepFor = (active: TrainingPlan): GradientStep => {
+    if (active === plan) return gradients();
+    const phase = active.model === plan.model ? 'uncompressed' : 'frozen';
+    return (earlySteps[phase] ??= gradientStep(store, active, programsOf(active), currentGroup));
+  };
 
   /** Takes a snapshot of the wanted variables, which `readHeld` later copies to the host. */
   const hold = (isWanted: (name: string) => boolean = () => true): HeldState => {
@@ -89,8 +91,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   };
 
   const pendingOf = ({ statistics, squaredNorms, ...results }: StepGradients, lossScale: number): Pending => {
-    const frozen = step < recipe.freezeBackbone.steps;
-    const gradientNorm = Math.sqrt(squaredNorms.head + (frozen ? 0 : squaredNorms.backbone));
+    const gradientNorm = Math.sqrt(squaredNorms.head + squaredNorms.backbone);
     const [meanPositive = 0, meanNegative = 0, pastBoundary = 0, validAnchors = 0] = statistics;
     return {
       ...results,
@@ -120,7 +121,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       plan = planTraining(options, next);
       currentGroup = next;
       compiled = null;
-      uncompressed = null;
+      earlySteps = {};
     },
     compileAhead(numRanks) {
       const { rank, ranks: currentRanks } = plan;

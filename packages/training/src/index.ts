@@ -21,13 +21,8 @@ export type { TensorRange } from './replica/replica-slices.ts';
 export { scheduleFactor, type TrainingLength } from './optimizer/schedule.ts';
 export { planShards, type RankShards } from './plan/micro-batch-plan.ts';
 export { modelTensors, mustHaveEqualReplicas } from './state/trainer-state.ts';
-export {
-  beginCheckpoint,
-  type CheckpointWriting,
-  restoreCheckpoint,
-  saveCheckpoint,
-  saveModel,
-} from './state/trainer-checkpoint.ts';
+export { restoreCheckpoint } from './state/restore-checkpoint.ts';
+export { beginCheckpoint, type CheckpointWriting, saveCheckpoint, saveModel } from './state/trainer-checkpoint.ts';
 export type * from './trainer.ts';
 export type { TrainerOptions } from './plan/training-plan.ts';
 export { type StepBallot, stepBallot, type Vote, type Wishes } from './step/commit-flags.ts';

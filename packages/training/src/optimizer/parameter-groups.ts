@@ -1,7 +1,7 @@
 import type { OptimizerRecipe } from '@circlet/recipe';
 import type { Engine } from '@circlet/tensorflow';
 import { TrainingPlanError } from '../errors.ts';
-import { HEAD, type Model, type ModelParameter, numValues } from '../plan/model.ts';
+import { HEAD, isInLayer, type Model, type ModelParameter, numValues, rateFactorOf } from '../plan/model.ts';
 import { isSmall } from '../step/packing.ts';
 
 /**
@@ -28,7 +28,7 @@ export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecip
   const groups = new Map<string, ParameterGroup & { parameters: ModelParameter[] }>();
   for (const parameter of parameters.filter(({ trainable }) => trainable)) {
     const { name, shape, group: role } = parameter;
-    const rateFactor = optimizer.rateFactors.findLast(({ layer }) => isInLayer(name, layer))?.factor ?? 1;
+    const rateFactor = rateFactorOf(optimizer, name);
     const weightDecay = optimizer.decayed.includes(role) ? optimizer.weightDecay : 0;
     const isFlat = canFlatten && name !== HEAD && isSmall(parameter, engine);
     const key = isFlat
@@ -67,8 +67,4 @@ export function assertRateFactorsNameLayers({ rateFactors }: OptimizerRecipe, { 
   throw new TrainingPlanError(
     `optimizer.rateFactors: the network has no layer '${unknown.layer}'; its last layers are ${lastLayers.join(', ')}`,
   );
-}
-
-function isInLayer(parameter: string, layer: string): boolean {
-  return `${parameter}.`.startsWith(`${layer}.`);
 }

@@ -59,7 +59,8 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
     variables: {},
     body({ inputs: tensors }) {
       const weights = trainableNames.map((name) => tensors[name] as tf.Tensor);
-      return { loss: tf.valueAndGrads(() => totalLoss(plan, tensors))(weights).value };
+      const loss = (): tf.Scalar => totalLoss(plan, tensors);
+      return { loss: weights.length === 0 ? loss() : tf.valueAndGrads(loss)(weights).value };
     },
   });
   return program.peakBytes ?? 0;

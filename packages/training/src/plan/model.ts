@@ -1,7 +1,7 @@
 import { drawParameters, initialBuffers, type Network } from '@circlet/backbone';
 import { numElements } from '@circlet/common';
 import { initialClassWeights } from '@circlet/loss';
-import type { ParameterGroup, Recipe } from '@circlet/recipe';
+import type { OptimizerRecipe, ParameterGroup, Recipe } from '@circlet/recipe';
 import type { HeadPlan } from './head-plan.ts';
 
 /** The name of the class weights, [C, D], with one row for each class or sub-center. If they are sharded, each rank has a range of rows. */
@@ -12,6 +12,7 @@ export interface ModelParameter {
   readonly shape: readonly number[];
   /** The parameter's role, such as weight or norm scale, which decides whether it gets weight decay. */
   readonly group: ParameterGroup;
+  /** A frozen parameter has no gradient, optimizer state or EMA, like one with `requires_grad=False`. */
   readonly trainable: boolean;
 }
 
@@ -37,7 +38,7 @@ export function numValues(tensors: readonly { readonly shape: readonly number[] 
  */
 export function buildModel(
   network: Network,
-  { seed, model: { batchNorm } }: Pick<Recipe, 'seed' | 'model'>,
+  { seed, model: { batchNorm }, optimizer }: Pick<Recipe, 'seed' | 'model' | 'optimizer'>,
   head: HeadPlan | null,
 ): Model {
   const dimension = network.embeddingDimension;
@@ -45,7 +46,7 @@ export function buildModel(
     name: spec.name,
     shape: spec.shape,
     group: spec.role,
-    trainable: spec.trainable,
+    trainable: spec.trainable && rateFactorOf(optimizer, spec.name) > 0,
   }));
   const statistics = network.buffers.map(({ name, shape }) => ({ name, shape }));
   // `probe` is set for linear probing, in which the whole backbone is frozen.
@@ -54,7 +55,9 @@ export function buildModel(
     parameters.push(...statistics.map((each) => ({ ...each, group: 'norm-scale' as const, trainable: false })));
   }
   if (head !== null) {
-    parameters.push({ name: HEAD, shape: [head.numRows, dimension], group: 'head', trainable: true });
+    // The loss of a sharded head computes its gradient in any case, so a factor of 0 only zeroes its learning rate.
+    const trainable = head.sharded || rateFactorOf(optimizer, HEAD) > 0;
+    parameters.push({ name: HEAD, shape: [head.numRows, dimension], group: 'head', trainable });
   }
   return {
     network,
@@ -68,4 +71,19 @@ export function buildModel(
       yield [HEAD, initialClassWeights({ dimension, seed, numClasses, firstClass, numRows })];
     },
   };
+}
+
+/** Returns the model with only its class weights left trainable. */
+export function withFrozenBackbone(model: Model): Model {
+  const parameters = model.parameters.map((each) => (each.name === HEAD ? each : { ...each, trainable: false }));
+  return { ...model, parameters };
+}
+
+/** Returns the factor on a parameter's learning rate. A factor of 0 freezes the parameter. */
+export function rateFactorOf({ rateFactors }: OptimizerRecipe, parameter: string): number {
+  return rateFactors.findLast(({ layer }) => isInLayer(parameter, layer))?.factor ?? 1;
+}
+
+export function isInLayer(parameter: string, layer: string): boolean {
+  return `${parameter}.`.startsWith(`${layer}.`);
 }

@@ -5,22 +5,15 @@ import {
   CheckpointWriteError,
   draftCheckpoint,
   fileOrder,
-  numElements,
-  PIECE_VALUES,
-  scanCheckpoint,
   type TensorSources,
   writeSafetensors,
 } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { replaceFile } from '@circlet/common';
-import { broadcastJson } from '../replica/broadcast-json.ts';
-import { LOSS_SCALING } from '../step/loss-scaling.ts';
-import type { HeldState, HeldTensor, StateTensor, Trainer } from '../trainer.ts';
-import { rowsOfAllRanks, copyLocalRows, fullShape } from './sharded-rows.ts';
+import type { HeldState, HeldTensor, Trainer } from '../trainer.ts';
+import { rowsOfAllRanks, fullShape } from './sharded-rows.ts';
 import { modelTensors } from './trainer-state.ts';
 import { averageName } from './variables.ts';
-
-type Tensors = ReadonlyMap<string, StateTensor>;
 
 /** A checkpoint that is being written while training goes on. */
 export interface CheckpointWriting {
@@ -172,36 +165,6 @@ export async function saveModel(trainer: Trainer, group: Group | null, path: str
   }
 }
 
-/**
- * Restores a checkpoint on all ranks. Every rank must call it. Rank 0 reads and broadcasts, so that all have the same
- * bits, and each rank keeps its own rows of a sharded head. A rank changes nothing until it has received the whole
- * checkpoint.
- *
- * @param path - The checkpoint's folder.
- * @param onProgress - Receives the fraction that has arrived, after each piece.
- * @returns the checkpoint's contents other than the tensors, on every rank
- * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointArchitectureError or CheckpointVersionError on rank
- * 0. The other ranks then wait until the process group ends.
- */
-export async function restoreCheckpoint(
-  trainer: Trainer,
-  group: Group | null,
-  path: string,
-  onProgress: (share: number) => void = () => undefined,
-): Promise<CheckpointState> {
-  // The snapshot's arrays are overwritten with the checkpoint's values.
-  const { tensors } = await trainer.snapshot();
-  const copyPiece = pieceCopier(tensors, onProgress);
-  const state = isWriter(group)
-    ? await readAndSend(tensors, group, path, copyPiece)
-    : await receive(tensors, group as Group, copyPiece);
-  // The loss scale is broadcast separately, because a checkpoint of another precision has none.
-  const scaling = tensors.get(LOSS_SCALING);
-  if (scaling !== undefined) await group?.broadcast(scaling.values, 0, { name: 'restore' });
-  await trainer.restore({ step: state.step, tensors });
-  return state;
-}
-
 function isWriter(group: Group | null): boolean {
   return group === null || group.rank === 0;
 }
@@ -226,67 +189,4 @@ async function drainShardedRows(
 /** Leaving a `for await` loop ends a generator. This wrapper lets a second loop continue where the first stopped. */
 function resumable<T>(generator: AsyncGenerator<T>): AsyncIterable<T> {
   return { [Symbol.asyncIterator]: () => ({ next: () => generator.next() }) };
-}
-
-/** Copies this rank's part of a piece, which starts at the index `begin` of the complete tensor. */
-type CopyPiece = (name: string, piece: Float32Array, begin: number) => void;
-
-function pieceCopier(tensors: Tensors, onProgress: (share: number) => void): CopyPiece {
-  let total = 0;
-  for (const [name, tensor] of tensors) if (name !== LOSS_SCALING) total += numElements(fullShape(tensor));
-  let done = 0;
-  return (name, piece, begin) => {
-    copyLocalRows(tensors.get(name) as StateTensor, piece, begin);
-    onProgress((done += piece.length) / total);
-  };
-}
-
-async function readAndSend(
-  tensors: Tensors,
-  group: Group | null,
-  path: string,
-  copyPiece: CopyPiece,
-): Promise<CheckpointState> {
-  const { model, optimizer } = expectedTensors(tensors);
-  const state = await scanCheckpoint(path, { model, optimizer }, async ({ name, pieces }) => {
-    let begin = 0;
-    for await (const piece of pieces) {
-      if (name === LOSS_SCALING) {
-        tensors.get(name)?.values.set(piece);
-        continue;
-      }
-      await group?.broadcast(piece, 0, { name: 'restore' });
-      copyPiece(name, piece, begin);
-      begin += piece.length;
-    }
-  });
-  if (group !== null) await broadcastJson(group, 0, state, 'restore');
-  return state;
-}
-
-async function receive(tensors: Tensors, group: Group, copyPiece: CopyPiece): Promise<CheckpointState> {
-  const { model, optimizer } = expectedTensors(tensors);
-  for (const { name, shape } of [...model, ...optimizer]) {
-    if (name === LOSS_SCALING) continue;
-    const length = numElements(shape);
-    for (let begin = 0; begin < length; begin += PIECE_VALUES) {
-      const piece = new Float32Array(Math.min(PIECE_VALUES, length - begin));
-      await group.broadcast(piece, 0, { name: 'restore' });
-      copyPiece(name, piece, begin);
-    }
-  }
-  return await broadcastJson<CheckpointState>(group, 0, null, 'restore');
-}
-
-/** Lists the tensors that a checkpoint must have, in the order of its files. */
-function expectedTensors(tensors: Tensors) {
-  const modelNames = modelTensors({ tensors });
-  const all = fileOrder(tensors.keys()).map((name) => ({ name, shape: fullShape(tensors.get(name) as StateTensor) }));
-  return {
-    model: all.filter(({ name }) => modelNames.has(name)),
-    optimizer: [
-      ...all.filter(({ name }) => !modelNames.has(name) && name !== LOSS_SCALING),
-      { name: LOSS_SCALING, shape: [2], isOptional: true },
-    ],
-  };
 }

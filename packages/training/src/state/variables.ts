@@ -53,6 +53,12 @@ export function averageName(parameter: string): string {
   return `average/${parameter}`;
 }
 
+/** The state that a trained parameter can have is named by one of these prefixes and the parameter's name. */
+export const PARAMETER_STATE_PREFIXES: readonly string[] = [
+  ...new Set(Object.values(SLOTS).flatMap((slots) => slots.map((slot) => slotName(slot, '')))),
+  averageName(''),
+];
+
 /** Creates all variables with their initial values. */
 export function createVariables(engine: Engine, model: Model, recipe: Recipe): TrainingVariables {
   const groups = parameterGroups(model, recipe.optimizer, engine);

@@ -180,10 +180,10 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
     };
     return scale === undefined ? value : withScaledGradient(value, scale);
   };
-  const { value, grads } = tf.valueAndGrads(objective)([
-    ...trainable.map(({ name }) => parameterInStep(plan, name, scope)),
-    ...copies.flat(),
-  ]);
+  // tfjs differentiates only the ops between these weights and the loss, so the backward pass ends at the first trained layer.
+  const weights = [...trainable.map(({ name }) => parameterInStep(plan, name, scope)), ...copies.flat()];
+  const { value, grads } =
+    weights.length === 0 ? { value: objective(), grads: [] } : tf.valueAndGrads(objective)(weights);
   const { statistics, sample_2RK, batchStatistics, remembered_BD } = auxiliary as NonNullable<typeof auxiliary>;
   // All micro-batches weigh the same in the running statistics. SyncBatchNorm's are equal on all ranks already.
   const weight = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numShards;
@@ -248,6 +248,7 @@ function withNormsAndFlatGradients(
   const outputs: Record<string, tf.Tensor> = { ...sums };
   const gradientOf = ({ name }: { readonly name: string }): tf.Tensor => sums[gradientName(name)] as tf.Tensor;
   for (const { storage, views } of flatVariablesOf(Object.values(variables))) {
+    if (!views.every(({ name }) => gradientName(name) in sums)) continue;
     outputs[gradientName(storage.name)] = fp32(() => pack(views.map(gradientOf)));
     for (const { name } of views) delete outputs[gradientName(name)];
   }

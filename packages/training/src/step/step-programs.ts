@@ -43,6 +43,7 @@ export function stepPrograms(
       ports && position.last,
       plan.compression !== null && position.last,
       isSynchronised ? rowCounts.length : 0,
+      plan.model.parameters.filter(({ trainable }) => trainable).length,
       ...common,
     ]),
     compile: () =>
