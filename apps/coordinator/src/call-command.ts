@@ -1,4 +1,5 @@
 import { UsageError } from '@circlet/common';
+import { LOAD_MODEL_FLAGS, type TaskOptions } from '@circlet/worker/tasks';
 import type { Caller } from './caller.ts';
 import { parseOptions, parserOf } from './cli/command.ts';
 import { loadCommand } from './commands.ts';
@@ -19,6 +20,12 @@ export async function resolveOptions<Options>(
   const options = parseOptions<Options>(parser, command, args, given);
   if (parser.args.length === 0) return options;
   throw new UsageError(`${name}: expected only flags in 'flags', got '${parser.args[0]}'. Pass it as an option.`);
+}
+
+/** Checks the options of the library's `loadModel`, which has no command. @throws UsageError, WorkerUsageError */
+export function loadModelOptions(given: object): TaskOptions<'model'> {
+  const command = { flags: LOAD_MODEL_FLAGS };
+  return parseOptions(parserOf('loadModel', command), command, [], given);
 }
 
 /**

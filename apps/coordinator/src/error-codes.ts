@@ -386,6 +386,18 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     cause: 'An option of a loss is out of range.',
     remedy: 'Correct the values that the message names.',
   },
+  CIRCLET_MODEL_CHANGED: {
+    cause: 'The process of `loadModel` had to be started again, and found another model at the same path.',
+    remedy: 'Restore the files, or call `loadModel` again and embed everything with the new model.',
+  },
+  CIRCLET_MODEL_CLOSED: {
+    cause: 'A model of `loadModel` was used after `close`.',
+    remedy: 'Close it after its last use.',
+  },
+  CIRCLET_MODEL_CRASHED: {
+    cause: 'The process of `loadModel` ended while it loaded the model, or twice during one call.',
+    remedy: 'Check the free memory, and lower `maxBatch`. The next call starts another process.',
+  },
   CIRCLET_OPS_INPUT: {
     cause: 'An op received inputs that it does not support.',
     remedy: 'Correct the shape or option that the message names.',

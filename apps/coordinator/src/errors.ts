@@ -60,6 +60,35 @@ export class NothingToLearnError extends CircletError {
   }
 }
 
+/** The process of a loaded model has ended during a call, and so has the one that repeated the call. */
+export class ModelCrashedError extends CircletError {
+  readonly code = 'CIRCLET_MODEL_CRASHED';
+
+  constructor(how: string) {
+    super(`The model's process ${how}`);
+  }
+}
+
+/** After a crash, the files of a loaded model hold another model. */
+export class ModelChangedError extends CircletError {
+  readonly code = 'CIRCLET_MODEL_CHANGED';
+
+  constructor(source: string) {
+    super(
+      `The model's process has ended, and ${source} now holds another model, whose embeddings do not compare with the earlier ones. Restore the files, or call loadModel again to use the new model.`,
+    );
+  }
+}
+
+/** A loaded model is used after `close`. */
+export class ModelClosedError extends CircletError {
+  readonly code = 'CIRCLET_MODEL_CLOSED';
+
+  constructor() {
+    super('The model is closed. Close it after its last use, or call loadModel again.');
+  }
+}
+
 /** Returns the exit code for an error: USAGE if the user can correct it, and otherwise FAILURE. */
 export function exitCodeOf(error: unknown): number {
   const { code } = error as { code?: unknown };

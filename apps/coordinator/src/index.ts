@@ -1,4 +1,5 @@
-export { callCommand, resolveOptions } from './call-command.ts';
+export { callCommand, loadModelOptions, resolveOptions } from './call-command.ts';
+export { loadModel } from './operations/load-model.ts';
 export { compare, evaluate, runTask } from './operations/use-model.ts';
 export type { Report } from './output/report.ts';
 export type { TaskContext } from './processes/worker-program.ts';

@@ -5,7 +5,7 @@ import { errorText, EXIT } from '@circlet/common';
 import { CommanderError } from 'commander';
 import { isUserError } from './errors.ts';
 import { runCommandLine } from './tasks/command-line.ts';
-import { AWAIT_REQUEST, type TaskReply, type TaskRequest } from './tasks/messages.ts';
+import { AWAIT_REQUEST, sentError, type TaskReply, type TaskRequest } from './tasks/messages.ts';
 import { endWithParent, runTask } from './tasks/run-task.ts';
 import { hasLargePool, runWithLargePool } from './thread-pool.ts';
 
@@ -34,9 +34,8 @@ async function answerRequest(): Promise<void> {
       result: await runTask(request, (progress) => void send({ kind: 'progress', progress })),
     });
   } catch (error) {
-    const { name, code, message, stack = message } = error as NodeJS.ErrnoException;
     process.exitCode = exitCodeOf(error);
-    await send({ kind: 'error', error: { name, code, message, stack, exitCode: process.exitCode } });
+    await send({ kind: 'error', error: { ...sentError(error), exitCode: process.exitCode } });
   }
 }
 

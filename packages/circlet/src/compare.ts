@@ -30,8 +30,8 @@ export interface CompareResult {
 }
 
 /**
- * Tells whether two images show the same thing, as `circlet compare` does. Each call loads the model, so use `circlet api` or `embed`
- * for many pairs.
+ * Tells whether two images show the same thing, as `circlet compare` does. Each call loads the model, so use `loadModel` for many
+ * pairs.
  *
  * @example
  * const { same, similarity } = await compare({ model: 'runs/latest', images: ['a.jpg', 'b.jpg'] });

@@ -6,4 +6,5 @@ export { mirrorImages } from './embed/mirror-images.ts';
 export { shapeOf } from '@circlet/training/loader';
 export { decodersThatFit } from '@circlet/tensorflow/hardware';
 export { loadModel, modelHash, readEmbeddingTensors } from './open-model.ts';
+export { type ModelInfo, openResidentModel, type ResidentModelOptions } from './resident-model.ts';
 export { loadResidentIndex, type ResidentIndex } from './search/resident-index.ts';

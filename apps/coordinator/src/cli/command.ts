@@ -24,7 +24,7 @@ export interface Command<Flags = never> {
 }
 
 /** Returns the parser of a command's arguments. It throws where commander would exit. */
-export function parserOf(name: string, command: Command): Parser {
+export function parserOf(name: string, command: Pick<Command, 'arguments' | 'flags'>): Parser {
   const positional = command.arguments === undefined ? [] : command.arguments.split(' ');
   const parser = new Parser('circlet')
     .command(name)
@@ -54,7 +54,7 @@ export function parserOf(name: string, command: Command): Parser {
  */
 export function parseOptions<Options>(
   parser: Parser,
-  { flags }: Command,
+  { flags }: Pick<Command, 'flags'>,
   args: readonly string[],
   given: object = {},
 ): Options {

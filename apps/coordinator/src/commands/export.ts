@@ -7,7 +7,7 @@ import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
 import { formatRecipe, isBuiltIn, mustBeDefined } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
-import { preprocessingMetadata } from '../cli/model-metadata.ts';
+import { preprocessingMetadata } from '../settings/model-metadata.ts';
 import { MODEL, PLUGIN } from '../cli/shared-flags.ts';
 import { storedModel } from '../settings/stored-model.ts';
 import { oneOf } from '../settings/parse-values.ts';

@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { commandLine, EXIT, messageOf, UsageError } from '@circlet/common';
-import { isS3Url } from '@circlet/storage';
+import { type HubOptions, isHubUrl, isS3Url } from '@circlet/storage';
 import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
 import type { TaskName, TaskOptions, TaskProgress, TaskResult } from '@circlet/worker/tasks';
@@ -14,6 +14,7 @@ import { runInWorker, type TaskContext, TaskError } from '../processes/worker-pr
 import { threadsOf } from '../settings/defaults.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import { localModel } from '../storage/download-run.ts';
+import { importedModel } from './import-weights.ts';
 
 export type CompareOptions = Omit<TaskOptions<'compare'>, 'first' | 'second'> & { readonly images: readonly string[] };
 
@@ -61,6 +62,11 @@ export async function evaluate(
       `--save-threshold changes the model file, so it needs a local one. Download model.safetensors and recipe.yaml from ${options.model}, calibrate, and upload the model again.`,
     );
   }
+  if (options.saveThreshold === true && isHubUrl(options.model)) {
+    throw new UsageError(
+      `--save-threshold changes the model file, so it needs a local one. Make it with: ${commandLine('import')} --weights=${options.model} --out=FOLDER`,
+    );
+  }
   if (workers === 1) return runTask('evaluate', options, context);
   assertSplittable(options);
   const local = await withDownloads(options, context);
@@ -75,11 +81,18 @@ export async function evaluate(
   }
 }
 
-async function withDownloads<Options extends { readonly model?: string; readonly device?: string | undefined }>(
+/** Fetches the model and TensorFlow if they are not on this host, and returns the options with the model's local path. */
+export async function withDownloads<Options extends { readonly model?: string; readonly device?: string | undefined }>(
   options: Options,
-  { signal }: TaskContext,
+  { signal, sharesStderr }: TaskContext,
 ): Promise<Options> {
-  const local = options.model === undefined ? options : { ...options, model: await localModel(options.model) };
+  const log: HubOptions['log'] = (level, text) => {
+    if (sharesStderr === true) process.stderr.write(`${text}\n`);
+    else if (level === 'warn') process.emitWarning(text, 'CircletWarning');
+  };
+  const { model } = options;
+  const local =
+    model === undefined ? options : { ...options, model: await importedModel(await localModel(model), log) };
   await installForDevice(options.device ?? 'auto', signal);
   return local;
 }

@@ -33,6 +33,9 @@ export class TaskError extends Error {
   declare readonly exitCode: number;
 }
 
+/** A worker would wait for a debugger or refuse its script with these options of Node. */
+const MAIN_PROGRAM_OPTIONS = /(?<=^|\s)--(?:inspect[\w-]*|input[-_]type)(?:=\S*|\s+[^\s-]\S*)?/g;
+
 /** Starts a worker process and sends it its task. `stdio` must include an IPC channel. */
 export function startWorker<Name extends TaskName>(
   name: Name,
@@ -41,7 +44,13 @@ export function startWorker<Name extends TaskName>(
 ): ChildProcess {
   const child = spawn(process.execPath, [programPath('worker'), name, ...label, AWAIT_REQUEST], {
     ...rest,
-    env: { ...env, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
+    env: {
+      ...env,
+      UV_THREADPOOL_SIZE: String(POOL_THREADS),
+      NODE_OPTIONS: env['NODE_OPTIONS']?.replace(MAIN_PROGRAM_OPTIONS, ''),
+      // Under `node --watch`, this would make Node report every import over the IPC channel.
+      WATCH_REPORT_DEPENDENCIES: undefined,
+    },
   });
   // Sending fails only if the process has ended, which its own events report.
   if (child.connected) child.send({ name, options }, () => undefined);
@@ -67,11 +76,7 @@ export async function runInWorker<Name extends TaskName>(
   // A server finishes its requests. The other tasks have nothing to save.
   using _abort = addAbortListener(signal, () => child.kill(name === 'api' ? 'SIGTERM' : 'SIGKILL'));
   createInterface({ input: child.stdout as Readable }).on('line', (text) => onLine?.(text));
-  let lastLine = '';
-  if (child.stderr !== null) {
-    // The indented lines of a stack are skipped.
-    createInterface({ input: child.stderr }).on('line', (text) => (lastLine = /^\S/.test(text) ? text : lastLine));
-  }
+  const lastLine = watchLastLine(child);
   const replies: TaskReply<Name>[] = [];
   child.on('message', (reply: TaskReply<Name>) =>
     reply.kind === 'progress' ? onProgress?.(reply.progress) : replies.push(reply),
@@ -81,9 +86,22 @@ export async function runInWorker<Name extends TaskName>(
   if (reply?.kind === 'result') return reply.result;
   if (reply?.kind === 'error') throw Object.assign(new TaskError(), reply.error);
   signal.throwIfAborted();
-  const how =
-    killedBy === null
-      ? `exited with code ${code}. ${lastLine}`
-      : `was killed by ${killedBy}. Check whether the host ran out of memory.`;
-  throw new RunFailedError(`the worker process of ${name} ${how}`.trimEnd(), { cause: killedBy });
+  const how = howItEnded(code, killedBy, lastLine());
+  throw new RunFailedError(`the worker process of ${name} ${how}`, { cause: killedBy });
+}
+
+/** Returns a function that gives the last line of a process's standard error, skipping the indented lines of a stack. */
+export function watchLastLine({ stderr }: ChildProcess): () => string {
+  let lastLine = '';
+  if (stderr != null) {
+    createInterface({ input: stderr }).on('line', (text) => (lastLine = /^\S/.test(text) ? text : lastLine));
+  }
+  return () => lastLine;
+}
+
+/** Completes a sentence about a process that has ended without an answer. */
+export function howItEnded(code: number | null, killedBy: NodeJS.Signals | null, lastLine: string): string {
+  return killedBy === null
+    ? `exited with code ${code}. ${lastLine}`.trimEnd()
+    : `was killed by ${killedBy}. Check whether the host ran out of memory.`;
 }

@@ -17,7 +17,8 @@ import type { TaskName, TaskRequest } from './messages.ts';
 
 const OUT: Flag = { name: 'out', value: 'FILE', help: 'File to write', isRequired: true };
 
-const SUBCOMMANDS: Readonly<Record<TaskName, readonly Flag[]>> = {
+/** The task `model` answers a parent process, so it has no subcommand. */
+const SUBCOMMANDS: Readonly<Record<Exclude<TaskName, 'model'>, readonly Flag[]>> = {
   join: [
     ...JOIN_FLAGS,
     { name: 'slot', value: 'N', help: 'Index among the workers that a coordinator started', parse: integer(-1) },
@@ -42,7 +43,7 @@ export async function runCommandLine(
   run: (request: TaskRequest) => Promise<void>,
 ): Promise<void> {
   const program = new Command('circlet-worker').version(CIRCLET_VERSION).exitOverride();
-  for (const name of Object.keys(SUBCOMMANDS) as TaskName[]) {
+  for (const name of Object.keys(SUBCOMMANDS) as (keyof typeof SUBCOMMANDS)[]) {
     const flags = SUBCOMMANDS[name];
     const command = program
       .command(name)

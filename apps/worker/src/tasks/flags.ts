@@ -17,7 +17,7 @@ function numeric(flag: string, value: unknown): number {
 export const MODEL: Flag = {
   name: 'model',
   value: 'FILE',
-  help: 'Model file, or the folder or s3:// URL of the run that trained it',
+  help: 'Model file, the folder or s3:// URL of the run that trained it, or hf://OWNER/NAME',
   isRequired: true,
 };
 
@@ -287,6 +287,16 @@ export const COMPARE_FLAGS: readonly Flag[] = [
   PRECISION,
 ];
 
+const MAX_BATCH: Flag = {
+  name: 'max-batch',
+  value: 'N',
+  help: 'Most images in one forward pass',
+  default: '16',
+  parse: integer(1, 1_024),
+};
+
+export const LOAD_MODEL_FLAGS: readonly Flag[] = [MODEL, PLUGIN, TASK_THREADS, DEVICE, PRECISION, MAX_BATCH];
+
 export const API_FLAGS: readonly Flag[] = [
   LATEST_MODEL,
   {
@@ -318,7 +328,7 @@ export const API_FLAGS: readonly Flag[] = [
     { name: 'key', value: 'FILE', help: 'Private key of the TLS certificate' },
   ]),
   ...section('Limits', [
-    { name: 'max-batch', value: 'N', help: 'Most images in one forward pass', default: '16', parse: integer(1, 1_024) },
+    MAX_BATCH,
     {
       name: 'max-queue',
       value: 'N',

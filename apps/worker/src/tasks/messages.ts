@@ -1,5 +1,6 @@
 // A task is one job of a worker process, such as training or evaluating. The parent process sends a request over the IPC channel,
 // and gets progress events and then a result or an error back. Lines for people go to the standard output.
+import type { Threshold } from '@circlet/common/threshold';
 import type { LabelFlags } from '@circlet/data';
 import type { ApiOptions } from '@circlet/inference/api';
 import type { CompareFlags, Comparison } from '@circlet/inference/compare';
@@ -7,6 +8,7 @@ import type { EmbedFlags, EmbedProgress, EmbedResult } from '@circlet/inference/
 import type { EvaluateOptions, Evaluation } from '@circlet/inference/evaluate';
 import type { GradientMapOptions } from '@circlet/inference/gradient-maps';
 import type { SearchFlags, SearchResults } from '@circlet/inference/search';
+import type { ModelInfo, ResidentModelOptions, ThresholdChoice } from '@circlet/inference/serving';
 import type { SummariseOptions } from '@circlet/inference/summary';
 import type { PageFlags } from '@circlet/security';
 
@@ -39,6 +41,8 @@ interface Tasks {
   search: { options: SearchFlags; result: SearchResults };
   compare: { options: CompareFlags; result: Comparison };
   api: { options: ApiOptions; result: void };
+  /** Keeps a model loaded, and answers each {@link ModelMessage} with a {@link ModelReply}. */
+  model: { options: Omit<ResidentModelOptions, 'onBatch'>; result: void };
   summarise: { options: Omit<SummariseOptions, 'print'>; result: void };
   'gradient-maps': { options: Omit<GradientMapOptions, 'print'>; result: void };
 }
@@ -63,10 +67,31 @@ export interface TaskRequest<Name extends TaskName = TaskName> {
 export type TaskReply<Name extends TaskName = TaskName> =
   | { readonly kind: 'progress'; readonly progress: TaskProgress }
   | { readonly kind: 'result'; readonly result: TaskResult<Name> }
-  | {
-      readonly kind: 'error';
-      readonly error: Error & { readonly code: string | undefined; readonly exitCode: number };
-    };
+  | { readonly kind: 'error'; readonly error: SentError & { readonly exitCode: number } };
+
+type SentError = Error & { readonly code: string | undefined };
+
+/** Returns the fields of an error as a plain object, because the IPC channel would drop its code. */
+export function sentError(error: unknown): SentError {
+  const { name, code, message, stack = message } = error as NodeJS.ErrnoException;
+  return { name, code, message, stack };
+}
+
+export type { ModelInfo, ThresholdChoice };
+
+/** A call to a loaded model. Each image is the bytes or the absolute path of a file. */
+export type ModelCall = { readonly images: readonly (Uint8Array | string)[] } & (
+  | { readonly method: 'embed'; readonly firstNumber: number }
+  | { readonly method: 'compare'; readonly calibration: Threshold | null; readonly choice: ThresholdChoice }
+);
+
+export type ModelMessage =
+  { readonly kind: 'call'; readonly id: number; readonly call: ModelCall } | { readonly kind: 'close' };
+
+export type ModelReply =
+  | { readonly kind: 'ready'; readonly info: ModelInfo; readonly caveats: readonly string[] }
+  | { readonly kind: 'answer'; readonly id: number; readonly result: Float32Array[] | Comparison }
+  | { readonly kind: 'failure'; readonly id: number; readonly error: SentError };
 
 /** The last argument of a worker that waits for a {@link TaskRequest}. The others only name the process in `ps`. */
 export const AWAIT_REQUEST = '--ipc';

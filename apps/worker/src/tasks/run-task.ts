@@ -25,6 +25,7 @@ const TASKS: { [Name in TaskName]: Task<Name> } = {
   search: async (options) => (await import('@circlet/inference/search')).search(options, { print, stream }),
   compare: async (options) => (await import('@circlet/inference/compare')).compareImages(options, print),
   api: async (options) => (await import('@circlet/inference/api')).serveApi(options, { print, stream }),
+  model: async (options) => (await import('./answer-calls.ts')).answerCalls(options),
   summarise: async (options) => (await import('@circlet/inference/summary')).summarise({ ...options, print }),
   'gradient-maps': async (options) =>
     (await import('@circlet/inference/gradient-maps')).gradientMaps({ ...options, print }),

@@ -1,21 +1,19 @@
 import { once } from 'node:events';
-import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
+import { missingThresholdHint } from '@circlet/checkpoint';
 import { STOP_SIGNALS } from '@circlet/common';
-import { bytesDecoder, DecoderStartError } from '@circlet/data';
+import { DecoderStartError } from '@circlet/data';
 import { isLoopback, pageAccess } from '@circlet/security';
-import { locateTensorflow } from '@circlet/tensorflow';
-import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
-import { shapeOf } from '@circlet/training/loader';
 import { collectDefaultMetrics } from 'prom-client';
-import { findModel, loadModel, modelHash, readEmbeddingTensors } from '../open-model.ts';
 import type { EmbedDependencies } from '../embed/embed.ts';
+import type { PrecisionFlag } from '../open-model.ts';
+import { openResidentModel } from '../resident-model.ts';
 import { loadResidentIndex } from '../search/resident-index.ts';
 import { modelEndpoints } from './endpoints.ts';
 import { apiMetrics } from './instruments.ts';
 import { startApiServer } from './server.ts';
 
 /** The options of `circlet api`. */
-export interface ApiOptions {
+export interface ApiOptions extends PrecisionFlag {
   readonly model: string;
   /** The embeddings file or the images that `/search` searches. */
   readonly index?: string;
@@ -39,7 +37,7 @@ export interface ApiOptions {
 /** Serves a model until SIGTERM, SIGINT or SIGHUP. @throws PortInUseError, DecoderStartError, and the errors of the model and the index */
 export async function serveApi(options: ApiOptions, { print, stream }: EmbedDependencies): Promise<void> {
   const warn = (line: string): void => void stream.write(`${line}\n`);
-  const { threads, maxBatch, maxQueue } = options;
+  const { maxBatch, maxQueue } = options;
   const limits = { maxQueue, maxBodyBytes: 2 ** 20 * options.maxBody, bodyTimeoutMs: 1_000 * options.bodyTimeout };
   const { host, tokenFile, cert, key } = options;
   // The API shares its token and TLS rules with the metrics pages, whose option names `pageAccess` expects.
@@ -51,31 +49,22 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
     );
   }
 
-  const model = findModel(options.model);
-  const { recipe } = model;
-  const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
-  const threshold = readModelThreshold(model.path);
-  if (threshold === null) print(missingThresholdHint(options.model));
-  const tensors = await readEmbeddingTensors(model.path);
-  await using trainer = await loadModel(model, tensors, { directory: locateTensorflow().directory, threads });
-  const indexOptions = { model, tensors, trainer, print, stream, outsideLinks: options.outsideLinks === true };
-  using index = options.index === undefined ? null : await loadResidentIndex(options.index, indexOptions);
-  const processes = decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
-  await using decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
-
-  // Each batch size is a compiled graph. All are compiled now, so that no request waits for that.
-  const batchSizes = [maxBatch, ...[4, 1].filter((size) => size < maxBatch)];
-  for (const size of batchSizes) {
-    await trainer.embed(new Uint8Array(size * shape.height * shape.width * shape.channels), size, size);
-  }
   const metrics = apiMetrics();
-  collectDefaultMetrics({ register: metrics.registry });
-  const endpoints = modelEndpoints({ trainer, decoder, shape, dimension, threshold, index, batchSizes }, metrics);
-  const description = {
-    model: { name: recipe.name, sha256: modelHash(recipe, tensors), inputShape: recipe.model.inputShape, dimension },
-    threshold,
-    index: index === null ? null : { rows: index.rows },
+  const onBatch = (numImages: number, seconds: number): void => {
+    metrics.batchImages.observe(numImages);
+    metrics.batchSeconds.observe(seconds);
   };
+  await using model = await openResidentModel({ ...options, onBatch });
+  model.found.caveats.forEach(warn);
+  const { threshold, ...about } = model.info;
+  if (threshold === null) print(missingThresholdHint(options.model));
+  const indexOptions = { ...model, model: model.found, print, stream, outsideLinks: options.outsideLinks === true };
+  using index = options.index === undefined ? null : await loadResidentIndex(options.index, indexOptions);
+  // All graphs are compiled now, so that no request waits for that.
+  await model.warmUp(maxBatch);
+  collectDefaultMetrics({ register: metrics.registry });
+  const endpoints = modelEndpoints(model, index);
+  const description = { model: about, threshold, index: index === null ? null : { rows: index.rows } };
   const stopping = new AbortController();
   const stopped = once(stopping.signal, 'abort');
   const onFailure = (error: unknown): void => {
@@ -88,7 +77,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   await using server = await startApiServer(endpoints, { ...limits, access, description, metrics, onFailure });
   const { origin } = server;
   const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${tokenFile})"`;
-  print(`Serving ${recipe.name} at ${origin}`);
+  print(`Serving ${about.name} at ${origin}`);
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);
   if (index !== null) print(`  ${curl} --data-binary @photo.jpg '${origin}/search?k=5'`);

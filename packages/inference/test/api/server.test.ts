@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
 import { expect, it } from 'vitest';
-import { batcher } from '../../src/api/batcher.ts';
+import { batcher } from '../../src/batcher.ts';
 import { apiMetrics } from '../../src/api/instruments.ts';
 import type { ApiRequest } from '../../src/api/parse-request.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../../src/api/server.ts';

@@ -1,0 +1,144 @@
+import { createHash, randomUUID } from 'node:crypto';
+import { createReadStream, existsSync, readdirSync } from 'node:fs';
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { thresholdMetadata } from '@circlet/common/threshold';
+import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
+import { HubModel, type HubOptions, hubUrlOf, isHubUrl, s3CacheFolder } from '@circlet/storage';
+import {
+  overriddenRecipe,
+  readRecipe,
+  recipeText,
+  writtenRecipe,
+  writtenRecipeOf,
+} from '../settings/effective-recipe.ts';
+import { importedThreshold } from '../settings/model-metadata.ts';
+import { withPlugins } from '../settings/recipe-plugins.ts';
+import { oneOf } from '../settings/parse-values.ts';
+import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
+import { cropNote } from '../pretrained/framing.ts';
+import { isDescribed, pretrainedSections } from '../pretrained/pretrained-model.ts';
+
+/** Flags of `import`, as text. */
+export interface ImportFlags {
+  readonly plugin?: readonly string[];
+  readonly weights: string;
+  readonly recipe?: string;
+  readonly out: string;
+  readonly names: string;
+  readonly set?: readonly string[];
+}
+
+/**
+ * Converts another framework's weights into a Circlet model, and returns its path and lines about the conversion.
+ * @throws UsageError, RecipeInvalidError, RecipeNotFoundError, BackboneOptionsError, WeightsError
+ */
+export async function convertWeights(
+  flags: ImportFlags,
+  log: HubOptions['log'],
+): Promise<{ model: string; description: string }> {
+  const out = resolve(flags.out);
+  const model = join(out, 'model.safetensors');
+  if (existsSync(model)) throw new UsageError(`--out: expected a folder without a model, found ${model}`);
+  const recipe = await recipeOfWeights(flags, log);
+  const source = hubUrlOf(flags.weights) === null ? null : recipe.model.initialWeights;
+  // The weight readers are imported here, so that other commands start without them.
+  const { describeMatch, matchWeights, readWeights, WEIGHT_NAMES, writeWeights } = await import('@circlet/weights');
+  const { buildNetwork } = await import('@circlet/training/network');
+  const names = oneOf('--names', flags.names, ['auto', ...WEIGHT_NAMES]);
+  const network = buildNetwork(recipe.model, recipe.seed);
+  const file = await readWeights(
+    source === null ? resolve(flags.weights) : await new HubModel(source, { log }).fetchWeights(),
+  );
+  const matched = await matchWeights(file, network, names, recipe.seed);
+  await mkdir(out, { recursive: true }).catch((cause: Error) => {
+    throw new UsageError(`--out: expected a folder or a place for one, got ${out} (${cause.message})`, { cause });
+  });
+  const { threshold, note } = importedThreshold(file.metadata, recipe.data, matched.initial.length > 0);
+  await writeWeights(model, network, matched.tensors, 'circlet', thresholdMetadata(threshold));
+  await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
+  const choices = flags.recipe === undefined ? '' : describeChoices(recipe.model);
+  const warning = warnOfNewLayer(recipe.model, matched.initial);
+  return { model, description: `${describeMatch(file, matched)}\n${choices}${warning}${note}` };
+}
+
+/**
+ * Returns the folder of a Circlet model for `hf://OWNER/NAME` or the folder of a Hugging Face model, and any other
+ * source as it is. A pretrained network is converted once, into the user's cache. @throws as `convertWeights`
+ */
+export async function importedModel(source: string, log: HubOptions['log']): Promise<string> {
+  const hub = isHubUrl(source) ? new HubModel(source, { log }) : null;
+  if (hub === null && (!existsSync(join(source, 'config.json')) || existsSync(join(source, 'recipe.yaml'))))
+    return source;
+  // A repository without a config.json may hold the two files of a Circlet model.
+  if (hub !== null && (await hub.fetchFile('config.json')) === null && (await hub.fetchFile('recipe.yaml')) !== null) {
+    return hub.fetchWeights();
+  }
+  const flags = { weights: hub?.url ?? resolve(source), names: 'auto' };
+  // The recipe names the hub's commit. A local folder is known by its contents.
+  const key = createHash('sha256').update(CIRCLET_VERSION + formatRecipe(await recipeOfWeights(flags, log)));
+  for (const name of hub === null ? readdirSync(source).filter((name) => WEIGHTS_FILE.test(name)) : []) {
+    for await (const chunk of createReadStream(join(source, name))) key.update(chunk as Buffer);
+  }
+  const folder = join(dirname(s3CacheFolder()), 'models', key.digest('hex').slice(0, 32));
+  if (existsSync(folder)) return folder;
+  const out = `${folder}.${randomUUID()}`;
+  try {
+    await convertWeights({ ...flags, out }, log);
+    await rename(out, folder);
+  } catch (error) {
+    // Another process may have finished first.
+    if (!existsSync(folder)) throw error;
+  } finally {
+    await rm(out, { recursive: true, force: true });
+  }
+  return folder;
+}
+
+const WEIGHTS_FILE = /\.(safetensors|bin|pth?|onnx)$/;
+
+/** Returns the training config to store with the model. For a hub model, `model.initialWeights` has its commit. */
+async function recipeOfWeights(flags: Omit<ImportFlags, 'out'>, log: HubOptions['log']): Promise<Recipe> {
+  const options = { log, withWeights: false };
+  let written: WrittenRecipe;
+  if (flags.recipe === undefined) {
+    // A recipe needs training settings too, which the preset for retrieval supplies.
+    const preset = readRecipe('retrieval');
+    const { model, data } = await pretrainedSections(flags.weights, options);
+    const sections = {
+      name: model.backbone,
+      description: `The pretrained ${model.initialWeights}.`,
+      model,
+      data: { ...preset.data, ...data },
+    };
+    written = writtenRecipeOf(JSON.stringify({ ...preset, ...sections }), flags);
+    const crop = cropNote(written.data.resize, written.model.inputShape);
+    if (crop !== null) log('note', crop);
+  } else if (isDescribed(flags.weights)) {
+    const set = [...(flags.set ?? []), `model.initialWeights=${flags.weights}`];
+    written = await recipeWithPretrained(recipeText(flags.recipe), { ...flags, set }, options);
+  } else written = writtenRecipe(flags.recipe, flags);
+  return overriddenRecipe(await withPlugins(written, flags), {}, 'fp32');
+}
+
+/** Lists the settings that the weights cannot confirm. A wrong one gives other embeddings without any error. */
+function describeChoices(model: ModelRecipe): string {
+  if (resnetFeatures(model) === null) return '';
+  const { lastStride, stemPool, pooling } = model;
+  const choices = Object.entries({ lastStride, stemPool, pooling: pooling ?? 'average' });
+  return (
+    'The weights do not determine these settings, so they come from the recipe: ' +
+    `${choices.map(([key, value]) => `model.${key} ${value}`).join(', ')}\n`
+  );
+}
+
+/** Warns if the embedding layer is new, as with ImageNet weights. `initial` lists the tensors that the file lacked. */
+function warnOfNewLayer({ backbone, width, embeddingDimension }: ModelRecipe, initial: readonly string[]): string {
+  // A new BatchNorm after the backbone needs no warning, because it starts as the identity and changes no cosine.
+  if (!initial.some((name) => /^(fc|b\d+_head)\b.*\.weight$/.test(name))) return '';
+  const own = resnetFeatures({ backbone, width });
+  const other =
+    own !== null ? `, or use the backbone's ${own} features directly with --set=model.embeddingDimension=${own}` : '';
+  return `The embedding layer of ${embeddingDimension} dimensions is new and randomly initialized. Train it${other}\n`;
+}

@@ -1,0 +1,156 @@
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { types } from 'node:util';
+import { readable, UsageError } from '@circlet/common';
+import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
+import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
+import { type ModelProcess, startModelProcess } from '../processes/model-process.ts';
+import { withDownloads } from './use-model.ts';
+
+/** The contents of an image file, or its path. */
+export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
+
+/** A model that stays loaded in a worker process. The package `circlet` documents its methods. */
+export interface LoadedModel extends ModelInfo, AsyncDisposable {
+  /** The absolute path or the URL from which the model can be loaded again. */
+  readonly source: string;
+  embed(image: ImageInput, options?: { readonly signal?: AbortSignal }): Promise<Float32Array>;
+  embed(images: readonly ImageInput[], options?: { readonly signal?: AbortSignal }): Promise<Float32Array[]>;
+  compare(first: ImageInput, second: ImageInput, choice?: ThresholdChoice): Promise<TaskResult<'compare'>>;
+  close(): Promise<void>;
+}
+
+/** A long list is sent in parts of this size, so that other calls get their turn in between. */
+const IMAGES_PER_MESSAGE = 32;
+/** Further calls wait in this process, so that the worker's memory does not grow with their number. */
+const MAX_IMAGES_IN_FLIGHT = 64;
+const URL_SCHEME = /^[a-z][a-z0-9+.-]+:\/\//i;
+
+/** Loads a model into a worker process, and starts another if that crashes. @throws as `runTask` */
+export async function loadModel(
+  given: TaskOptions<'model'>,
+  { signal = new AbortController().signal }: { readonly signal?: AbortSignal | undefined } = {},
+): Promise<LoadedModel> {
+  const local = await withDownloads(given, { signal });
+  // A restart must find the same files after the working directory has changed, or `runs/latest` has moved on.
+  const options = { ...local, model: pinnedPath(local.model), plugin: local.plugin?.map((path) => resolve(path)) };
+  let worker = await startModelProcess(options, signal);
+  const { info } = worker;
+  const source = URL_SCHEME.test(given.model) ? given.model : pinnedPath(given.model);
+
+  let restarting: Promise<ModelProcess> | undefined;
+  async function restart(): Promise<ModelProcess> {
+    const started = await startModelProcess(options);
+    if (started.info.sha256 === info.sha256) return (worker = started);
+    await started.close();
+    throw new ModelChangedError(source);
+  }
+  /** Only a call starts a process, and it is repeated once, so a model that always crashes cannot cause a loop. */
+  async function callWorker(call: ModelCall, mayRepeat = true): Promise<unknown> {
+    try {
+      if (worker.hasEnded) await (restarting ??= restart().finally(() => (restarting = undefined)));
+      return await worker.call(call);
+    } catch (error) {
+      if (mayRepeat && error instanceof ModelCrashedError) return callWorker(call, false);
+      throw error;
+    }
+  }
+  const inTurn = limiter(MAX_IMAGES_IN_FLIGHT);
+
+  const accepted = new Set<Promise<unknown>>();
+  let closing: Promise<void> | undefined;
+  async function accept<Result>(work: () => Promise<Result>): Promise<Result> {
+    if (closing !== undefined) throw new ModelClosedError();
+    const result = work();
+    accepted.add(result);
+    return result.finally(() => accepted.delete(result));
+  }
+  const close = (): Promise<void> => (closing ??= Promise.allSettled(accepted).then(() => worker.close()));
+
+  async function embedAll(inputs: readonly unknown[], stop: AbortSignal | undefined): Promise<Float32Array[]> {
+    const all = Array.from(inputs, checkedImage);
+    const embeddings: Float32Array[] = [];
+    for (let begin = 0; begin < all.length; begin += IMAGES_PER_MESSAGE) {
+      const part = all.slice(begin, begin + IMAGES_PER_MESSAGE);
+      const rows = await inTurn(part.length, async () => {
+        stop?.throwIfAborted();
+        return callWorker({ method: 'embed', images: await readBlobs(part), firstNumber: begin + 1 });
+      });
+      // The received rows are views into one message. Each copy has a buffer of its own.
+      embeddings.push(...(rows as Float32Array[]).map((row) => row.slice()));
+    }
+    return embeddings;
+  }
+  const embed = (images: unknown, { signal: stop }: { readonly signal?: AbortSignal } = {}) =>
+    accept(async () => (Array.isArray(images) ? embedAll(images, stop) : (await embedAll([images], stop))[0]));
+
+  return {
+    ...info,
+    source,
+    embed: embed as LoadedModel['embed'],
+    compare: (first, second, { threshold, far } = {}) =>
+      accept(async () => {
+        const pair = [first, second].map(checkedImage);
+        const call = { method: 'compare', calibration: info.threshold, choice: { threshold, far } } as const;
+        const result = await inTurn(2, async () => callWorker({ ...call, images: await readBlobs(pair) }));
+        return result as TaskResult<'compare'>;
+      }),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+/** Resolves the links among a model's folders. The file itself may be a link into a cache, away from its recipe. */
+function pinnedPath(path: string): string {
+  if (!existsSync(path)) return resolve(path);
+  return statSync(path).isDirectory() ? realpathSync(path) : join(realpathSync(dirname(path)), basename(path));
+}
+
+/** Returns an image as its contents or an absolute path. @throws UsageError */
+function checkedImage(image: unknown, index: number): Uint8Array | Blob | string {
+  if (types.isUint8Array(image) || image instanceof Blob) return image;
+  if (types.isAnyArrayBuffer(image)) return new Uint8Array(image);
+  if (typeof image !== 'string' && !(image instanceof URL)) {
+    const type = Object.prototype.toString.call(image).slice('[object '.length, -1);
+    throw new UsageError(`Image ${index + 1} is of type ${type}. Pass the bytes of an image file, or its path.`);
+  }
+  const text = String(image);
+  if (text.startsWith('file://')) return fileURLToPath(text);
+  if (!URL_SCHEME.test(text) && !text.startsWith('data:')) return resolve(text);
+  throw new UsageError(
+    `Image ${index + 1} is the URL ${readable(text, 80)}, and the model fetches none. Pass its contents: await (await fetch(url)).blob()`,
+  );
+}
+
+function readBlobs(images: readonly (Uint8Array | Blob | string)[]): Promise<(Uint8Array | string)[]> {
+  return Promise.all(
+    images.map(async (image) => (image instanceof Blob ? new Uint8Array(await image.arrayBuffer()) : image)),
+  );
+}
+
+/** Returns a function that starts work in order of arrival, while the sizes of the running work sum to less than `capacity`. */
+function limiter(capacity: number): <Result>(size: number, work: () => Promise<Result>) => Promise<Result> {
+  const waiting: { readonly size: number; start(): void }[] = [];
+  let used = 0;
+  const startWaiting = (): void => {
+    while (used < capacity) {
+      const next = waiting.shift();
+      if (next === undefined) return;
+      used += next.size;
+      next.start();
+    }
+  };
+  return async (size, work) => {
+    await new Promise<void>((start) => {
+      waiting.push({ size, start });
+      startWaiting();
+    });
+    try {
+      return await work();
+    } finally {
+      used -= size;
+      startWaiting();
+    }
+  };
+}

@@ -1,0 +1,90 @@
+import { addAbortListener, once } from 'node:events';
+import type { Socket } from 'node:net';
+import type { ModelCall, ModelInfo, ModelReply, TaskOptions, TaskReply } from '@circlet/worker/tasks';
+import { ModelCrashedError } from '../errors.ts';
+import { howItEnded, startWorker, TaskError, watchLastLine } from './worker-program.ts';
+
+/** A worker process that holds a model. It keeps this process alive only while a call or its own end is awaited. */
+export interface ModelProcess {
+  readonly info: ModelInfo;
+  readonly hasEnded: boolean;
+  /** @throws TaskError, or ModelCrashedError if the process ends first */
+  call(call: ModelCall): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+/** A process that has not ended this long after `close` is killed. */
+const CLOSE_MS = 5_000;
+
+/** Starts a worker process and waits for its model. @throws TaskError, ModelCrashedError, or the signal's reason */
+export async function startModelProcess(options: TaskOptions<'model'>, signal?: AbortSignal): Promise<ModelProcess> {
+  signal?.throwIfAborted();
+  // In a process group of its own it does not get the terminal's Ctrl-C. It ends when the IPC channel closes.
+  const child = startWorker('model', options, {
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    serialization: 'advanced',
+    detached: true,
+    windowsHide: true,
+  });
+  const lastLine = watchLastLine(child);
+  const pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
+  let nextId = 0;
+  let failure: Error | undefined;
+  let hasEnded = false;
+  const keepAlive = (isAwaited: boolean): void => {
+    for (const handle of [child, child.channel, child.stderr as Socket | null]) handle?.[isAwaited ? 'ref' : 'unref']();
+  };
+  const ended = once(child, 'close')
+    .then(
+      ([code, killedBy]) => howItEnded(code as number | null, killedBy as NodeJS.Signals | null, lastLine()),
+      (error: Error) => `could not be started: ${error.message}`,
+    )
+    .then((how) => {
+      hasEnded = true;
+      failure ??= new ModelCrashedError(how);
+      for (const { reject } of pending.values()) reject(failure);
+      return failure;
+    });
+
+  const ready = new Promise<ModelInfo>((resolve, reject) => {
+    void ended.then(reject);
+    child.on('message', (reply: ModelReply | TaskReply) => {
+      if (reply.kind === 'ready') {
+        reply.caveats.forEach((caveat) => process.emitWarning(caveat, 'CircletWarning'));
+        resolve(reply.info);
+      }
+      if (reply.kind === 'error') failure = Object.assign(new TaskError(), reply.error);
+      if (reply.kind !== 'answer' && reply.kind !== 'failure') return;
+      const caller = pending.get(reply.id);
+      pending.delete(reply.id);
+      if (pending.size === 0) keepAlive(false);
+      if (reply.kind === 'answer') caller?.resolve(reply.result);
+      else caller?.reject(Object.assign(new TaskError(), reply.error));
+    });
+  });
+  using _abort = signal && addAbortListener(signal, () => child.kill('SIGKILL'));
+  const info = await ready.finally(() => signal?.throwIfAborted());
+  keepAlive(false);
+  return {
+    info,
+    get hasEnded() {
+      return hasEnded;
+    },
+    call: (call) =>
+      new Promise((resolve, reject) => {
+        if (hasEnded) return reject(failure as Error);
+        const id = nextId++;
+        // Sending fails only if the process has ended, which `ended` reports.
+        child.send({ kind: 'call', id, call }, () => undefined);
+        pending.set(id, { resolve, reject });
+        keepAlive(true);
+      }),
+    async close() {
+      keepAlive(true);
+      child.send({ kind: 'close' }, () => undefined);
+      const timer = setTimeout(() => child.kill('SIGKILL'), CLOSE_MS);
+      await ended;
+      clearTimeout(timer);
+    },
+  };
+}

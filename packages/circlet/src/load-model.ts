@@ -1,0 +1,62 @@
+import { fileURLToPath } from 'node:url';
+import type { Threshold } from '@circlet/common/threshold';
+import { type CallOptions, loadCore } from './call.ts';
+import type { CompareOptions, CompareResult } from './compare.ts';
+import type { PrecisionOption } from './model-options.ts';
+
+/** The contents of an image file, such as a Buffer, or its path or `file:` URL. */
+export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
+
+/** The options of {@link loadModel}. Its `signal` stops only the loading. */
+export interface LoadModelOptions extends Omit<CallOptions, 'flags'>, PrecisionOption {
+  /** The most images in one forward pass. The default is 16. */
+  readonly maxBatch?: number;
+}
+
+/** A model that stays loaded. Concurrent calls share batches, and a bad image fails only its own call. */
+export interface Model extends AsyncDisposable {
+  /** The name of the model's recipe. */
+  readonly name: string;
+  /** The absolute path or the URL from which the model can be loaded again. */
+  readonly source: string;
+  /** Embeddings are comparable if their models have the same hash. */
+  readonly sha256: string;
+  /** The length of an embedding. */
+  readonly dimension: number;
+  /** The height, width and channels that images are resized to. */
+  readonly inputShape: readonly number[];
+  /** The calibrated threshold of `compare`, if the model has one. */
+  readonly threshold: Threshold | null;
+  /** Returns the embedding of an image. It has length 1, so the dot product of two is their cosine similarity. */
+  embed(image: ImageInput, options?: Pick<CallOptions, 'signal'>): Promise<Float32Array>;
+  /** Returns the embeddings of any number of images, in their order. */
+  embed(images: readonly ImageInput[], options?: Pick<CallOptions, 'signal'>): Promise<Float32Array[]>;
+  /** Tells whether two images show the same thing. */
+  compare(
+    first: ImageInput,
+    second: ImageInput,
+    options?: Pick<CompareOptions, 'threshold' | 'far'>,
+  ): Promise<CompareResult>;
+  /** Waits for the pending calls, and frees the model's memory. A program may also end without it. */
+  close(): Promise<void>;
+}
+
+/**
+ * Loads a model once, for many calls. It runs in a process of its own, which is started again if it crashes, ignores
+ * this program's signals, and ends with it.
+ *
+ * @param source - A run's folder, a model's folder or file, `hf://OWNER/NAME` or `s3://BUCKET/RUN`.
+ * @example
+ * const model = await loadModel('runs/latest');
+ * const [first, second] = await model.embed(['a.jpg', 'b.jpg']);
+ * const { same, similarity } = await model.compare('a.jpg', 'b.jpg');
+ * await model.close();
+ */
+export async function loadModel(
+  source: string | URL,
+  { signal, plugins, ...options }: LoadModelOptions = {},
+): Promise<Model> {
+  const core = await loadCore();
+  const model = source instanceof URL && source.protocol === 'file:' ? fileURLToPath(source) : source;
+  return core.loadModel(core.loadModelOptions({ ...options, model, plugin: plugins }), { signal });
+}
