@@ -29,16 +29,19 @@ export {
   type DatasetSplit,
   evaluatedParts,
   type EvaluationSplit,
+  holdOut,
   type HoldOutRule,
   splitByParts,
   splitClasses,
   splitDataset,
   type SplitRule,
 } from './core/split.ts';
+export { type ClassSides, type HeldOutSide, nameRank } from './core/class-sides.ts';
 export { classSizes, countPaired } from './core/class-index.ts';
 export { withQuarterTurns } from './core/quarter-turns.ts';
 export { READER_VERSION, type ReaderVersion } from './core/reader-version.ts';
 export { subset } from './core/subset.ts';
+export { isUnknownLabel } from './core/unknown-labels.ts';
 export { openZip } from './core/zip.ts';
 export { type EmojiOptions, openEmoji } from './formats/emoji/open-emoji.ts';
 export { defaultCacheDir } from './formats/emoji/pixel-cache.ts';

@@ -24,7 +24,7 @@ export interface PositionPlan {
   readonly globalBatch: number;
   /** Every `unseenEvery`-th class, folder or image (`unseenBy`) is held out for evaluation. With 0, none is. */
   readonly unseenEvery: number;
-  readonly unseenBy: 'class' | 'folder' | 'image';
+  readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
   readonly dataFingerprint: string;
   /** The number of images in the training classes. */
   readonly numImages: number;
@@ -122,7 +122,7 @@ const plan = z.strictObject({
   globalBatch: positive,
   unseenEvery: nonNegative,
   // Ledgers of earlier releases lack this field.
-  unseenBy: z.enum(['class', 'folder', 'image']).default('class'),
+  unseenBy: z.enum(['class', 'name', 'folder', 'image']).default('class'),
   dataFingerprint: z.string(),
   numImages: nonNegative,
   stepsPerEpoch: positive,

@@ -26,6 +26,8 @@ const colorJitter = z.strictObject({
   probability: fraction.default(1).describe('Probability that an image is jittered.'),
 });
 
+const classNames = z.array(z.string()).default([]);
+
 const data = z.strictObject({
   source: z
     .string()
@@ -37,8 +39,8 @@ const data = z.strictObject({
     .default('auto')
     .describe('Format of the dataset. auto detects it from the file extension or the contents of the folder.'),
   readerVersion: z
-    .union([z.literal(1), z.literal(2)])
-    .default(2)
+    .union([z.literal(1), z.literal(2), z.literal(3)])
+    .default(3)
     .describe(
       'Version of the rules by which files become images, classes and splits (docs/data.md). A resumed run keeps its version.',
     ),
@@ -47,6 +49,18 @@ const data = z.strictObject({
     .default('auto')
     .describe(
       'How paths become labels: class folders, split folders such as train and val, or file names. auto refuses an ambiguous layout.',
+    ),
+  classLevel: z
+    .union([z.enum(['auto', 'last', 'name']), count.max(99)])
+    .default('auto')
+    .describe(
+      'Which of several levels of folders is the class: 1 for PERSON/VISIT, last for FAMILY/MEMBER, name for VISIT/PERSON. auto goes by the names.',
+    ),
+  unknownLabels: z
+    .string()
+    .default('auto')
+    .describe(
+      'Labels that mean "not identified", whose images are left out: auto for unknown, -1 and the like, keep for none, or a comma-separated list.',
     ),
   namePattern: optionalText.describe(
     'Regular expression whose groups id and camera, or first and second group, label a file name.',
@@ -71,11 +85,19 @@ const data = z.strictObject({
       'Holds out every n-th class, in sorted order, for validation. 0 holds out none. A dataset with its own split keeps that split.',
     ),
   unseenBy: z
-    .enum(['class', 'folder', 'image'])
+    .enum(['class', 'name', 'folder', 'image'])
     .default('class')
     .describe(
-      'What unseenEvery counts: classes; the folders that hold them, such as alphabets; or the images of each class, for data with too few classes to hold any out.',
+      'What unseenEvery counts: classes in sorted order; classes by a hash of their name, so that each keeps its side when others are added; the folders that hold them, such as alphabets; or the images of each class, for data with too few classes to hold any out.',
     ),
+  classSides: z
+    .strictObject({
+      train: classNames.describe('Classes that are trained.'),
+      validation: classNames.describe('Classes that validate, with validation.by: name.'),
+      test: classNames.describe('Classes that are held out, with unseenBy: name.'),
+    })
+    .optional()
+    .describe('Classes whose side of a split by name is fixed, whatever the hash of their name.'),
   quarterTurns: z
     .boolean()
     .default(false)

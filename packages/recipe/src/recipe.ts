@@ -133,9 +133,13 @@ export interface DataRecipe {
   readonly options?: OptionValues | undefined;
   readonly transforms?: readonly { readonly kind: string; readonly options: OptionValues }[] | undefined;
   /** The version of the rules by which files become images, classes and splits. */
-  readonly readerVersion: 1 | 2;
+  readonly readerVersion: 1 | 2 | 3;
   /** Labels come from class folders, from split folders such as train and val, or from file names. */
   readonly layout: 'auto' | 'classes' | 'splits' | 'names';
+  /** Which of several levels of folders is the class. */
+  readonly classLevel: 'auto' | 'last' | 'name' | number;
+  /** The labels that mean "not identified": `auto`, `keep` or a comma-separated list. */
+  readonly unknownLabels: string;
   readonly namePattern: string | null;
   readonly cameraPattern: string | null;
   readonly columns: Readonly<Record<string, string | number>> | string;
@@ -144,7 +148,9 @@ export interface DataRecipe {
   readonly outsideLinks: boolean;
   /** Every n-th class, folder or image (see `unseenBy`) is held out for validation. 0 holds out none. */
   readonly unseenEvery: number;
-  readonly unseenBy: 'class' | 'folder' | 'image';
+  readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
+  /** These classes are on the given side of a split by name, whatever the hash of their name. */
+  readonly classSides?: Readonly<Record<'train' | 'validation' | 'test', readonly string[]>> | undefined;
   /** Whether each class's rotations by 90°, 180° and 270° become new classes. */
   readonly quarterTurns: boolean;
   /** Each worker may skip this many corrupt images. */
@@ -216,6 +222,8 @@ export interface ValidationRecipe {
   readonly metric?: 'recallAt1' | 'map' | 'mapAtR' | undefined;
   /** Validation holds out every n-th training class, so that the test classes do not pick the best checkpoint. */
   readonly classEvery?: number | undefined;
+  /** What `classEvery` counts, as `data.unseenBy` does. The default is `class`. */
+  readonly by?: 'class' | 'name' | 'image' | undefined;
   /** Whether the pretrained weights are evaluated too, and kept if they beat the trained ones. */
   readonly keepPretrained?: boolean | undefined;
   readonly earlyStop: { readonly patience: number } | null;

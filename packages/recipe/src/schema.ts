@@ -77,6 +77,10 @@ const validation = z.strictObject({
     .describe(
       'Validates on every n-th training class, which is then not trained, so that the reported held-out classes do not pick the best checkpoint. Default: validation uses the held-out classes.',
     ),
+  by: z
+    .enum(['class', 'name', 'image'])
+    .optional()
+    .describe('What classEvery counts, as data.unseenBy does. Default: class.'),
   keepPretrained: z
     .boolean()
     .optional()

@@ -51,7 +51,7 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
       losses: [{ kind: 'pair-circle', ...(isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 }) }],
       data: {
         ...pretrained.data,
-        ...split.rule,
+        ...(validation ?? split).rule,
         resize: resolution.resize,
         sampler: { P, K },
         augmentation: isProbe ? {} : { flip: 0.5, randomResizedCrop: resolution.crop },
@@ -61,7 +61,13 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
       schedule: { kind: 'cosine', warmupSteps: isProbe ? 0 : Math.round(steps / (isQuick ? 10 : 20)) },
       epochs,
       precision: 'auto',
-      validation: { everySteps, metric: 'mapAtR', classEvery: validation?.classEvery, keepPretrained: true },
+      validation: {
+        everySteps,
+        metric: 'mapAtR',
+        classEvery: validation?.classEvery,
+        by: validation?.by,
+        keepPretrained: true,
+      },
       checkpoints: { everySteps: isProbe ? steps : everySteps || Math.ceil(steps / 4), keep: 1 },
     },
     reasons: [

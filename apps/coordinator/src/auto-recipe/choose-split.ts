@@ -1,35 +1,55 @@
 import {
+  type ClassSides,
   classSizes,
   countPaired,
   type DatasetSplit,
+  type HeldOutSide,
+  holdOut,
   type HoldOutRule,
   type ImageDataset,
+  nameRank,
   splitByParts,
-  splitDataset,
   TooFewClassesError,
 } from '@circlet/data';
 import { NothingToLearnError } from '../errors.ts';
 
+// A class is "paired" if it has at least two images, and so a positive pair.
+
 /** With fewer classes, a model needs all of them, and a metric on two or three held-out ones would say little. */
 const MIN_CLASSES_TO_HOLD_OUT = 12;
-/** More evaluated images make a metric slower but hardly more precise. */
-const MAX_HELD_OUT_IMAGES = 4000;
-/** From this many training classes on, a tenth of them can be spared to pick the best checkpoint. */
-const MIN_CLASSES_FOR_VALIDATION = 100;
-const MAX_VALIDATION_IMAGES = 1500;
+
+/**
+ * Each side takes one class or image in `every`, and at least `minClasses` paired classes. It takes a smaller fraction
+ * beyond `maxImages`, where a metric gets slower but hardly more precise.
+ */
+const SIDES = {
+  test: { every: 4, minClasses: 3, maxImages: 4000 },
+  validation: { every: 5, minClasses: 5, maxImages: 1000 },
+} as const;
+
+/** These are the classes of the data that the starting model and its ancestors trained, and that they held out. */
+export interface InheritedSides {
+  readonly trained: ReadonlySet<string>;
+  readonly heldOut: ReadonlySet<string>;
+}
 
 export interface SplitChoice {
-  /** Holds out every `unseenEvery`-th class, folder or image (`unseenBy`). It is empty if the data has its splits. */
+  /** These are keys of the recipe's `data`. There are none if the data has splits of its own. */
   readonly rule: Partial<HoldOutRule>;
-  /** The number of images in each class that is not held out. */
+  /** The images that are not held out, and their number in each class. */
+  readonly train: ImageDataset;
   readonly trainSizes: Int32Array;
   readonly numHeldOut: number;
+  readonly inherited: InheritedSides;
   readonly reason: string;
 }
 
 export interface ValidationChoice {
-  /** Every n-th training class is set aside for validation. If this is undefined, the held-out images validate. */
+  /** `classEvery` and `by` are keys of the recipe's `validation`. If they are undefined, the held-out images validate. */
   readonly classEvery: number | undefined;
+  readonly by: 'name' | 'image' | undefined;
+  /** These keys of the recipe's `data` replace those of the split. */
+  readonly rule: Partial<HoldOutRule>;
   /** The number of images in each class that is left to train. */
   readonly trainSizes: Int32Array;
   /** The number of images that only validation uses. */
@@ -37,81 +57,156 @@ export interface ValidationChoice {
   readonly reason: string;
 }
 
+const NO_ANCESTORS: InheritedSides = { trained: new Set(), heldOut: new Set() };
+
 /**
- * Chooses which images are trained, and which are held out (`unseen`) for the final evaluation. A class is "paired" if
- * it has at least two images, and so a positive pair. `splitByParts` returns the data's own train/test split, if any.
+ * Chooses which images are trained, and which are held out (`unseen`) for the final evaluation. Classes are held out by
+ * name, so that each keeps its side when the data grows, and never against the side that they inherit.
  *
  * @param fixed - What the user has decided. Data with splits of its own ignores it, as training does.
- * @throws NothingToLearnError when no split leaves pairs on both sides
+ * @throws NothingToLearnError when no split leaves pairs on both sides; TooFewClassesError
  */
-export function chooseSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule> = {}): SplitChoice {
-  const givenSplit = splitByParts(dataset);
-  if (givenSplit !== null) {
-    const { train, unseen } = givenSplit;
-    const reason = `The data has its own split, with ${describe(unseen)} for evaluation.`;
-    return { rule: {}, trainSizes: trainableSizes(train), numHeldOut: unseen?.items.length ?? 0, reason };
-  }
+export function chooseSplit(
+  dataset: ImageDataset,
+  fixed: Partial<HoldOutRule> = {},
+  inherited: InheritedSides = NO_ANCESTORS,
+): SplitChoice {
+  const choice = (rule: SplitChoice['rule'], { train, unseen }: DatasetSplit, reason: string): SplitChoice => {
+    const numTrained = unseen?.classes.filter((name) => inherited.trained.has(name)).length ?? 0;
+    const bias =
+      numTrained === 0
+        ? ''
+        : ` The starting model was already trained on ${numTrained} of these classes, which flatters it.`;
+    const numHeldOut = unseen?.items.length ?? 0;
+    return { rule, train, trainSizes: trainableSizes(train), numHeldOut, inherited, reason: reason + bias };
+  };
+  const own = splitByParts(dataset);
+  if (own !== null) return choice({}, own, `The data has its own split, with ${describe(own.unseen)} for evaluation.`);
   if (fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined) {
-    return splitAsGiven(dataset, { unseenEvery: 4, unseenBy: 'class', ...fixed });
+    const { unseenEvery = SIDES.test.every, unseenBy = 'name' } = fixed;
+    const isByName = unseenBy === 'name' && unseenEvery > 0;
+    const rule = isByName ? ruleByName(dataset, 'test', inherited, unseenEvery) : { unseenEvery, unseenBy };
+    const split = holdOut(dataset, rule, 'test');
+    const reason =
+      split.unseen === null
+        ? 'Your flags hold out nothing, so the model is neither evaluated nor compared with the pretrained one.'
+        : `Your flags hold out ${describe(split.unseen)}.`;
+    return choice(rule, split, reason);
   }
   const numPaired = countPaired(classSizes(dataset));
-  const sparse = Math.max(4, Math.ceil(dataset.items.length / MAX_HELD_OUT_IMAGES));
-  // With many small classes, holding out few may pick only classes of one image, so larger fractions are tried next.
-  const rules = (unseenBy: HoldOutRule['unseenBy'], sparsest: number): HoldOutRule[] =>
-    halvings(sparsest).map((unseenEvery) => ({ unseenBy, unseenEvery }));
-  const byClass = rules('class', Math.max(4, Math.min(sparse, Math.floor(numPaired / 10))));
-  const byImage = rules('image', sparse);
-  for (const rule of numPaired < MIN_CLASSES_TO_HOLD_OUT ? [...byImage, ...byClass] : [...byClass, ...byImage]) {
-    const split = trySplit(() => splitDataset(dataset, rule));
-    if (split?.unseen == null || !hasPairs(classSizes(split.unseen))) continue;
-    const trainSizes = classSizes(split.train);
-    if (!hasPairs(trainSizes)) continue;
-    const reason =
-      rule.unseenBy === 'class'
-        ? `One class in ${rule.unseenEvery} is held out (${describe(split.unseen)}), to show how the model does on new classes.`
-        : `There are too few classes to hold any out, so one image in ${rule.unseenEvery} of each class is held out instead (${describe(split.unseen)}).`;
-    return { rule, trainSizes, numHeldOut: split.unseen.items.length, reason };
-  }
-  throw new NothingToLearnError(dataset.name, numPaired);
-}
-
-/** @throws TooFewClassesError, NothingToLearnError */
-function splitAsGiven(dataset: ImageDataset, rule: HoldOutRule): SplitChoice {
-  const split = splitDataset(dataset, rule);
+  const [byName, byImage] = [ruleByName(dataset, 'test', inherited), rulesByImage(dataset, 'test')];
+  const hasClassesToSpare = numPaired >= MIN_CLASSES_TO_HOLD_OUT || inherited.heldOut.size > 0;
+  const found = firstUsable(dataset, 'test', hasClassesToSpare ? [byName, ...byImage] : [...byImage, byName]);
+  if (found === null) throw new NothingToLearnError(dataset.name, numPaired);
+  const { rule, split } = found;
+  const untrained = inherited.trained.size === 0 ? '' : ' The starting model was not trained on them.';
   const reason =
-    split.unseen === null
-      ? 'Your flags hold out nothing, so the model is neither evaluated nor compared with the pretrained one.'
-      : `Your flags hold out ${describe(split.unseen)}.`;
-  return { rule, trainSizes: trainableSizes(split.train), numHeldOut: split.unseen?.items.length ?? 0, reason };
+    rule.unseenBy === 'name'
+      ? `${describe(split.unseen)} are held out, to show how the model does on new classes.${untrained}`
+      : `There are too few ${untrained === '' ? '' : 'new '}classes to hold any out, so one image in ${rule.unseenEvery} of each class is held out instead (${describe(split.unseen)}).`;
+  return choice(rule, split, reason);
 }
 
-/** Chooses the images that pick the best checkpoint: training classes if some can be spared, and otherwise the held-out images. */
-export function chooseValidation({ trainSizes }: SplitChoice): ValidationChoice {
-  const numPaired = countPaired(trainSizes);
-  if (numPaired >= MIN_CLASSES_FOR_VALIDATION) {
-    const sparse = Math.ceil(countImages(trainSizes) / MAX_VALIDATION_IMAGES);
-    const every = Math.max(10, Math.min(sparse, Math.floor(numPaired / 10)));
-    // These are the classes that splitClasses picks. Their sizes are known, which saves passes over millions of items.
-    const isValidated = (index: number): boolean => index % every === every - 1;
-    const validated = trainSizes.filter((_, index) => isValidated(index));
-    const trained = trainSizes.filter((_, index) => !isValidated(index));
-    if (hasPairs(trained) && hasPairs(validated)) {
-      const numSpared = countImages(validated);
-      const reason = `Another ${numSpared} images of ${validated.length} classes pick the best checkpoint.`;
-      return { classEvery: every, trainSizes: trained, numSpared, reason };
+/**
+ * Chooses the images that pick the best model: training classes if some can be spared, or else training images. What
+ * the starting model was trained on is never among them, because that model would look unbeatable there.
+ */
+export function chooseValidation({ rule, train, trainSizes, inherited }: SplitChoice): ValidationChoice {
+  const isNew = (index: number): boolean => !inherited.trained.has(train.classes[index] as string);
+  const newSizes = trainSizes.filter((_, index) => isNew(index));
+  const sides = {
+    trained: new Set([...inherited.trained, ...(rule.classSides?.train ?? [])]),
+    heldOut: new Set<string>(),
+  };
+  const found = firstUsable(train, 'validation', [
+    ...(countPaired(newSizes) >= MIN_CLASSES_TO_HOLD_OUT ? [ruleByName(train, 'validation', sides)] : []),
+    ...(newSizes.length === trainSizes.length ? rulesByImage(train, 'validation') : []),
+  ]);
+  if (found === null) {
+    const reason = 'These images also pick the best model, because no training image can be spared.';
+    return { classEvery: undefined, by: undefined, rule, trainSizes, numSpared: 0, reason };
+  }
+  const { unseenEvery, unseenBy, classSides } = found.rule;
+  const namesOn = (side: keyof ClassSides): string[] => [
+    ...new Set([...(rule.classSides?.[side] ?? []), ...(classSides?.[side] ?? [])]),
+  ];
+  const merged = { train: namesOn('train'), validation: namesOn('validation'), test: namesOn('test') };
+  return {
+    classEvery: unseenEvery,
+    by: unseenBy === 'name' ? 'name' : 'image',
+    rule: classSides === undefined ? rule : { ...rule, classSides: merged },
+    trainSizes: classSizes(found.split.train),
+    numSpared: found.split.unseen?.items.length ?? 0,
+    reason: `Another ${describe(found.split.unseen)} pick the best model.`,
+  };
+}
+
+/**
+ * Returns a rule that holds out classes by name. Its `classSides` lists the exceptions: classes that inherit the other
+ * side, and those that keep the side between its minimum and half of the classes that inherit none.
+ */
+function ruleByName(
+  dataset: ImageDataset,
+  side: HeldOutSide,
+  { trained, heldOut }: InheritedSides,
+  givenEvery?: number,
+): HoldOutRule {
+  const { minClasses, maxImages } = SIDES[side];
+  const sizes = classSizes(dataset);
+  const numPaired = countPaired(sizes);
+  // The fraction only ever halves as the data grows, so that no trained class becomes held out.
+  let every: number = givenEvery ?? SIDES[side].every;
+  while (givenEvery === undefined && dataset.items.length / every > maxImages && numPaired / every >= 20) every *= 2;
+
+  const classes = dataset.classes
+    .map((name, index) => ({ name, rank: nameRank(name, side), isPaired: (sizes[index] as number) >= 2 }))
+    .sort((a, b) => a.rank - b.rank);
+  const free = classes.filter(({ name }) => !trained.has(name) && !heldOut.has(name));
+  const chosen = new Set(heldOut);
+  let numChosen = classes.filter(({ name, isPaired }) => isPaired && heldOut.has(name)).length;
+  const maxChosen = numChosen + Math.floor(free.filter(({ isPaired }) => isPaired).length / 2);
+  for (const { name, rank, isPaired } of free) {
+    const isWanted = rank < 1 / every || (isPaired && numChosen < minClasses);
+    if (!isWanted || (isPaired && numChosen >= maxChosen)) continue;
+    chosen.add(name);
+    numChosen += Number(isPaired);
+  }
+  const exceptions = classes
+    .filter(({ name, rank }) => chosen.has(name) !== rank < 1 / every)
+    .map(({ name }) => name)
+    .sort();
+  const classSides = {
+    ...{ train: exceptions.filter((name) => !chosen.has(name)), validation: [], test: [] },
+    [side]: exceptions.filter((name) => chosen.has(name)),
+  };
+  return { unseenEvery: every, unseenBy: 'name', ...(exceptions.length > 0 && { classSides }) };
+}
+
+/** Returns rules that hold out ever more images of each class, because a small fraction of small classes has no pairs. */
+function rulesByImage({ items }: ImageDataset, side: HeldOutSide): HoldOutRule[] {
+  const { every, maxImages } = SIDES[side];
+  const halvings = (first: number): number[] =>
+    first <= every ? [...new Set([every, 4, 3, 2])] : [first, ...halvings(Math.floor(first / 2))];
+  return halvings(Math.ceil(items.length / maxImages)).map((unseenEvery) => ({ unseenEvery, unseenBy: 'image' }));
+}
+
+/** Returns the first rule that leaves pairs on both sides, with its split. */
+function firstUsable(
+  dataset: ImageDataset,
+  side: HeldOutSide,
+  rules: readonly HoldOutRule[],
+): { readonly rule: HoldOutRule; readonly split: DatasetSplit } | null {
+  for (const rule of rules) {
+    const split = trySplit(() => holdOut(dataset, rule, side));
+    if (split?.unseen != null && hasPairs(classSizes(split.unseen)) && hasPairs(classSizes(split.train))) {
+      return { rule, split };
     }
   }
-  const reason = 'These images also pick the best checkpoint, because no training class can be spared.';
-  return { classEvery: undefined, trainSizes, numSpared: 0, reason };
+  return null;
 }
 
 export function countImages(sizes: Int32Array): number {
   return sizes.reduce((sum, size) => sum + size, 0);
-}
-
-/** Returns `first`, its half, its quarter and so on down to 4, and then 3 and 2. */
-function halvings(first: number): number[] {
-  return first <= 4 ? [4, 3, 2] : [first, ...halvings(Math.floor(first / 2))];
 }
 
 function trySplit(split: () => DatasetSplit): DatasetSplit | null {

@@ -61,7 +61,7 @@ function planLines(plan: PositionPlan): string[] {
   const unseen =
     unseenEvery === 0
       ? ''
-      : `, one ${unseenBy === 'folder' ? 'folder of classes' : unseenBy} in ${unseenEvery} held out`;
+      : `, one ${unseenBy === 'folder' ? 'folder of classes' : unseenBy === 'name' ? 'class' : unseenBy} in ${unseenEvery} held out`;
   return [
     row('plan', `${totalSteps} steps of ${globalBatch} samples, ${stepsPerEpoch} per epoch, ${order}, seed ${seed}`),
     row('data', `${numImages} images${unseen}, ${dataFingerprint.slice(0, 16)}`),

@@ -159,7 +159,7 @@ export function shardsFor(recipe: Recipe, numWorkers: number, resumed: number | 
 }
 
 /** These keys and the data determine the order of the samples. The `unseen…` keys choose the held-out images. */
-const SAMPLE_ORDER_KEYS = /^(seed|batch\.global|data\.(sampler|unseenEvery|unseenBy))\b/;
+const SAMPLE_ORDER_KEYS = /^(seed|batch\.global|data\.(sampler|unseenEvery|unseenBy|classSides))\b/;
 
 /** Lists the changes that give a run another sample order than the run that it resumes, each as `key old → new`. */
 export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
@@ -206,8 +206,10 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
 
 /** The values are quoted, because an override is read as YAML and a pattern or a column's name is plain text. */
 function labelOverrides(flags: LabelFlags): Record<string, string> {
-  const { layout, namePattern, cameraPattern, columns, imageRoot } = flags;
-  const values = { layout, namePattern, cameraPattern, columns, imageRoot: imageRoot && resolve(imageRoot) };
+  const { layout, unknownLabels, namePattern, cameraPattern, columns } = flags;
+  const classLevel = Number(flags.classLevel) || flags.classLevel;
+  const imageRoot = flags.imageRoot && resolve(flags.imageRoot);
+  const values = { layout, classLevel, unknownLabels, namePattern, cameraPattern, columns, imageRoot };
   const given = Object.entries(values).filter(([, value]) => value !== undefined);
   return Object.fromEntries(given.map(([key, value]) => [`data.${key}`, JSON.stringify(value)]));
 }

@@ -1,4 +1,4 @@
-import { countTrainedClasses, createSampler, type ImageDataset, splitClasses, splitDataset } from '@circlet/data';
+import { countTrainedClasses, createSampler, holdOut, type ImageDataset, splitDataset } from '@circlet/data';
 import { parseRecipe, totalSteps } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
 import { chooseRecipe } from '../../src/auto-recipe/choose-recipe.ts';
@@ -45,7 +45,10 @@ function choose(sizes: readonly number[], situation: Partial<Situation> = {}) {
   };
   const choice = chooseRecipe({ ...usual, split: chooseSplit(dataset), ...situation });
   const recipe = parseRecipe(JSON.stringify(choice.recipe));
-  return { ...choice, recipe, split: splitDataset(dataset, recipe.data) };
+  const split = splitDataset(dataset, recipe.data);
+  const { classEvery: unseenEvery = 0, by: unseenBy = 'class' } = recipe.validation;
+  const { train } = holdOut(split.train, { ...recipe.data, unseenEvery, unseenBy }, 'validation');
+  return { ...choice, recipe, split, train };
 }
 
 describe.each<[string, Partial<Situation>, number, number]>([
@@ -66,10 +69,7 @@ describe.each<[string, Partial<Situation>, number, number]>([
     ],
     ['10,000 classes', even(10_000, 2)],
   ])('can be trained and evaluated with %s', (_name, sizes) => {
-    const { recipe, split, numWorkers } = choose(sizes, situation);
-    const every = recipe.validation.classEvery;
-    const { train } =
-      every === undefined ? split : splitClasses(split.train, { kind: 'every-nth', every, by: 'class' });
+    const { recipe, split, train, numWorkers } = choose(sizes, situation);
     const { P, K } = recipe.data.sampler as { P: number; K: number };
     const shardSize = recipe.batch.global / numWorkers;
     const { stepsPerEpoch } = createSampler(train, {
@@ -97,8 +97,8 @@ it('trains all of a few classes, and holds out whole classes of many', () => {
 });
 
 it('picks the checkpoint on classes of its own when some can be spared', () => {
-  expect(choose(even(20, 10)).recipe.validation.classEvery).toBeUndefined();
-  expect(choose(even(200, 10), { numGpus: 1 }).recipe.validation.classEvery).toBe(10);
+  expect(choose(even(8, 20)).recipe.validation).toMatchObject({ classEvery: 5, by: 'image' });
+  expect(choose(even(200, 10), { numGpus: 1 }).recipe.validation).toMatchObject({ classEvery: 5, by: 'name' });
 });
 
 it('fine-tunes the whole network if there are enough images, and in full if there is a GPU too', () => {
@@ -161,8 +161,8 @@ it.each([[even(100, 1)], [[50]], [[3, 3]]])('refuses data without pairs on both 
 });
 
 describe('a choice that flags have narrowed', () => {
-  function lengthOf({ recipe, split }: ReturnType<typeof choose>) {
-    const steps = totalSteps(recipe, Math.max(1, Math.floor(split.train.items.length / recipe.batch.global)));
+  function lengthOf({ recipe, train }: ReturnType<typeof choose>) {
+    const steps = totalSteps(recipe, Math.max(1, Math.floor(train.items.length / recipe.batch.global)));
     return { steps, validations: Math.floor(steps / recipe.validation.everySteps) };
   }
 
@@ -183,7 +183,8 @@ describe('a choice that flags have narrowed', () => {
 
   it('spreads the validations and the warm-up over the epochs', () => {
     const choice = choose(even(20, 10), { fixed: { mode: 'fine-tune', epochs: 2 } });
-    expect(lengthOf(choice)).toEqual({ steps: 8, validations: 8 });
+    const steps = 2 * Math.floor(choice.train.items.length / choice.recipe.batch.global);
+    expect(lengthOf(choice)).toEqual({ steps, validations: steps });
     expect(choice.recipe.schedule.warmupSteps).toBe(0);
   });
 
@@ -195,7 +196,9 @@ describe('a choice that flags have narrowed', () => {
     [2, 10],
     [0, 16],
   ])('draws its batches from the classes that unseenEvery %i leaves', (unseenEvery, P) => {
-    const { recipe } = choose(even(20, 10), { split: chooseSplit(indexOf(even(20, 10)), { unseenEvery }) });
+    const { recipe } = choose(even(20, 10), {
+      split: chooseSplit(indexOf(even(20, 10)), { unseenEvery, unseenBy: 'class' }),
+    });
     expect(recipe.data).toMatchObject({ unseenEvery, sampler: { P } });
   });
 });

@@ -42,6 +42,16 @@ export const LABEL_FLAGS: readonly Flag[] = section('Labels (docs/data.md)', [
     help: 'Take labels from class folders (classes), from class folders in train, val and so on (splits), or from file names (names); default: auto',
   },
   {
+    name: 'class-level',
+    value: 'LEVEL',
+    help: 'Level of nested folders that is the class: 1 for PERSON/VISIT, last for FAMILY/MEMBER, name for VISIT/PERSON; default: auto',
+  },
+  {
+    name: 'unknown-labels',
+    value: 'LABEL,…',
+    help: 'Labels that mean "not identified", whose images are left out, or keep for none; default: auto (unknown, -1 and the like)',
+  },
+  {
     name: 'name-pattern',
     value: 'REGEX',
     help: 'Pattern that finds the identity and the camera in file names, as in ^(?<id>\\d+)_cam(?<camera>\\d+)',

@@ -1,5 +1,6 @@
 import type { Item } from '../contract.ts';
 import { DataLayoutError, DataOptionsError, EmptyClassError, NoImagesError } from '../errors.ts';
+import { readFolders } from './class-level.ts';
 import { describeParts, similarClassWarnings } from './describe.ts';
 import { fileNameOf, isImageName, isSystemFile, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
 import {
@@ -13,8 +14,10 @@ import { chooseLayout, classFolders, type ImageLabel, type Labeling, type Layout
 import { checkCameraPattern, patternReader } from './name-labels.ts';
 import { READER_VERSION, type ReaderOptions, type ReaderVersion } from './reader-version.ts';
 import type { SkipLog, SkipReason } from './skipped-files.ts';
+import { resolveSplitRoles } from './split-names.ts';
+import { type UnknownLabelOptions, unknownLabelTest } from './unknown-labels.ts';
 
-export interface IndexOptions extends ReaderOptions, LayoutOptions {
+export interface IndexOptions extends ReaderOptions, LayoutOptions, UnknownLabelOptions {
   /** A class folder without any file is an error unless this is true. Default: false. */
   readonly allowEmptyClasses?: boolean;
   /**
@@ -58,7 +61,7 @@ const UNNAMED_FOLDER = /^(?:new|untitled) folder/i;
 
 const NEEDS_NEW_READER =
   'the existing output or run keeps reader version 1, which has no layouts or name patterns. ' +
-  'For embed and prepare, give a new output path. For training, start a new run with --set=data.readerVersion=2';
+  'For embed and prepare, give a new output path. For training, start a new run with --set=data.readerVersion=3';
 
 /** This labels each image by its folder, and also accepts images at the root, whose class name is ''. */
 const anyFolder: Labeling = { ...classFolders, labelOf: (path) => ({ className: parentOf(path) }) };
@@ -75,17 +78,14 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
   const { root, name, skipLog, locate } = listing;
   const { readerVersion = READER_VERSION, sourcePattern } = options;
   const images = selectImages(listing, readerVersion);
-  const labeling = labelingOf(root, images, options);
+  const { labels, layout, notes, caveats } = labelImages(root, images, options, skipLog);
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const byClass = new Map<string, { readonly file: File; readonly label: ImageLabel }[]>();
   const cameras = new Set<string | undefined>();
   let hasParts = false;
-  for (const file of images) {
-    const found = labeling.labelOf(file.path);
-    if (typeof found === 'string') {
-      skipLog.add(found, file.path);
-      continue;
-    }
+  for (const [index, file] of images.entries()) {
+    const found = labels[index];
+    if (found === undefined) continue;
     const label = readCamera === null ? found : { ...found, camera: readCamera(file.path)?.identity };
     const className = readerVersion === 1 ? label.className : label.className.normalize('NFC');
     const members = byClass.get(className) ?? [];
@@ -127,9 +127,9 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
     sources,
     ignored,
     skipped,
-    layout: labeling.description,
-    notes: [`${name}: ${size}; ignored: ${describeIgnored(ignored)}`],
-    caveats: [...lines, ...(listing.caveats ?? []), ...cameraWarnings, ...similarClassWarnings(classes)],
+    layout,
+    notes: [`${name}: ${size}; ignored: ${describeIgnored(ignored)}`, ...notes],
+    caveats: [...lines, ...caveats, ...(listing.caveats ?? []), ...cameraWarnings, ...similarClassWarnings(classes)],
     fingerprint: fingerprintOf(classes, items, (index) => (files[index] as File).bytes),
     locate: (index) => locate(files[index] as File),
   });
@@ -152,6 +152,53 @@ function selectImages<File extends FoundFile>({ files, skipLog }: Listing<File>,
     if (reason !== null) skipLog.add(reason, path);
     return reason === null;
   });
+}
+
+interface LabeledImages extends Pick<ImageDataset, 'notes' | 'caveats'> {
+  /** An image that is left out has no label. */
+  readonly labels: readonly (ImageLabel | undefined)[];
+  readonly layout: string;
+}
+
+/** Gives each image its label, and logs those that have none or that are not identified. */
+function labelImages(
+  root: string,
+  images: readonly FoundFile[],
+  options: IndexOptions,
+  skipLog: SkipLog,
+): LabeledImages {
+  const { readerVersion = READER_VERSION, layout = 'classes', classLevel = 'auto' } = options;
+  const labeling = labelingOf(root, images, options);
+  const found = images.map(({ path }) => {
+    const label = labeling.labelOf(path);
+    if (typeof label !== 'string') return label;
+    skipLog.add(label, path);
+    return undefined;
+  });
+  const isGuess = classLevel === 'auto' && readerVersion >= 3 && layout !== 'classes';
+  const folders = labeling.isByFolders ? [...new Set(found.flatMap((label) => label?.className ?? []))] : [];
+  const { classOf, description } = readFolders(folders, isGuess || classLevel !== 'auto' ? classLevel : 'last');
+  const classOfFolder = new Map(folders.map((folder) => [folder, classOf(folder)]));
+  const isUnknown = unknownLabelTest(options);
+  const identified = found.map((label) => {
+    if (label === undefined) return undefined;
+    const className = classOfFolder.get(label.className) ?? label.className;
+    if (!isUnknown(className)) return className === label.className ? label : { ...label, className };
+    skipLog.add('unknownLabel', className);
+    return undefined;
+  });
+  // A split may have held nothing but unidentified images.
+  const resolveSplit = resolveSplitRoles(new Set(identified.flatMap((label) => label?.part ?? [])));
+  const hasLostImages = skipLog.skipped.some(({ reason }) => reason === 'unknownLabel');
+  const said = description === null ? [] : [description];
+  return {
+    labels: hasLostImages
+      ? identified.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) })
+      : identified,
+    layout: [labeling.description, ...(isGuess ? [] : said)].join('; '),
+    notes: isGuess ? [] : said,
+    caveats: isGuess ? said : [],
+  };
 }
 
 function labelingOf(root: string, images: readonly FoundFile[], options: IndexOptions): Labeling {

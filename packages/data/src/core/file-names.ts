@@ -3,7 +3,7 @@ import { decodeUtf8OrWindows } from '@circlet/common';
 import type { ReaderVersion } from './reader-version.ts';
 
 /** These extensions count as images in each version of the file-reading rules. The contents decide the real format. */
-const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
+const IMAGE_EXTENSIONS: Readonly<Record<1 | 2, RegExp>> = {
   1: /\.(?:png|jpe?g|pgm|ppm|pnm)$/i,
   2: /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif)$/i,
 };
@@ -21,7 +21,7 @@ const SYSTEM_NAMES: ReadonlySet<string> = new Set([
 const SYSTEM_NAME_PATTERN = /^(?:\.|~\$|albumart(?:small|_\{).*\.jpg$|found\.\d{3}$|paxheaders?\b)|:zone\.identifier$/;
 
 export function isImageName(path: string, version: ReaderVersion): boolean {
-  return IMAGE_EXTENSIONS[version].test(path);
+  return IMAGE_EXTENSIONS[version === 1 ? 1 : 2].test(path);
 }
 
 export function isUnsupportedImageName(path: string): boolean {

@@ -1,5 +1,6 @@
 import type { Part } from '../contract.ts';
 import { DataLayoutError } from '../errors.ts';
+import { type ClassLevel, wrapperDepth } from './class-level.ts';
 import { fileNameOf, parentOf } from './file-names.ts';
 import { type NameReader, patternReader, recognizeNames } from './name-labels.ts';
 import type { SkipReason } from './skipped-files.ts';
@@ -22,6 +23,8 @@ export interface LayoutOptions {
   readonly layout?: Layout;
   /** Finds the identity and the camera in a file name, for example `^(?<id>\d+)_cam(?<camera>\d+)`. */
   readonly namePattern?: string | RegExp;
+  /** Which of several levels of folders is the class. Default: `auto`, but `last` with the layout `classes`. */
+  readonly classLevel?: ClassLevel | undefined;
 }
 
 export interface ImageLabel {
@@ -33,6 +36,8 @@ export interface ImageLabel {
 export interface Labeling {
   /** This tells the user how the labels were derived. */
   readonly description: string;
+  /** Whether the class names are paths of folders, which may have several levels. */
+  readonly isByFolders: boolean;
   readonly labelOf: (path: string) => ImageLabel | SkipReason;
 }
 
@@ -60,6 +65,7 @@ const IMAGE_FOLDER = /^(?:images?|imgs?|photos?|pictures?|data)$/i;
 
 export const classFolders: Labeling = {
   description: 'one folder per class',
+  isByFolders: true,
   labelOf: (path) => (path.includes('/') ? { className: parentOf(path) } : 'outsideClasses'),
 };
 
@@ -108,6 +114,7 @@ function byNames(placements: Placements, readName: NameReader): Labeling {
   const resolveSplit = splitResolver(placements);
   return {
     description: `identities in file names${describeSplits(placements)}`,
+    isByFolders: false,
     labelOf(path) {
       const placement = placements.get(parentOf(path));
       if (placement === undefined) return 'outsideSplits';
@@ -125,6 +132,7 @@ function byFolders(placements: Placements, labeled: Placements, readName: NameRe
   const resolveSplit = splitResolver(labeled);
   return {
     description: `one folder per class${describeSplits(labeled)}${readName === null ? '' : ', cameras in file names'}`,
+    isByFolders: true,
     labelOf(path) {
       const folder = parentOf(path);
       if (!placements.has(folder)) return 'outsideSplits';
@@ -239,14 +247,6 @@ function splitsWithinClasses(
   if (others.length === 0 || isForced) return placements;
   const found = `has split folders (${listOf(splits.keys())}) in its classes, beside other folders (${listOf(others)})`;
   throw new DataLayoutError(root, found, [SKIPPING_OTHERS, AS_CLASSES]);
-}
-
-/** Counts the leading folders that all share. Images at the root do not count. */
-function wrapperDepth(folders: readonly string[]): number {
-  const [first = [], ...rest] = folders.filter((folder) => folder !== '').map((folder) => folder.split('/'));
-  let depth = 0;
-  while (depth < first.length && rest.every((parts) => parts[depth] === first[depth])) depth++;
-  return depth;
 }
 
 /** Rejects folders such as `cam1` and `cam2`, which would pass for classes although their file names give many identities. */

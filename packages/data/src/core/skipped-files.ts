@@ -19,6 +19,7 @@ export type SkipReason =
   | 'outsideSplits'
   | 'noMatch'
   | 'junk'
+  | 'unknownLabel'
   | 'notListed'
   | 'incompleteRow'
   | 'sampleWithoutImage'
@@ -39,6 +40,10 @@ const REASONS: Readonly<Record<SkipReason, readonly [string, IgnoredReason | nul
   outsideSplits: ['image(s) outside the split folders', 'outsideClasses'],
   noMatch: ['image(s) with a name that does not match the name pattern', 'outsideClasses'],
   junk: ['junk image(s) (identity -1)', 'notAnImage'],
+  unknownLabel: [
+    'image(s) whose label means "not identified" (--unknown-labels=keep makes it a class)',
+    'outsideClasses',
+  ],
   notListed: ['image(s) that the table does not list', 'outsideClasses'],
   incompleteRow: ['row(s) without a path or a label', 'outsideClasses'],
   sampleWithoutImage: ['sample(s) without an image', 'notAnImage'],
@@ -65,7 +70,7 @@ export class SkipLog {
     this.#byReason.set(reason, entry);
     const { examples } = entry;
     entry.count++;
-    if (examples.length >= MAX_EXAMPLES) return;
+    if (examples.length >= MAX_EXAMPLES || (reason === 'unknownLabel' && examples.includes(name))) return;
     if (examples.length < MIN_EXAMPLES || examples.every((other) => extname(other) !== extname(name))) {
       examples.push(name);
     }
@@ -95,7 +100,9 @@ export class SkipLog {
     return this.skipped.map(({ reason, count, examples }) => {
       const description = REASONS[reason][0].replace('(s)', count === 1 ? '' : 's');
       const names = examples.map((name) => readable(name, 100)).join(', ');
-      return `skipped ${count} ${description}: ${names}${count > examples.length ? ', …' : ''}`;
+      // The examples of an unknown label are the labels, which many images share.
+      const hasMore = count > examples.length && (reason !== 'unknownLabel' || examples.length >= MIN_EXAMPLES);
+      return `skipped ${count} ${description}: ${names}${hasMore ? ', …' : ''}`;
     });
   }
 }

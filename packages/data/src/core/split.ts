@@ -1,5 +1,6 @@
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
+import { type ClassSides, type HeldOutSide, isHeldOutByName } from './class-sides.ts';
 import { looseClassKey } from './describe.ts';
 import { parentOf } from './file-names.ts';
 import type { ImageDataset } from './image-dataset.ts';
@@ -11,11 +12,18 @@ import { subset } from './subset.ts';
  *
  * - `every-nth` holds out every n-th of the sorted classes. With `by: 'folder'` it holds out every n-th parent folder,
  * such as an alphabet of Omniglot, with all its classes.
+ * - `by-name` holds out about one class in n for the given `side`. Only a class's own name decides, or else `sides`.
  * - `unseen-folders` holds out the classes at or below the given folders, such as `['test']`.
  * - `none` trains on everything.
  */
 export type SplitRule =
   | { readonly kind: 'every-nth'; readonly every: number; readonly by: 'class' | 'folder' }
+  | {
+      readonly kind: 'by-name';
+      readonly every: number;
+      readonly side: HeldOutSide;
+      readonly sides?: ClassSides | undefined;
+    }
   | { readonly kind: 'unseen-folders'; readonly folders: readonly string[] }
   | { readonly kind: 'none' };
 
@@ -23,6 +31,8 @@ export interface DatasetSplit {
   readonly train: ImageDataset;
   /** These images are only evaluated. {@link countTrainedClasses} tells whether their classes are held out too. */
   readonly unseen: ImageDataset | null;
+  /** These classes of `unseen` were trained by the model that training starts from. */
+  readonly trainedBefore?: ReadonlySet<string>;
 }
 
 /**
@@ -100,21 +110,25 @@ export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit =
  * Counts the evaluated classes that are also trained. A metric is on held-out classes only if this is 0. Where split
  * folders were read as classes, `train/cat` and `val/cat` count as the same class.
  */
-export function countTrainedClasses({ train, unseen }: DatasetSplit): number {
-  if (unseen === null) return 0;
+export function countTrainedClasses({ train, unseen, trainedBefore = new Set() }: DatasetSplit): number {
+  return unseen === null ? 0 : new Set([...trainedBefore, ...sharedClasses(train, unseen)]).size;
+}
+
+/** Returns the classes of `unseen` that `train` has too. */
+export function sharedClasses(train: ImageDataset, unseen: ImageDataset): string[] {
   const withoutSplit = (name: string): string => {
     const parts = name.normalize('NFC').split('/');
     return parts.length === 1 ? (parts[0] as string) : parts.filter((part) => partOfName(part) === undefined).join('/');
   };
   const keyOf = unseen.items.at(0)?.part === undefined ? withoutSplit : looseClassKey;
   const trained = new Set(train.classes.map(keyOf));
-  if (keyOf === withoutSplit) return unseen.classes.filter((name) => trained.has(keyOf(name))).length;
+  if (keyOf === withoutSplit) return unseen.classes.filter((name) => trained.has(keyOf(name)));
   // One split may divide a class into subfolders: `cat/day1` in train and `cat` in val.
   const withParents = (key: string): string[] => key.split('/').map((_, at, all) => all.slice(0, at + 1).join('/'));
   const trainedParents = new Set([...trained].flatMap(withParents));
-  return unseen.classes
-    .map(keyOf)
-    .filter((key) => trainedParents.has(key) || withParents(key).some((parent) => trained.has(parent))).length;
+  return unseen.classes.filter(
+    (name) => trainedParents.has(keyOf(name)) || withParents(keyOf(name)).some((parent) => trained.has(parent)),
+  );
 }
 
 function imagesWhere(
@@ -143,6 +157,7 @@ function heldOutPredicate(
     const { folders } = rule;
     return (name) => folders.some((folder) => name === folder || name.startsWith(`${folder.replace(/\/+$/, '')}/`));
   }
+  if (rule.kind === 'by-name') return isHeldOutByName(rule.side, rule.every, rule.sides);
   const isNth = (_: unknown, index: number): boolean => index % rule.every === rule.every - 1;
   if (rule.by === 'class') return isNth;
   const folders = [...new Set(classes.map(parentOf))].sort();
@@ -152,13 +167,15 @@ function heldOutPredicate(
 
 function describe(rule: HoldOutSplitRule): string {
   if (rule.kind === 'unseen-folders') return `classes below ${rule.folders.join(', ')} are held out`;
+  if (rule.kind === 'by-name') return `about one class in ${rule.every} is held out, by its name`;
   return `one ${rule.by === 'class' ? 'class' : 'folder of classes'} in ${rule.every} of the sorted names is held out`;
 }
 
 /** These settings hold out one in every `unseenEvery` classes, folders of classes or images, as `unseenBy` says. */
 export interface HoldOutRule {
   readonly unseenEvery: number;
-  readonly unseenBy: 'class' | 'folder' | 'image';
+  readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
+  readonly classSides?: ClassSides | undefined;
 }
 
 /**
@@ -169,12 +186,17 @@ export interface HoldOutRule {
  */
 export function splitDataset(
   dataset: ImageDataset,
-  { unseenEvery: every, unseenBy: by }: HoldOutRule,
+  rule: HoldOutRule,
   preferred: EvaluationSplit = 'validation',
 ): DatasetSplit {
-  const predefined = splitByParts(dataset, preferred);
-  if (predefined !== null) return predefined;
+  return splitByParts(dataset, preferred) ?? holdOut(dataset, rule, 'test');
+}
+
+/** Holds out images by a rule, whether or not the data set has splits of its own. @throws TooFewClassesError */
+export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutSide): DatasetSplit {
+  const { unseenEvery: every, unseenBy: by, classSides: sides } = rule;
   if (every === 0) return splitClasses(dataset, { kind: 'none' });
+  if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides });
   return by === 'image' ? splitImages(dataset, every) : splitClasses(dataset, { kind: 'every-nth', every, by });
 }
 

@@ -4,11 +4,13 @@ import { decodeText, isFile } from '@circlet/common';
 import { findDefinition, type OptionValues } from '@circlet/plugins';
 import { isS3Url } from '@circlet/storage';
 import { buildIndex, type IndexOptions } from '../core/build-index.ts';
+import { classLevelOf } from '../core/class-level.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import { isImageName } from '../core/file-names.ts';
 import type { Decoding, ImageDataset } from '../core/image-dataset.ts';
 import { LAYOUTS } from '../core/layout.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
+import { withoutUnknownClasses } from '../core/unknown-labels.ts';
 import { openWindow } from '../core/window.ts';
 import { openZip } from '../core/zip.ts';
 import { defineDataset } from '../custom/define.ts';
@@ -50,7 +52,7 @@ const READERS: Readonly<Record<DatasetKind, Open>> = {
   emoji: (_, options) => openEmoji(options),
   folder: openAnyFolder,
   zip: (source, options) => openZip(source, { layout: 'auto', ...options }),
-  tar: (source, options) => openTar(source, { layout: 'auto', ...options }),
+  tar: async (source, options) => withoutUnknownClasses(await openTar(source, { layout: 'auto', ...options }), options),
   table: async (source, options) =>
     isFile(source)
       ? openTables(source, [source], options)
@@ -68,8 +70,8 @@ const READERS: Readonly<Record<DatasetKind, Open>> = {
   'in-shop': openInShop,
   ijb: openIjb,
   megaface: openMegaface,
-  webdataset: openWebDataset,
-  tfrecord: openTfRecord,
+  webdataset: async (source, options) => withoutUnknownClasses(await openWebDataset(source, options), options),
+  tfrecord: async (source, options) => withoutUnknownClasses(await openTfRecord(source, options), options),
 };
 
 const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
@@ -94,7 +96,9 @@ export async function openDataset(source: string, options: OpenDatasetOptions = 
   const found = kind === 'auto' ? await detectKind(source, options) : kind;
   const definition = findDefinition('dataset', found, BUILT_IN);
   // Only a definition from a user's plugin has a `file`.
-  if (definition.file !== undefined) return await openPluginDataset(definition, source, options.pluginOptions);
+  if (definition.file !== undefined) {
+    return withoutUnknownClasses(await openPluginDataset(definition, source, options.pluginOptions), options);
+  }
   const dataset = (await definition.open({ source, options })) as ImageDataset;
   // A prepared set (the shard files that `circlet prepare` writes) records how its images are decoded.
   return found === 'prepared' ? dataset : withDecoding(dataset, decodingOf(found as DatasetKind, readerVersion));
@@ -172,6 +176,8 @@ async function detectKind(source: string, options: OpenDatasetOptions): Promise<
 /** The command-line flags that say how a data set is labeled, as text. */
 export interface LabelFlags {
   readonly layout?: string | undefined;
+  readonly classLevel?: string | number | undefined;
+  readonly unknownLabels?: string | undefined;
   readonly namePattern?: string | undefined;
   readonly cameraPattern?: string | undefined;
   readonly columns?: string | undefined;
@@ -180,13 +186,15 @@ export interface LabelFlags {
 
 /** Returns the options of `openDataset` for the flags that were given. @throws DataOptionsError */
 export function labelOptionsOf(flags: LabelFlags): OpenDatasetOptions {
-  const { namePattern, cameraPattern, columns, imageRoot } = flags;
+  const { classLevel, unknownLabels, namePattern, cameraPattern, columns, imageRoot } = flags;
   const layout = LAYOUTS.find((name) => name === flags.layout);
   if (layout === undefined && flags.layout !== undefined) {
     throw new DataOptionsError([`--layout must be one of ${LAYOUTS.join(', ')}, got '${flags.layout}'`]);
   }
   return {
     ...(layout !== undefined && { layout }),
+    ...(classLevel !== undefined && { classLevel: classLevelOf(classLevel) }),
+    ...(unknownLabels !== undefined && { unknownLabels }),
     ...(namePattern !== undefined && { namePattern }),
     ...(cameraPattern !== undefined && { sourcePattern: cameraPattern }),
     ...(columns !== undefined && { columns }),

@@ -1,5 +1,5 @@
 // The data loader of a training run: it splits a data set as the recipe says, and gives each rank its micro-batches.
 export { TrainingDataError } from '../errors.ts';
 export { featureCache } from './feature-cache.ts';
-export { datasetOptionsOf, pluginOptionsOf, shapeOf } from './recipe-options.ts';
+export { datasetOptionsOf, pluginOptionsOf, rememberedLabels, shapeOf } from './recipe-options.ts';
 export { type HeldOut, openTrainingData, type TrainingData } from './training-data.ts';

@@ -6,10 +6,19 @@ export function datasetOptionsOf(data: DataRecipe): OpenDatasetOptions {
   const { kind, outsideLinks, readerVersion, layout, columns, namePattern, cameraPattern, imageRoot } = data;
   return {
     ...{ kind, outsideLinks, readerVersion, layout, columns, pluginOptions: data.options },
+    ...rememberedLabels(data),
     ...(namePattern !== null && { namePattern }),
     ...(cameraPattern !== null && { sourcePattern: cameraPattern }),
     ...(imageRoot !== null && { imageRoot }),
   };
+}
+
+/** Returns the label flags that a model was trained with and that also hold for other data, unless the user gives them. */
+export function rememberedLabels({
+  classLevel,
+  unknownLabels,
+}: DataRecipe): Pick<OpenDatasetOptions, 'classLevel' | 'unknownLabels'> {
+  return { ...(classLevel !== 'auto' && { classLevel }), ...(unknownLabels !== 'auto' && { unknownLabels }) };
 }
 
 /** Returns the recipe's options for a plugin's data format, if other data to open has that same format (`kind`). */

@@ -2,7 +2,7 @@ import {
   createSampler,
   type DatasetSplit,
   type ImageDataset,
-  splitClasses,
+  holdOut,
   splitDataset,
   withQuarterTurns,
 } from '@circlet/data';
@@ -22,7 +22,7 @@ export interface TrainingSplit extends CheckedData {
  * @throws DataError, TrainingDataError
  */
 export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShards: number): TrainingSplit {
-  const { validation, ...unrotated } = withValidation(splitDataset(dataset, recipe.data), recipe.validation.classEvery);
+  const { validation, ...unrotated } = withValidation(splitDataset(dataset, recipe.data), recipe);
   const split = recipe.data.quarterTurns ? { ...unrotated, train: withQuarterTurns(unrotated.train) } : unrotated;
   const { global } = recipe.batch;
   const { sampler: kind } = recipe.data;
@@ -46,18 +46,26 @@ export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShard
   return { ...checked, validation };
 }
 
-/** Holds out every n-th training class for validation. @throws TrainingDataError if those classes cannot be evaluated */
+/** Holds out every n-th training class or image for validation. @throws TrainingDataError if those classes cannot be evaluated */
 function withValidation(
   split: DatasetSplit,
-  every: number | undefined,
+  { data: { classSides }, validation: { classEvery: every, by = 'class' } }: Recipe,
 ): DatasetSplit & { readonly validation: ImageDataset | null } {
   if (every === undefined) return { ...split, validation: null };
-  const { train, unseen: validation } = splitClasses(split.train, { kind: 'every-nth', every, by: 'class' });
+  const { train, unseen: validation } = holdOut(
+    split.train,
+    { unseenEvery: every, unseenBy: by, classSides },
+    'validation',
+  );
   const problem = evaluationProblem(validation as ImageDataset);
   if (problem !== null) {
     const text = `validation.classEvery leaves nothing to validate on: ${problem}, lower the value, or remove the key`;
     throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text }], []);
   }
-  const note = `${validation?.classes.length} of the training classes are held out for validation`;
+  const spared =
+    by === 'image'
+      ? `${validation?.items.length} of the training images`
+      : `${validation?.classes.length} of the training classes`;
+  const note = `${spared} are held out for validation`;
   return { ...split, train: { ...train, notes: [...split.train.notes, note] }, validation };
 }

@@ -9,6 +9,7 @@ import type { ImageDataset } from '../../core/image-dataset.ts';
 import { checkCameraPattern, patternReader } from '../../core/name-labels.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
 import { isFullTrainingSet, parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
+import { unknownLabelTest } from '../../core/unknown-labels.ts';
 import { DataTableError, NoImagesError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 import { type ColumnNames, columnNamesOf } from './columns.ts';
@@ -17,7 +18,8 @@ import { openLabelTable, readRows, type TableRow } from './table-rows.ts';
 import { logUnusedFiles, logUnusedImages } from './unlisted-files.ts';
 
 /** `sourcePattern` finds the camera in an image's file name, and `allowLooseImages` accepts rows without a label. */
-export interface TableOptions extends LinkOptions, Pick<IndexOptions, 'sourcePattern' | 'allowLooseImages'> {
+export interface TableOptions
+  extends LinkOptions, Pick<IndexOptions, 'sourcePattern' | 'allowLooseImages' | 'unknownLabels' | 'readerVersion'> {
   /** Names the columns that are not recognized, for example `{ label: 'sku' }` or `'label=sku'`. */
   readonly columns?: ColumnNames | string;
   /** The folder that holds the images of a table. Default: the table's folder. */
@@ -68,6 +70,10 @@ export async function openTables(
     const files = locateRows(rows, { table, root, tableFolder, finder, outsideLinks });
     located = located.concat(rows.map((row, index) => ({ table, row, file: files[index] as string })));
   }
+  const listedFiles = located.map(({ file }) => file);
+  const isUnknown = unknownLabelTest(options);
+  for (const { row } of located) if (isUnknown(row.label)) skipLog.add('unknownLabel', row.label);
+  located = located.filter(({ row }) => !isUnknown(row.label));
   if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
   if (columns['split'] !== '' && !hasSplitColumn && partsOf(located).size < 2)
     caveats.push(...takePartsFromFolders(located));
@@ -80,7 +86,7 @@ export async function openTables(
     return { id, file, className: label, source: camera, part: part && resolveSplit(part), box, landmarks };
   });
   const usedBelow = (base: string): string[] => tables.map((table) => relative(base, resolve(table)));
-  const used = usedBelow(root).concat(located.map(({ file }) => file));
+  const used = usedBelow(root).concat(listedFiles);
   if (listing !== undefined && root === sourceFolder) {
     logUnusedFiles(listing.files, used, skipLog);
   } else {

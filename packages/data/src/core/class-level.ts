@@ -1,0 +1,112 @@
+import { readable } from '@circlet/common';
+import { DataOptionsError } from '../errors.ts';
+import { fileNameOf, parentOf } from './file-names.ts';
+
+/**
+ * Which of several levels of folders is the class. Levels count from 1, below split folders and folders that wrap
+ * everything. A number makes one class of each folder at that level, with all its subfolders. `last` makes one of each
+ * folder that holds images, and `name` joins those of the same name, as in VISIT/PERSON. `auto` goes by the names.
+ */
+export type ClassLevel = 'auto' | 'last' | 'name' | number;
+
+/** How nested folders become classes. */
+export interface FolderReading {
+  readonly classOf: (folder: string) => string;
+  /** This says how the folders were read and how to get the other readings. It is null for a single level. */
+  readonly description: string | null;
+}
+
+/** A folder of such a name holds the images of one occasion, such as `visit2`, `cam_01` or `2024-05-17`. */
+const OCCASION =
+  /^(?:(?:visit|session|sess|day|date|week|month|year|cam|camera|video|vid|clip|track|tracklet|seq|sequence|take|shoot|encounter|sighting|trip|survey)[\s_-]*(?:[\d\s_-]+|[a-z])|(?:19|20)\d\d(?:[01]\d[0-3]\d|[._-][01]\d(?:[._-][0-3]\d)?)(?:[\s_T].*)?|\d\d?[._-]\d\d?[._-](?:19|20)\d\d)$/i;
+
+/** A folder of such a name holds one view of its parent, or simply its images. */
+const VIEW =
+  /^(?:front(?:al)?|profile|left|right|back|rear|side|top|bottom|view|pose|angle|scan|indoors?|outdoors?|before|after|day|night|images?|imgs?|photos?|pictures?|crops?)(?:[\s_-]*(?:\d+|view|side|flank))?$/i;
+
+/** Subfolders of these names recur in every parent, and still do not show the same thing. */
+const DISTINCT = /forg|fake|spoof|father|mother|parent|child|^son|daughter|husband|wife|brother|sister/i;
+
+/** A rule decides if more than this fraction of the folders follow it. */
+const MOST = 2 / 3;
+
+/** Parses `--class-level`. @throws DataOptionsError */
+export function classLevelOf(text: string | number): ClassLevel {
+  if (text === 'auto' || text === 'last' || text === 'name') return text;
+  if (/^[1-9]\d?$/.test(String(text))) return Number(text);
+  throw new DataOptionsError([`--class-level must be auto, last, name or a level from 1, got '${text}'`]);
+}
+
+/** Decides which folders are one class. `folders` are those that hold images, as paths below their split. */
+export function readFolders(folders: readonly string[], requested: ClassLevel): FolderReading {
+  const wrappers = wrapperDepth(folders);
+  const depthOf = (folder: string): number => folder.split('/').length - wrappers;
+  const depth = folders.reduce((deepest, folder) => Math.max(deepest, depthOf(folder)), 0);
+  if (depth < 2) return { classOf: (folder) => folder, description: null };
+  const classAt = (level: ClassLevel) => (folder: string) => {
+    if (typeof level === 'number') return folder.split('/', wrappers + level).join('/');
+    return level === 'name' ? fileNameOf(folder) : folder;
+  };
+  const classesAt = (level: ClassLevel): string[] => [...new Set(folders.map(classAt(level)))];
+
+  const deepest = folders.find((folder) => depthOf(folder) === depth) as string;
+  const innerNames = classesAt('name');
+  const likeliest = (): ClassLevel => {
+    const areOccasions = isTrueOfMost(classesAt(depth - 1), (folder) => OCCASION.test(fileNameOf(folder)));
+    const isSubdivided = (level: number): boolean =>
+      subdividesParents(
+        classesAt(level).filter((folder) => depthOf(folder) === level),
+        new Set(folders),
+      );
+    if (areOccasions && depth === 2) {
+      const areNamed = !isTrueOfMost(innerNames, (name) => OCCASION.test(name) || VIEW.test(name));
+      return areNamed && innerNames.length < MOST * folders.length ? 'name' : 'last';
+    }
+    let level = depth;
+    while (level > 1 && isSubdivided(level)) level--;
+    return level === depth ? 'last' : level;
+  };
+  const chosen =
+    requested === 'auto' ? likeliest() : typeof requested === 'number' && requested >= depth ? 'last' : requested;
+
+  const describe = (level: ClassLevel): string =>
+    `${classesAt(level).length} classes such as ${readable(classAt(level)(deepest), 100)}`;
+  const outerLevels = Array.from({ length: depth - 1 }, (_, index) => index + 1);
+  const others = [...outerLevels, 'last' as const, ...(innerNames.length < folders.length ? ['name' as const] : [])]
+    .filter((level) => level !== chosen)
+    .map((level) => `--class-level=${level} gives ${describe(level)}`);
+  return {
+    classOf: classAt(chosen),
+    description: `the folders have ${depth} levels, and are read as ${describe(chosen)} (--class-level=${chosen}); ${others.join(', and ')}`,
+  };
+}
+
+/** Tells whether folders of one level divide the images of their parents, as PERSON/VISIT does and FAMILY/MEMBER does not. */
+function subdividesParents(folders: readonly string[], withImages: ReadonlySet<string>): boolean {
+  const numParents = new Set(folders.map(parentOf)).size;
+  const counts = new Map<string, number>();
+  for (const name of folders.map(fileNameOf)) counts.set(name, (counts.get(name) ?? 0) + 1);
+  // A few words that nearly every parent has, such as `glasses` and `mask`, are conditions of one thing.
+  const isCondition = (name: string): boolean =>
+    numParents >= 3 * counts.size && (counts.get(name) ?? 0) > MOST * numParents && !/\d/.test(name);
+  const hasDistinct = [...counts].some(([name, count]) => count > numParents / 3 && DISTINCT.test(name));
+  return (
+    !hasDistinct &&
+    isTrueOfMost(folders, (folder) => {
+      const name = fileNameOf(folder);
+      return OCCASION.test(name) || VIEW.test(name) || isCondition(name) || withImages.has(parentOf(folder));
+    })
+  );
+}
+
+function isTrueOfMost(names: readonly string[], test: (name: string) => boolean): boolean {
+  return names.filter(test).length > MOST * names.length;
+}
+
+/** Counts the leading folders that all share. Images at the root do not count. */
+export function wrapperDepth(folders: readonly string[]): number {
+  const [first = [], ...rest] = folders.filter((folder) => folder !== '').map((folder) => folder.split('/'));
+  let depth = 0;
+  while (depth < first.length && rest.every((parts) => parts[depth] === first[depth])) depth++;
+  return depth;
+}

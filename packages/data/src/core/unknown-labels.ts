@@ -1,0 +1,70 @@
+import { looseClassKey } from './describe.ts';
+import type { ImageDataset } from './image-dataset.ts';
+import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
+import { SkipLog } from './skipped-files.ts';
+import { subset } from './subset.ts';
+
+export interface UnknownLabelOptions extends ReaderOptions {
+  /**
+   * The labels that stand for "not identified", whose images belong to no class: `auto` for the usual ones, such as
+   * `unknown`, `keep` for none, or a comma-separated list, which may include `auto`. Default: `auto`.
+   */
+  readonly unknownLabels?: string | undefined;
+}
+
+type ReadingOptions = UnknownLabelOptions & { readonly allowLooseImages?: boolean };
+
+/** These are matched in lower case and without separators. A numbered label, such as `unknown_07`, is one individual. */
+const NOT_IDENTIFIED = new RegExp(
+  `^(?:${[
+    '(?:unknown|unidentified|unlabell?ed|unrecogni[sz]ed|new)(?:id|identity|individual|class|label|person|people|face|animal|whale|turtle|item|product|object)s?',
+    'un(?:known?s?|kown|k|identified|identifiable|labell?ed|assigned|sorted|classified|categori[sz]ed|defined|named|recogni[sz]ed|specified)',
+    'not?(?:id|identified|identity|known|label|labell?ed|match|class|assigned|available|applicable)',
+    'none|null|nan|na|missing|tbd|others?|misc(?:ellaneous)?|unrelatedandnonfaces',
+    'unbekannt|inconnue?s?|desconocid[oa]s?|desconhecid[oa]s?|sconosciut[oa]|onbekend|nieznany|неизвестно|未知|不明',
+  ].join('|')})$`,
+);
+
+/** Tells whether a label stands for "not identified". Only the last folder of a path such as `fruit/unknown` counts. */
+export function isUnknownLabel(label: string, unknownLabels = 'auto'): boolean {
+  if (unknownLabels === 'keep') return false;
+  const listed = unknownLabels.split(',').map(looseClassKey);
+  const isUnknown = (name: string): boolean =>
+    listed.some((entry) => (entry === 'auto' ? isUsual(name) : entry === name));
+  const key = looseClassKey(label);
+  return isUnknown(key) || (key.includes('/') && isUnknown(key.slice(key.lastIndexOf('/') + 1)));
+}
+
+/** Returns a test for the labels whose images a reader leaves out. Where labels are optional, it leaves out none. */
+export function unknownLabelTest(options: ReadingOptions): (label: string) => boolean {
+  const { readerVersion = READER_VERSION, unknownLabels = 'auto', allowLooseImages = false } = options;
+  if (allowLooseImages || (readerVersion < 3 && unknownLabels === 'auto')) return () => false;
+  const answers = new Map<string, boolean>();
+  return (label) => {
+    const answer = answers.get(label) ?? isUnknownLabel(label, unknownLabels);
+    answers.set(label, answer);
+    return answer;
+  };
+}
+
+/** Leaves out the unidentified images of a data set whose reader has made a class of them. */
+export function withoutUnknownClasses(dataset: ImageDataset, options: ReadingOptions): ImageDataset {
+  const { classes, name, caveats, skipped = [] } = dataset;
+  const isUnknown = unknownLabelTest(options);
+  const known = [...classes.keys()].filter((index) => !isUnknown(classes[index] as string));
+  if (known.length === classes.length) return dataset;
+  const skipLog = new SkipLog();
+  dataset.items.forEach(({ classIndex }) => {
+    if (isUnknown(classes[classIndex] as string)) skipLog.add('unknownLabel', classes[classIndex] as string);
+  });
+  return {
+    ...subset(dataset, known, name, `${known.length} of these classes are identified`),
+    caveats: [...caveats, ...skipLog.lines],
+    skipped: [...skipped, ...skipLog.skipped],
+    [Symbol.asyncDispose]: () => dataset[Symbol.asyncDispose](),
+  };
+}
+
+function isUsual(name: string): boolean {
+  return /^(?:[-−]0*1|\?+|-{2,})$/.test(name) || NOT_IDENTIFIED.test(name.replace(/[\s\p{P}<>]/gu, ''));
+}
