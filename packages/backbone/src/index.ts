@@ -13,7 +13,7 @@ export { BackboneError, BackboneInputError, BackboneOptionsError, BackboneTensor
 export { drawParameters, initialBuffers, initialParameters } from './layers/initial-values.ts';
 export { type ImageShape } from './input-size.ts';
 export { iresnet, type IResNetDepth, type IResNetOptions } from './models/iresnet.ts';
-export { PROBE_PREFIX, withLinearProbe } from './models/linear-probe.ts';
+export { PROBE_PREFIX, withLinearProbe, withProjection } from './models/linear-probe.ts';
 export { mgn, type MgnOptions } from './models/mgn.ts';
 export { mobileFaceNet, type MobileFaceNetOptions } from './models/mobilefacenet.ts';
 export type * from './network.ts';

@@ -51,7 +51,9 @@ export interface Network {
   readonly buffers: readonly BufferSpec[];
   /** Evaluation reads these precomputed tensors, with batch norms folded into convolutions and linear layers. */
   readonly folded: readonly FoldedSpec[];
-  /** This is set if the network is a frozen backbone plus one trained linear layer, so that each can run alone. */
+  /** This is set if the network is a backbone plus one linear layer, so that each can run alone. */
+  readonly projection?: LinearProbe;
+  /** This is the `projection` if it alone is trained, on the features of a frozen backbone. */
   readonly probe?: LinearProbe;
   /** Runs one forward pass on normalized float32 images. */
   forward(images_BHWC: Tensor4D, context: ForwardContext): ForwardResult;

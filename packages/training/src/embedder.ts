@@ -22,9 +22,9 @@ export interface Embedder extends Disposable {
   invalidate(changed: 'trainable' | 'all'): void;
 }
 
-/** Runs the model in evaluation mode. A frozen backbone and the linear layer trained on it (a probe) run separately. */
+/** Runs the model in evaluation mode. A backbone and the linear layer after it (a probe or whitening) run separately. */
 export function embedder(engine: Engine, recipe: Recipe, model: Model, variables: TrainingVariables): Embedder {
-  const { probe, embeddingDimension: dimension } = model.network;
+  const { projection: probe, embeddingDimension: dimension } = model.network;
   const network = probe?.backbone ?? model.network;
   const shared = { sources: sourcesOf(model, variables), precision: recipe.precision, dimension };
   const backbone = stage(engine, {
@@ -49,7 +49,7 @@ export function embedder(engine: Engine, recipe: Recipe, model: Model, variables
     features: (images, count) => backbone.run(images, count),
     invalidate(changed) {
       projection?.invalidate();
-      if (projection === undefined || changed === 'all') backbone.invalidate();
+      if (model.network.probe === undefined || changed === 'all') backbone.invalidate();
     },
     [Symbol.dispose]() {
       backbone[Symbol.dispose]();

@@ -64,7 +64,7 @@ export class WeightsMismatchError extends WeightsError {
       path,
       `${path} does not fit ${network} with ${names} names: ${describe(differences)}; ` +
         (differences.unexpected.some((name) => /\bprobe\.weight$/.test(name))
-          ? 'the file holds a linear probe, so pass --set=model.linearProbe=true'
+          ? 'the file has a linear layer after its backbone, so pass --set=model.whitening=true to fine-tune it, or --set=model.linearProbe=true'
           : network.startsWith('vit-')
             ? 'set size, patchSize, pretrainedImageSize, layerScale and registers under model.vit to those of the model in the file'
             : 'choose the recipe of the network in the file, or another naming scheme'),

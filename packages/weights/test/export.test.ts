@@ -15,6 +15,7 @@ import {
   resnet18,
   resnet50,
   vit,
+  withProjection,
 } from '@circlet/backbone';
 import { loadGraphModel } from '@tensorflow/tfjs';
 import * as tf from '@tensorflow/tfjs-core';
@@ -55,6 +56,7 @@ const networks: readonly (readonly [string, Network, number])[] = [
   ['mgn', mgn({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 32 }), 8],
   ['pcb', pcb({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 24 }), 0],
   ['vit', vit({ size: 'tiny', widthMultiplier: 0.0625, patchSize: 4, inputShape: [12, 8, 3], pretrainedImageSize: 20, registers: 2, pooling: 'class-and-mean' }), 0],
+  ['whitened vit', withProjection(vit({ size: 'tiny', widthMultiplier: 0.0625, patchSize: 4, inputShape: [12, 8, 3], pretrainedImageSize: 20, pooling: 'class-and-middle' }), { trainable: false }), 0],
 ]; // prettier-ignore
 
 describe.each(networks)('%s', (_, network, numNorms) => {

@@ -96,11 +96,16 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       ? `${missingThresholdHint(model)}\n`
       : `The threshold ${threshold.value} is in the export's metadata, as circlet.threshold\n`,
   );
-  if (format === 'safetensors' && chosen !== 'circlet' && network.probe !== undefined) {
+  if (format === 'safetensors' && chosen !== 'circlet' && network.projection !== undefined) {
     process.stdout.write(
-      'The training is in probe.weight and probe.bias, which other libraries do not load with the backbone. ' +
+      'The last layer is in probe.weight and probe.bias, which other libraries do not load with the backbone. ' +
         'With x = F.normalize(backbone(images)), the embedding is x + F.linear(x, weight, bias).\n',
     );
+    if (recipe.model.vit?.pooling === 'class-and-middle') {
+      process.stdout.write(
+        'backbone(images) is the class token followed by norm(h[:, patches].mean(1)), where h is the output of the first half of the blocks.\n',
+      );
+    }
   }
   if (page === true) process.stdout.write(`Open ${join(path, 'index.html')} in a browser to try the model.\n`);
   process.stdout.write(

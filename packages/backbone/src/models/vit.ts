@@ -18,6 +18,8 @@ const SIZES = {
   large: { dimension: 1024, depth: 24, numHeads: 16 },
 } as const;
 
+const POOLINGS = ['class', 'class-and-mean', 'class-and-middle'] as const;
+
 /** The defaults describe DINOv2 ViT-S/14. */
 export interface VitOptions {
   /** Tiny, small, base and large have 192, 384, 768 and 1,024 features. Default: small. */
@@ -34,8 +36,11 @@ export interface VitOptions {
   readonly registers?: number;
   /** Default: 1e-6. */
   readonly layerNormEpsilon?: number;
-  /** `class-and-mean` appends the mean of the patch tokens to the class token, which doubles the dimension. Default: `class`. */
-  readonly pooling?: 'class' | 'class-and-mean';
+  /**
+   * `class-and-mean` appends the mean of the patch tokens to the class token, which doubles the dimension.
+   * `class-and-middle` takes that mean after half of the blocks, where it still describes texture. Default: `class`.
+   */
+  readonly pooling?: (typeof POOLINGS)[number];
   /** A factor on the number of features. The number of heads stays. Default: 1. */
   readonly widthMultiplier?: number;
   /** The stages that use activation checkpointing. Each of stages 1 to 4 is a quarter of the blocks. Default: none. */
@@ -65,7 +70,7 @@ export function vit(options: VitOptions = {}): Network {
   const table = networkTable();
   const embed = tokenEmbedding(table, settings);
   const blocks = Array.from({ length: depth }, (_, index) => ({
-    run: transformerBlock(table, `blocks.${index}`, settings, pooling === 'class' && index === depth - 1),
+    run: transformerBlock(table, `blocks.${index}`, settings, pooling !== 'class-and-mean' && index === depth - 1),
     isCheckpointed: recompute.includes(1 + Math.floor((4 * index) / depth)),
   }));
   const norm = layerNorm(table, 'norm', settings);
@@ -74,15 +79,16 @@ export function vit(options: VitOptions = {}): Network {
   const embeddingDimension = pooling === 'class' ? dimension : 2 * dimension;
   return networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
     const [batch] = images_BHWC.shape;
-    const last = blocks.reduce(
-      (x, { run, isCheckpointed }) =>
-        isCheckpointed && context.training ? ops.recomputed(() => run(x, batch, context)) : run(x, batch, context),
-      embed(images_BHWC, context),
-    );
-    const tokens = norm(last, context);
-    const meanOf = (first: number, count: number): Tensor2D => ops.meanOfTokens(tokens, batch, first, count);
-    const embeddings_BD =
-      pooling === 'class' ? tokens : tf.concat([meanOf(0, 1), meanOf(1 + registers, numPatches)], 1);
+    const apply = (x: Tensor2D, { run, isCheckpointed }: (typeof blocks)[number]): Tensor2D =>
+      isCheckpointed && context.training ? ops.recomputed(() => run(x, batch, context)) : run(x, batch, context);
+    const middle = blocks.slice(0, depth / 2).reduce(apply, embed(images_BHWC, context));
+    const tokens = norm(blocks.slice(depth / 2).reduce(apply, middle), context);
+    const meanPatch = (x_MD: Tensor2D): Tensor2D => ops.meanOfTokens(x_MD, batch, 1 + registers, numPatches);
+    const embeddings_BD = {
+      class: () => tokens,
+      'class-and-mean': () => tf.concat([ops.meanOfTokens(tokens, batch, 0, 1), meanPatch(tokens)], 1),
+      'class-and-middle': () => tf.concat([tokens, meanPatch(norm(middle, context))], 1),
+    }[pooling]();
     return { embeddings_BD, features_BD: embeddings_BD };
   });
 }
@@ -119,10 +125,10 @@ const vitSchema: z.ZodType<VitRecipe> = z.strictObject({
     .default(1e-6)
     .describe('The epsilon of every LayerNorm. DINOv2 and timm use 1e-6, and Google’s ViTs in transformers use 1e-12.'),
   pooling: z
-    .enum(['class', 'class-and-mean'])
+    .enum(POOLINGS)
     .default('class')
     .describe(
-      'The embedding is the class token, or the class token followed by the mean of the patch tokens, which is twice as long.',
+      'The embedding is the class token, or the class token followed by the mean of the patch tokens, which is twice as long. class-and-middle takes that mean after half of the blocks.',
     ),
 });
 
@@ -256,7 +262,7 @@ function checkedSettings(options: VitOptions): Settings {
   }
   check(registers === 0 || isCount(registers), `registers must be an integer of at least 0, got ${registers}`);
   check(layerNormEpsilon > 0, `layerNormEpsilon must be above 0, got ${layerNormEpsilon}`);
-  check(['class', 'class-and-mean'].includes(pooling), `pooling must be class or class-and-mean, got ${pooling}`);
+  check(POOLINGS.includes(pooling), `pooling must be one of ${POOLINGS.join(', ')}, got ${pooling}`);
   check(
     isCount(dimension / numHeads),
     `widthMultiplier must give each of the ${numHeads} heads an integer number of features (1, 0.5, 0.25 …), got ${widthMultiplier}`,

@@ -4,6 +4,7 @@ import {
   type Network,
   networkFrom,
   withLinearProbe,
+  withProjection,
 } from '@circlet/backbone';
 import { findDefinition, optionsFor } from '@circlet/plugins';
 import type { ModelRecipe } from '@circlet/recipe';
@@ -19,7 +20,8 @@ const lastBuilt = new WeakMap<BackboneDefinition, { readonly key: string; readon
  */
 export function buildNetwork(model: ModelRecipe, seed: number = 1): Network {
   const backbone = buildBackbone(model, seed);
-  return model.linearProbe === true ? withLinearProbe(backbone) : backbone;
+  if (model.linearProbe === true) return withLinearProbe(backbone);
+  return model.whitening === true ? withProjection(backbone, { trainable: false }) : backbone;
 }
 
 function buildBackbone(model: ModelRecipe, seed: number): Network {
