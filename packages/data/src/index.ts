@@ -62,6 +62,7 @@ export { type ImageLoader, imageLoader, type LoaderDependencies, type LoaderOpti
 export { type Manifest as PreparedManifest } from './formats/prepared/manifest.ts';
 export { fingerprintOfPrepared } from './formats/prepared/open-prepared.ts';
 export { prepareDataset } from './formats/prepared/prepare.ts';
+export { sampleClasses } from './samplers/sample-classes.ts';
 export { sampleEachClass } from './samplers/sample-each-class.ts';
 export { keyedRandom, randomUse, type RandomStream } from './random.ts';
 export { pkSampler } from './samplers/pk.ts';

@@ -40,3 +40,4 @@ export type {
 export { DATA_KINDS, RESIZE_KERNELS } from './recipe.ts';
 export { scheduledSteps, totalSteps } from './training-length.ts';
 export { readYaml } from './yaml.ts';
+export { withPretrainedInput } from './pretrained-input.ts';

@@ -60,6 +60,7 @@ export interface ModelRecipe {
   readonly backbone: string;
   readonly options?: OptionValues | undefined;
   readonly linearProbe?: boolean | undefined;
+  readonly whitening?: boolean | undefined;
   readonly vit?: VitRecipe | undefined;
   /** The weight of the adversarial loss of the `bier` backbone. */
   readonly diversityWeight: number;
@@ -226,6 +227,13 @@ export interface ValidationRecipe {
   readonly by?: 'class' | 'name' | 'image' | undefined;
   /** Whether the pretrained weights are evaluated too, and kept if they beat the trained ones. */
   readonly keepPretrained?: boolean | undefined;
+  /** The pretrained model's own input, with which it is one more candidate for the final model. */
+  readonly pretrainedInput?:
+    (Pick<ModelRecipe, 'inputShape'> & Pick<DataRecipe['resize'], 'fit' | 'cropFraction'>) | undefined;
+  /** Whether the mean of the trained and the pretrained weights is a candidate too. */
+  readonly interpolate?: boolean | undefined;
+  /** Limits the images of each split that are embedded. `train` are those from which whitening is learned. */
+  readonly maxImages?: Readonly<Partial<Record<'train' | 'validation' | 'test', number | undefined>>> | undefined;
   readonly earlyStop: { readonly patience: number } | null;
 }
 

@@ -19,6 +19,8 @@ export const backboneKeys = Object.fromEntries(
 // `vit` and `depth` are taken out to keep their place in `model`: key order is part of a saved recipe and its hash.
 const { vit, depth, ...otherBackboneKeys } = backboneKeys;
 
+const inputShape = z.tuple([count, count, z.union([z.literal(1), z.literal(3)])]);
+
 const model = z.strictObject({
   backbone: z
     .enum(BUILT_IN_BACKBONES.map(({ name }) => name))
@@ -29,9 +31,7 @@ const model = z.strictObject({
   vit,
   depth,
   width: positive.default(1).describe('Width multiplier: it scales the number of channels.'),
-  inputShape: z
-    .tuple([count, count, z.union([z.literal(1), z.literal(3)])])
-    .describe('Input size as [height, width, channels].'),
+  inputShape: inputShape.describe('Input size as [height, width, channels].'),
   embeddingDimension: count.default(512).describe('Number of dimensions of the embedding.'),
   ...otherBackboneKeys,
   batchNorm: z
@@ -45,6 +45,12 @@ const model = z.strictObject({
     .optional()
     .describe(
       'Freezes the backbone and trains only a linear layer on its embeddings, which starts as the identity. Each image passes the backbone once, so there is no augmentation. Default: false.',
+    ),
+  whitening: z
+    .boolean()
+    .optional()
+    .describe(
+      'Adds a linear layer that whitens the variation within classes. It is computed from the training images in closed form, and used if it validates better. With validation.keepPretrained, a first model is saved before training. Default: false.',
     ),
   recompute: z
     .array(z.int().min(1).max(4))
@@ -85,8 +91,32 @@ const validation = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Also evaluates the untouched initial weights on the held-out images, reports their metrics as pretrained, and keeps them if they are better in validation.metric, or by more than 0.01 and one query in Recall@1. Default: false.',
+      'Also evaluates the untouched initial weights on the held-out images, reports their metrics as pretrained, and keeps them if they validate better in validation.metric, or by more than 0.01 and one query in Recall@1. Default: false.',
     ),
+  pretrainedInput: z
+    .strictObject({
+      inputShape: inputShape.describe('Input size as [height, width, channels].'),
+      fit: z.enum(['fill', 'cover']).describe('Replaces data.resize.fit.'),
+      cropFraction: z.number().min(0.5).max(1).optional().describe('Replaces data.resize.cropFraction.'),
+    })
+    .optional()
+    .describe(
+      'With keepPretrained, also tries the pretrained weights on this input. If they win, recipe.yaml describes that input, and the recipe that was trained is kept as recipe-as-trained.yaml.',
+    ),
+  interpolate: z
+    .boolean()
+    .optional()
+    .describe(
+      'With keepPretrained, also tries the mean of the trained and the pretrained weights (WiSE-FT). Default: false.',
+    ),
+  maxImages: z
+    .strictObject({
+      train: count.min(12).optional().describe('Training images from which whitening is computed. Default: 20,000.'),
+      validation: count.min(12).optional().describe('Validation images that are scored. Default: all.'),
+      test: count.min(12).optional().describe('Held-out images that are scored. Default: all.'),
+    })
+    .optional()
+    .describe('Embeds only a sample of a larger split, with fewer images of each class and then fewer classes.'),
   earlyStop: z
     .strictObject({ patience: count.describe('Number of validations without improvement after which training stops.') })
     .nullable()

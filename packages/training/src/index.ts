@@ -26,3 +26,4 @@ export { beginCheckpoint, type CheckpointWriting, saveCheckpoint, saveModel } fr
 export type * from './trainer.ts';
 export type { TrainerOptions } from './plan/training-plan.ts';
 export { type StepBallot, stepBallot, type Vote, type Wishes } from './step/commit-flags.ts';
+export { projectionWeights, readWeightsOf, type Weights } from './state/model-weights.ts';
